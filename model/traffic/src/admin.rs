@@ -32,11 +32,11 @@ pub enum AdminOperationKind {
     RecoveryOn,
     /// Disables point-in-time recovery, which discards the recovery window.
     RecoveryOff,
-    /// The table is restored, under another name, to a whole second in its window.
+    /// The table is restored, under another name, to a whole second in its recovery window.
     RestoreToSecond,
-    /// The table is restored, under another name, to a millisecond in its window.
+    /// The table is restored, under another name, to a millisecond in its recovery window.
     RestoreToMillisecond,
-    /// The table is restored, under another name, to the latest time.
+    /// The table is restored, under another name, to the latest restorable time.
     RestoreToLatest,
     /// Deletes and re-creates the table. If it had point-in-time recovery, its SYSTEM backup is restored and read.
     DeleteTable,
@@ -72,9 +72,11 @@ impl AdminOperationKind {
 #[derive(Clone, Debug)]
 pub struct AdminOperations {
     rng: SeededRng,
-    kinds: Vec<(AdminOperationKind, u32)>,
+    weighted_kinds: Vec<(AdminOperationKind, u32)>,
+    /// The minimum and maximum pause between operations.
     pause_us: (u64, u64),
     table_count: usize,
+    /// Operations that run before the random ones, in reverse order.
     initial_operations: Vec<AdminOperation>,
     last_step_was_pause: bool,
     /// The first drawn operation is always a backup, so that even a short run checks one.
@@ -102,7 +104,7 @@ impl AdminOperations {
         };
         Self {
             rng: SeededRng::new(seed, RNG_STREAM_ID),
-            kinds: profile.deeds.clone(),
+            weighted_kinds: profile.deeds.clone(),
             pause_us: profile.deed_pause_us,
             table_count,
             initial_operations,
@@ -112,9 +114,12 @@ impl AdminOperations {
     }
 
     fn draw_operation(&mut self) -> Option<AdminOperation> {
-        let weights = self.kinds.iter().map(|(_, weight)| u64::from(*weight));
+        let weights = self
+            .weighted_kinds
+            .iter()
+            .map(|(_, weight)| u64::from(*weight));
         let index = self.rng.weighted(weights)?;
-        let (mut kind, _) = *self.kinds.get(index)?;
+        let (mut kind, _) = *self.weighted_kinds.get(index)?;
         if std::mem::take(&mut self.needs_first_backup) {
             kind = AdminOperationKind::Backup;
         }

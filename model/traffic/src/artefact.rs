@@ -1,8 +1,10 @@
 //! The call sequences of backups, restores and exports (*artefacts*), shared by `lookback soak` and the simulation.
 //!
-//! The caller implements [`Admin`], which supplies the transport, the clock and the history.
+//! The caller implements [`Admin`], which supplies the transport, the clock and the *history*: the log of calls and
+//! restored or exported items that the checker verifies later.
 //!
-//! A history entry's `anchor_us` is the point in time that its data represents.
+//! An [`Artefact`] is the history's entry for one backup, restore or export. Its `anchor_us` is the point in time that
+//! its data represents.
 
 use std::sync::Arc;
 
@@ -30,11 +32,11 @@ const ATTEMPTS_MAX: u32 = 5;
 pub struct AdminResponse {
     /// The number of the call in the history.
     pub call: Option<u64>,
-    /// The ARN.
+    /// The ARN of the backup or export, or the name of a table restored to a point in time.
     pub arn: Option<String>,
-    /// The status.
+    /// The status, such as `AVAILABLE` or `COMPLETED`.
     pub status: Option<String>,
-    /// The time of its data, in microseconds since the Unix epoch.
+    /// The point in time that the data represents, in microseconds since the Unix epoch.
     pub at_us: Option<i64>,
     /// The S3 key of an export's summary manifest.
     pub manifest: Option<String>,
@@ -67,10 +69,10 @@ pub trait Admin {
         false
     }
 
-    /// A new, unique name that mentions its purpose.
+    /// A new, unique table or backup name that contains `purpose`.
     fn fresh_name(&self, purpose: &str) -> String;
 
-    /// Waits for a restored table, records its items in `history_entry`, and deletes it.
+    /// Waits for the table named `restored`, records its items in `history_entry`, and deletes the table.
     fn read(
         &self,
         restored: &str,
@@ -128,7 +130,7 @@ pub async fn back_up<A: Admin>(admin: &A, table: &str, times: u32) -> Result<(),
 /// Waits until a backup can be restored.
 ///
 /// # Errors
-/// It does not become AVAILABLE in time.
+/// The backup does not become AVAILABLE in time.
 pub async fn until_available<A: Admin>(admin: &A, arn: &str) -> Result<(), A::Stop> {
     let request = DescribeBackupInput {
         backup_arn: arn.to_owned(),
@@ -137,7 +139,8 @@ pub async fn until_available<A: Admin>(admin: &A, arn: &str) -> Result<(), A::St
     admin.until(request.into(), is_available).await.map(drop)
 }
 
-/// Restores a backup to a new table and reads that.
+/// Restores a backup to a new table and records its items. `kind` is the history entry's kind, such as
+/// `on-demand-backup`.
 ///
 /// # Errors
 /// A call fails or times out.
@@ -244,11 +247,17 @@ pub async fn export<A: Admin>(
         ExportRecord::Change(change) => Some(change),
     };
     let changes: Vec<Change> = records.into_iter().filter_map(as_change).collect();
-    if let Some(old) = admin.doubted(table, &before, &changes) {
-        // Either a write happened at exactly `from_us` or the old images are wrong. The checker decides.
-        record_export("export-at", &response, Some(from_us - 1), &old);
+    if let Some(items_from_old_images) = admin.doubted(table, &before, &changes) {
+        // The old images disagree with the full export: either a write happened at exactly `from_us`, or they are
+        // wrong. Record them as the state just before `from_us`, and let the checker decide.
+        record_export(
+            "export-at",
+            &response,
+            Some(from_us - 1),
+            &items_from_old_images,
+        );
     }
-    // The end is not part of the period (EXPORT-INCR-003).
+    // `to_us` itself is not part of the exported period (EXPORT-INCR-003).
     let after = apply_incremental_export(before, changes);
     record_export("export-at", &response, Some(to_us - 1), &after);
     Ok(())
@@ -294,7 +303,7 @@ fn history_entry(kind: &str, table: &str, response: &AdminResponse) -> Artefact 
     }
 }
 
-/// Serialises items for a history.
+/// Serialises items as DynamoDB JSON, for a history entry.
 pub fn raw(items: &[Arc<Item>]) -> Vec<Box<RawValue>> {
     let text = |item: &Arc<Item>| {
         let mut text = Vec::new();
@@ -309,9 +318,9 @@ pub fn apply_incremental_export(before: Vec<Arc<Item>>, changes: Vec<Change>) ->
     let Some(first) = changes.first() else {
         return before;
     };
-    let names: Vec<String> = first.keys.iter().map(|(name, _)| name.clone()).collect();
+    let key_names: Vec<String> = first.keys.iter().map(|(name, _)| name.clone()).collect();
     let key = |item: &Item| {
-        let attributes = names.iter();
+        let attributes = key_names.iter();
         let attributes =
             attributes.filter_map(|name| Some((name.clone(), item.get(name)?.clone())));
         let mut text = Vec::new();

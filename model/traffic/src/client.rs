@@ -13,8 +13,8 @@ use crate::rng::SeededRng;
 use crate::step::{Call, Pause, Step};
 use crate::table::TableShape;
 
-/// How long a burst of calls may start before the instant that it targets: a whole second, or the end of the interval
-/// in which a backup may read its items.
+/// A burst of calls starts up to this long before the instant that it targets: a whole second, or the end of the
+/// interval in which a backup may read its items.
 const BURST_LEAD_US_MAX: u64 = 30_000;
 
 /// The endless stream of one client: calls and pauses.
@@ -27,13 +27,14 @@ pub struct Client {
     /// The key values of each table.
     pub(crate) key_values: Arc<[KeyValues]>,
     table_names: Vec<String>,
+    /// The id of this client.
     number: u32,
     /// The number of calls so far.
     calls: u64,
     /// The number of calls left in the current burst, which has no pauses.
     burst_calls_left: u64,
     last_step_was_pause: bool,
-    /// The last value that this client wrote, by table and key.
+    /// The last value that this client wrote, by table index and key number.
     written: BTreeMap<(usize, u32), String>,
     /// A transaction to repeat with the same token.
     pending_repeat: Option<Request>,
@@ -46,7 +47,7 @@ pub(crate) struct TableRef<'a> {
     pub index: usize,
     /// Its name.
     pub name: &'a str,
-    /// Its shape.
+    /// Its key types, indexes and number of keys.
     pub shape: &'a TableShape,
     pub key_values: &'a KeyValues,
 }
@@ -103,8 +104,8 @@ impl Client {
         // Moved out temporarily, because `work` borrows the client mutably.
         let table_names = std::mem::take(&mut self.table_names);
         let tables = std::mem::take(&mut self.profile.tables);
-        let (all_keys, ordinary_keys) = (self.key_values.clone(), KeyValues::default());
-        let key_values = all_keys.get(index).unwrap_or(&ordinary_keys);
+        let (key_values_by_table, ordinary_keys) = (self.key_values.clone(), KeyValues::default());
+        let key_values = key_values_by_table.get(index).unwrap_or(&ordinary_keys);
         let result = table_names
             .get(index)
             .zip(tables.get(index))
@@ -136,7 +137,7 @@ impl Client {
         self.profile.popularity.draw(&mut self.rng, shape.keys)
     }
 
-    fn call(&mut self) -> Option<Step> {
+    fn next_call(&mut self) -> Option<Step> {
         let call = |family, request| Some(Step::Call(Box::new(Call { family, request })));
         if let Some(request) = self.pending_repeat.take() {
             return call(Family::TransactWrite, request);
@@ -151,7 +152,7 @@ impl Client {
         call(family, request)
     }
 
-    fn pause(&mut self) -> Pause {
+    fn next_pause(&mut self) -> Pause {
         let pace = self.profile.pace;
         if self.rng.chance(pace.quiet_per_mille) {
             let us = self.rng.between(pace.quiet_us_max / 2, pace.quiet_us_max);
@@ -177,9 +178,9 @@ impl Iterator for Client {
     fn next(&mut self) -> Option<Step> {
         self.last_step_was_pause = !self.last_step_was_pause && self.burst_calls_left == 0;
         if self.last_step_was_pause {
-            return Some(Step::Pause(self.pause()));
+            return Some(Step::Pause(self.next_pause()));
         }
         self.burst_calls_left = self.burst_calls_left.saturating_sub(1);
-        self.call()
+        self.next_call()
     }
 }

@@ -4,7 +4,8 @@
 //! overwrites, deletes and adds items. The dataset records which writes the service acknowledged, so its [`Contents`] can be
 //! computed again at any time from a few bytes of JSON.
 //!
-//! Each write states its own result. No expression is evaluated here, so the expected items share no logic with the model.
+//! Each write carries the item that it should leave. No expression is evaluated here, so the expected items share no
+//! logic with the reference model of DynamoDB.
 
 mod cache;
 mod contents;
@@ -24,7 +25,7 @@ pub use cache::ContentsCache;
 pub use contents::Contents;
 pub use operations::{Effect, Expected, Write};
 pub use schema::{Index, Key, Scalar, Schema};
-pub use values::hard_attributes;
+pub use values::edge_case_attributes_json;
 
 /// The class of edge cases that a dataset covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,7 +51,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// The data in a few words, for the title of a case.
+    /// A short description of the data, for the title of a test case.
     pub fn description(self) -> &'static str {
         match self {
             Self::Numbers => "numbers of the whole range",
@@ -64,7 +65,7 @@ impl Kind {
         }
     }
 
-    /// The default and the limit of `count`.
+    /// The default and the maximum of a dataset's `count`, in that order.
     fn count_bounds(self) -> (usize, usize) {
         match self {
             Self::Numbers | Self::Text | Self::Bytes | Self::Documents => (12, 100_000),
@@ -96,11 +97,13 @@ pub struct Dataset {
     rounds: Vec<Round>,
 }
 
+/// One completed round of writes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Round {
     activity: Activity,
-    /// The positions, among the round's effects, of those whose write was unexpectedly accepted or rejected.
+    /// Indexes into the round's [`Effect`]s, counted across all its writes: those whose write was unexpectedly accepted
+    /// or rejected.
     deviations: BTreeSet<usize>,
 }
 
@@ -109,7 +112,7 @@ struct Round {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Activity {
-    /// Loads the table, or changes it if it is loaded.
+    /// Puts the initial items in the first such round. Later ones overwrite, delete and add items.
     Write,
     /// Puts items that expire at this epoch second, beside similar ones that must stay.
     PutExpiring(u64),
@@ -149,7 +152,7 @@ impl Dataset {
         Self { flat: true, ..self }
     }
 
-    /// Datasets with fewer items or a plainer table, the smallest first.
+    /// Candidates for shrinking: datasets with fewer items or a simpler schema, the smallest first.
     pub(crate) fn simplifications(&self) -> Vec<Self> {
         let smallest = if self.flat {
             Self::new(Kind::Many, 0).with_count(1).flattened()
@@ -183,7 +186,7 @@ impl Dataset {
             .map_or_else(|| Schema::for_kind(self.kind), Schema::random)
     }
 
-    /// The same kind of data from another seed.
+    /// The same dataset with its seed incremented.
     #[must_use]
     pub fn with_next_seed(&self) -> Self {
         Self {
@@ -226,7 +229,7 @@ impl Dataset {
     }
 
     /// Whether this is `earlier` after zero or more further rounds.
-    fn continues(&self, earlier: &Self) -> bool {
+    fn is_continuation_of(&self, earlier: &Self) -> bool {
         let Self {
             kind,
             seed,
@@ -242,7 +245,7 @@ impl Dataset {
 
     /// The writes of the next round. `contents` supplies the current items, and is called only if they are needed.
     fn writes_after(&self, contents: impl FnOnce() -> Contents, activity: Activity) -> Vec<Write> {
-        // Only random writes depend on the items before them.
+        // Only the writes of a mixed dataset depend on the current items.
         let before = if self.kind == Kind::Mixed {
             contents()
         } else {
@@ -257,8 +260,8 @@ impl Dataset {
         )
     }
 
-    /// The dataset after the next round. `deviations` holds the positions, among the round's effects, of those whose
-    /// write did not get the [`Expected`] response.
+    /// The dataset after the next round. `deviations` holds indexes into the round's [`Effect`]s, counted across all
+    /// its writes: those whose write did not get the [`Expected`] response.
     #[must_use]
     pub fn after(&self, activity: Activity, deviations: BTreeSet<usize>) -> Self {
         let mut next = self.clone();

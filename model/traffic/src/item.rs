@@ -3,7 +3,7 @@
 use lookback_protocol::wire::{WireItem, WireValue};
 
 use crate::client::TableRef;
-use crate::dataset::hard_attributes;
+use crate::dataset::edge_case_attributes_json;
 use crate::profile::{Sizes, Values};
 use crate::rng::SeededRng;
 
@@ -21,13 +21,13 @@ const PAD: &str = "pad";
 /// How many items in a thousand carry edge-case attributes.
 const EDGE_CASE_PER_MILLE: u32 = 400;
 /// The number of distinct values of [`GROUP`].
-const GROUPS: u64 = 4;
+const GROUP_COUNT: u64 = 4;
 /// The number of values that several writes share.
 const SHARED_VALUE_COUNT: u64 = 3;
 
-/// The value of a write: `unique_value`, or sometimes one that several writes share.
-pub(crate) fn value(rng: &mut SeededRng, values: Values, unique_value: &str) -> String {
-    if rng.chance(values.repeated_per_mille) {
+/// What a write stores in [`VALUE`]: `unique_value`, or sometimes a value that several writes share.
+pub(crate) fn value(rng: &mut SeededRng, frequencies: Values, unique_value: &str) -> String {
+    if rng.chance(frequencies.repeated_per_mille) {
         format!("again-{}", rng.below(SHARED_VALUE_COUNT))
     } else {
         unique_value.to_owned()
@@ -36,7 +36,9 @@ pub(crate) fn value(rng: &mut SeededRng, values: Values, unique_value: &str) -> 
 
 /// A random value of [`GROUP`].
 pub(crate) fn group(rng: &mut SeededRng, table: TableRef<'_>) -> WireValue {
-    table.key_values.global_index_key(rng.below(GROUPS) as u32)
+    table
+        .key_values
+        .global_index_key(rng.below(GROUP_COUNT) as u32)
 }
 
 /// A random value of [`ORDER`].
@@ -44,7 +46,7 @@ pub(crate) fn order(rng: &mut SeededRng, table: TableRef<'_>) -> WireValue {
     table.key_values.local_index_key(rng.below(100) as u32)
 }
 
-/// A whole item with this key and value.
+/// A whole item with the key number `key`, `value` in [`VALUE`], and random other attributes.
 pub(crate) fn item(
     rng: &mut SeededRng,
     sizes: Sizes,
@@ -64,9 +66,9 @@ pub(crate) fn item(
     if rng.chance(700) {
         item.insert(ORDER.to_owned(), order(rng, table));
     }
-    let pad = rng.between(u64::from(sizes.bytes_min), u64::from(sizes.bytes_max));
-    if pad > 0 {
-        item.insert(PAD.to_owned(), WireValue::S("x".repeat(pad as usize)));
+    let pad_bytes = rng.between(u64::from(sizes.bytes_min), u64::from(sizes.bytes_max));
+    if pad_bytes > 0 {
+        item.insert(PAD.to_owned(), WireValue::S("x".repeat(pad_bytes as usize)));
     }
     item
 }
@@ -74,7 +76,7 @@ pub(crate) fn item(
 /// Adds, to some items, attributes that faulty storage tends to alter.
 pub(crate) fn add_edge_case_attributes(rng: &mut SeededRng, item: &mut WireItem) {
     if rng.chance(EDGE_CASE_PER_MILLE) {
-        let edge_cases = serde_json::Value::Object(hard_attributes(rng.below(u64::MAX)));
+        let edge_cases = serde_json::Value::Object(edge_case_attributes_json(rng.below(u64::MAX)));
         for (name, value) in serde_json::from_value::<WireItem>(edge_cases).unwrap_or_default() {
             item.insert(name, value);
         }

@@ -1,4 +1,4 @@
-//! Maps key numbers to attribute values: ordinary ones, or edge cases from the dataset.
+//! Maps key numbers to attribute values: ordinary ones, or edge cases from `dataset::values`.
 
 use lookback_protocol::wire::{WireItem, WireValue};
 
@@ -6,9 +6,10 @@ use crate::dataset::values;
 use crate::rng::SeededRng;
 use crate::table::{HASH, KeyType, RANGE, TableShape};
 
-/// Values that collide under a careless encoding are neighbours in the dataset, so they are drawn in runs of this length.
+/// Values that collide under a careless encoding are adjacent in the lists of edge cases. To keep them together, the
+/// lists are shuffled in runs of this length.
 const RUN_LENGTH: usize = 4;
-/// Added to ordinary key numbers once the edge cases run out, because small numbers would collide with those.
+/// Added to ordinary key numbers once the edge cases run out, because some edge cases are small numbers.
 const ORDINARY_KEY_OFFSET: u32 = 70_000_000;
 
 /// The edge-case values of one table's key attributes. The default has none, and gives ordinary keys.
@@ -16,7 +17,9 @@ const ORDINARY_KEY_OFFSET: u32 = 70_000_000;
 pub(crate) struct KeyValues {
     hash: Vec<WireValue>,
     range: Vec<WireValue>,
+    /// For the partition key of the global index.
     group: Vec<WireValue>,
+    /// For the sort key of the local index.
     order: Vec<WireValue>,
 }
 
@@ -38,10 +41,13 @@ impl KeyValues {
         let per_hash = shape.range.map_or(1, |_| shape.per_hash.max(1));
         let mut key = WireItem::from([(
             HASH.to_owned(),
-            nth(&self.hash, shape.hash, number / per_hash),
+            nth_key_value(&self.hash, shape.hash, number / per_hash),
         )]);
         if let Some(kind) = shape.range {
-            key.insert(RANGE.to_owned(), nth(&self.range, kind, number % per_hash));
+            key.insert(
+                RANGE.to_owned(),
+                nth_key_value(&self.range, kind, number % per_hash),
+            );
         }
         key
     }
@@ -54,12 +60,12 @@ impl KeyValues {
 
     /// A sort key of the local index.
     pub fn local_index_key(&self, number: u32) -> WireValue {
-        nth(&self.order, KeyType::N, number)
+        nth_key_value(&self.order, KeyType::N, number)
     }
 }
 
 /// The edge-case value with this number, or an ordinary value once those run out.
-fn nth(edge_cases: &[WireValue], kind: KeyType, number: u32) -> WireValue {
+fn nth_key_value(edge_cases: &[WireValue], kind: KeyType, number: u32) -> WireValue {
     if let Some(value) = edge_cases.get(number as usize) {
         return value.clone();
     }

@@ -12,35 +12,40 @@ pub enum Popularity {
     Uniform,
     /// The n-th key is used 1/n times as often as the first.
     Zipf,
-    /// One key takes this share, the others share the rest.
+    /// One key gets an extra share of the accesses. The rest are uniform over all keys.
     Hot {
-        /// The share, in thousandths.
+        /// The hot key's extra share, in thousandths.
         per_mille: u32,
     },
 }
 
 impl Popularity {
-    /// The number of a key, below `keys`.
-    pub(crate) fn draw(self, rng: &mut SeededRng, keys: u32) -> u32 {
-        let any = |rng: &mut SeededRng| rng.below(u64::from(keys)) as u32;
+    /// Picks a random key number in `0..key_count`.
+    pub(crate) fn draw(self, rng: &mut SeededRng, key_count: u32) -> u32 {
+        let uniform_key = |rng: &mut SeededRng| rng.below(u64::from(key_count)) as u32;
         match self {
-            Self::Uniform => any(rng),
+            Self::Uniform => uniform_key(rng),
             // Integers only: floating-point rounding could make streams differ between machines.
             Self::Zipf => {
-                let weights = (1..=u64::from(keys)).map(|rank| 1_000_000 / rank);
+                let weights = (1..=u64::from(key_count)).map(|rank| 1_000_000 / rank);
                 rng.weighted(weights).unwrap_or(0) as u32
             }
             Self::Hot { per_mille } if rng.chance(per_mille) => 0,
-            Self::Hot { .. } => any(rng),
+            Self::Hot { .. } => uniform_key(rng),
         }
     }
 
-    /// Up to `wanted` different keys.
-    pub(crate) fn distinct_keys(self, rng: &mut SeededRng, keys: u32, wanted: u64) -> Vec<u32> {
+    /// Picks up to `wanted` different key numbers in `0..key_count`.
+    pub(crate) fn distinct_keys(
+        self,
+        rng: &mut SeededRng,
+        key_count: u32,
+        wanted: u64,
+    ) -> Vec<u32> {
         let mut chosen: Vec<u32> = Vec::new();
         // Bounded, because a hot key may be drawn many times.
         for _ in 0..wanted.saturating_mul(4) {
-            let key = self.draw(rng, keys);
+            let key = self.draw(rng, key_count);
             if !chosen.contains(&key) {
                 chosen.push(key);
             }
@@ -84,7 +89,7 @@ mod tests {
     #[test]
     fn a_hot_key_takes_its_share() {
         let counts = draw_histogram(Popularity::Hot { per_mille: 700 });
-        // Its share, and a tenth of the rest.
+        // The hot key gets its 70% and a tenth of the remaining 30%.
         assert!((7_100..7_500).contains(&counts[0]), "{counts:?}");
     }
 

@@ -8,7 +8,7 @@
 //! [`Profile::drawn`] implements swarm testing: each seed disables some families of operations and boosts others, which
 //! finds defects that a balanced mix hides. Requests never depend on responses.
 //!
-//! Most written values identify their write (`c3-17` is call 17 of client 3), so the checker can trace what it reads.
+//! Most written values identify their write (`c3-17` is call 17 of client 3), so a read can be traced to its write.
 //! A profile can add the harder cases: counters, repeated values and deletions.
 //!
 //! The crate uses no clock, I/O or threads. Its generator is PCG, from a crate whose algorithm never changes.
@@ -56,16 +56,17 @@ pub use crate::compat::{Deed, DeedKind, Deeds};
 pub struct Traffic {
     seed: u64,
     profile: Profile,
-    names: Vec<String>,
+    table_names: Vec<String>,
     /// Whether items carry edge-case attributes.
     has_edge_case_values: bool,
+    /// The edge-case key values of each table. Empty if keys are ordinary.
     key_values: Arc<[KeyValues]>,
 }
 
 impl Traffic {
-    /// Load of this profile. Tables are called `<prefix>-<number>-<shape>`.
+    /// Creates the load that `profile` describes. Tables are called `<prefix>-<number>-<shape>`.
     pub fn new(seed: u64, profile: &Profile, prefix: &str) -> Self {
-        let names = profile
+        let table_names = profile
             .tables
             .iter()
             .enumerate()
@@ -74,7 +75,7 @@ impl Traffic {
         Self {
             seed,
             profile: profile.clone(),
-            names,
+            table_names,
             has_edge_case_values: false,
             key_values: Arc::default(),
         }
@@ -109,18 +110,18 @@ impl Traffic {
 
     /// The names of the tables, in the order of the profile.
     pub fn names(&self) -> &[String] {
-        &self.names
+        &self.table_names
     }
 
     /// The CreateTable request of each table.
     pub fn tables(&self) -> Vec<Request> {
-        let shapes = self.profile.tables.iter().zip(&self.names);
+        let shapes = self.profile.tables.iter().zip(&self.table_names);
         shapes.map(|(shape, name)| shape.create(name)).collect()
     }
 
     /// The endless stream of one client. Clients are independent, but use the same keys.
     pub fn client(&self, number: u32) -> Client {
-        let mut client = Client::new(self.seed, &self.profile, &self.names, number);
+        let mut client = Client::new(self.seed, &self.profile, &self.table_names, number);
         client.edge_case_rng = self
             .has_edge_case_values
             .then(|| rng::SeededRng::new(!self.seed, u64::from(number)));

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::rng::SeededRng;
 
-/// A family of operations that is switched on and off as a whole.
+/// A kind of item request. Each has its own weight in a [`Mix`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Family {
@@ -36,7 +36,7 @@ pub enum Family {
     BatchWrite,
     /// BatchGetItem.
     BatchGet,
-    /// TransactWriteItems with a token.
+    /// TransactWriteItems with a ClientRequestToken.
     TransactWrite,
     /// TransactGetItems.
     TransactGet,
@@ -62,7 +62,7 @@ impl Family {
         Self::TransactGet,
     ];
 
-    /// Whether it unconditionally writes values that identify their write.
+    /// Whether these requests unconditionally write unique values, which let a read be traced to its write.
     pub fn writes_values(self) -> bool {
         matches!(
             self,
@@ -70,7 +70,7 @@ impl Family {
         )
     }
 
-    /// Whether it reads with strong consistency, item by item.
+    /// Whether these requests are reads that can be strongly consistent for each item.
     pub fn reads(self) -> bool {
         matches!(
             self,
@@ -109,6 +109,7 @@ impl Mix {
         self.0.get(&family).copied().unwrap_or(0)
     }
 
+    /// Picks a family in proportion to its weight. `None` if all weights are 0.
     pub(crate) fn draw(&self, rng: &mut SeededRng) -> Option<Family> {
         let index = rng.weighted(self.0.values().map(|weight| u64::from(*weight)))?;
         self.0.keys().nth(index).copied()

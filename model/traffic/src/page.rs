@@ -24,7 +24,7 @@ pub fn next_page(request: &Request, last_evaluated_key: WireItem) -> Option<Requ
     }
 }
 
-/// Tracks the cursors of one paginated read, to detect one that never ends.
+/// Tracks the cursors of one paginated read, to detect a read that never ends.
 #[derive(Clone, Debug)]
 pub struct Cursors {
     seen_cursors: BTreeSet<String>,
@@ -37,7 +37,7 @@ pub struct Cursors {
 pub enum Endless {
     /// A cursor was repeated.
     Repeated,
-    /// The number of pages exceeded this limit.
+    /// The read has more pages than this limit.
     Beyond(usize),
 }
 
@@ -59,10 +59,11 @@ impl Cursors {
         }
     }
 
-    /// Checks a page's cursor and returns it. `None` after the last page.
+    /// Records a page's cursor (such as LastEvaluatedKey) and returns it for the next request. `None` after the last
+    /// page.
     ///
     /// # Errors
-    /// The read does not end.
+    /// The cursor repeats an earlier one, or the page limit is reached.
     pub fn follow(&mut self, cursor: Option<&Value>) -> Result<Option<Value>, Endless> {
         let Some(cursor) = cursor.filter(|cursor| !cursor.is_null()) else {
             return Ok(None);

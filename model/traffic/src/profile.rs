@@ -19,7 +19,7 @@ pub struct Profile {
     pub sizes: Sizes,
     /// The frequencies of item operations.
     pub mix: Mix,
-    /// The frequencies of special writes.
+    /// How often writes reuse a value, repeat a transaction or use legacy parameters.
     pub values: Values,
     /// The timing of each client's calls.
     pub pace: Pace,
@@ -39,7 +39,7 @@ pub struct Sizes {
     pub bytes_max: u32,
 }
 
-/// The frequencies of special writes.
+/// How often writes reuse a value, repeat a transaction or use legacy parameters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Values {
@@ -59,7 +59,7 @@ pub struct Values {
 pub struct Pace {
     /// The minimum and maximum pause between two calls, in microseconds.
     pub pause_us: (u64, u64),
-    /// How many pauses in a thousand end in a burst.
+    /// How many pauses in a thousand are followed by a burst: several calls without pauses.
     pub burst_per_mille: u32,
     /// The maximum number of calls in a burst.
     pub burst_calls_max: u32,
@@ -70,22 +70,22 @@ pub struct Pace {
 }
 
 impl Profile {
-    /// The balanced mix and every admin operation, on three tables with different schemas.
+    /// A fixed profile: [`Mix::balanced`] and every admin operation, on three tables with different schemas.
     pub fn steady() -> Self {
-        let ranged = TableShape {
+        let with_sort_key = TableShape {
             range: Some(KeyType::N),
             per_hash: 8,
             local_index: Some(Projected::All),
             global_index: Some(Projected::All),
             ..TableShape::hash_only(24)
         };
-        let grouped = TableShape {
+        let with_global_index = TableShape {
             hash: KeyType::N,
             global_index: Some(Projected::KeysOnly),
             ..TableShape::hash_only(16)
         };
         Self {
-            tables: vec![TableShape::hash_only(32), ranged, grouped],
+            tables: vec![TableShape::hash_only(32), with_sort_key, with_global_index],
             popularity: Popularity::Zipf,
             sizes: Sizes {
                 bytes_min: 0,

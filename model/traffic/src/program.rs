@@ -51,7 +51,7 @@ pub struct Program {
 /// One call of a program.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ProgramStep {
-    /// The wait before the call, in seconds. Used only with movable clocks.
+    /// The wait before the call, in seconds. Used only if the test can advance the services' clocks.
     #[serde(default)]
     pub gap_s: u32,
     /// The operation's name.
@@ -78,9 +78,11 @@ pub enum Reading {
     /// The complete answer.
     #[default]
     Whole,
-    /// All pages of all segments, because page boundaries depend on an unspecified order.
+    /// The combined results of all pages and Scan segments. Single pages may differ, because the order of the items is
+    /// unspecified.
     Pages,
-    /// Only whether it is accepted, because the page starts in the middle of an unspecified order.
+    /// Only whether the request is accepted. It has an ExclusiveStartKey or is corrupted, and the order of the items
+    /// is unspecified, so correct services may return different items.
     Outcome,
 }
 

@@ -4,12 +4,13 @@ use serde_json::{Value, json};
 
 use crate::world::{World, capacity, global_index, merged, validation_error};
 
-fn units(read: i64, write: i64) -> Value {
+fn warm_units(read: i64, write: i64) -> Value {
     json!({"ReadUnitsPerSecond": read, "WriteUnitsPerSecond": write})
 }
 
+/// The WarmThroughput member of a table or index description.
 fn warm_description(read: i64, write: i64, status: &str) -> Value {
-    merged(units(read, write), json!({"Status": status}))
+    merged(warm_units(read, write), json!({"Status": status}))
 }
 
 fn create_table_input(parameters: Value) -> Value {
@@ -81,13 +82,13 @@ fn a_value_set_by_create_table_is_reported_at_once() {
 #[test]
 fn create_table_rejects_a_value_below_the_default() {
     let mut aws = World::exact();
-    let too_low = |table: Value, read: i64, write: i64| {
-        merged(table, json!({"WarmThroughput": units(read, write)}))
+    let with_warm_units = |table: Value, read: i64, write: i64| {
+        merged(table, json!({"WarmThroughput": warm_units(read, write)}))
     };
     let errors = [
-        too_low(on_demand_table_input(), 11_999, 4_000),
-        too_low(provisioned_table_input(10, 10), 5, 5),
-        too_low(provisioned_table_input(10, 10), 10, 9),
+        with_warm_units(on_demand_table_input(), 11_999, 4_000),
+        with_warm_units(provisioned_table_input(10, 10), 5, 5),
+        with_warm_units(provisioned_table_input(10, 10), 10, 9),
     ]
     .map(|input| aws.expect_error("CreateTable", input));
     let expected = [
@@ -145,7 +146,7 @@ fn an_increase_takes_effect_after_a_delay() {
     let mut aws = world_with_table(on_demand_table_input());
     let index = json!({"IndexName": "by-genre", "WarmThroughput": {"ReadUnitsPerSecond": 14_000}});
     let increase = json!({
-        "WarmThroughput": units(13_000, 5_000),
+        "WarmThroughput": warm_units(13_000, 5_000),
         "GlobalSecondaryIndexUpdates": [{"Update": index}],
     });
     let table = update(&mut aws, increase);
@@ -185,7 +186,7 @@ fn setting_write_units_keeps_read_units() {
 #[test]
 fn a_restored_table_derives_warm_throughput_from_its_capacity() {
     let mut aws = world_with_table(provisioned_table_input(3, 3));
-    update_and_settle(&mut aws, json!({"WarmThroughput": units(50, 50)}));
+    update_and_settle(&mut aws, json!({"WarmThroughput": warm_units(50, 50)}));
     let backup = aws.ok(
         "CreateBackup",
         json!({"TableName": "music", "BackupName": "before"}),

@@ -45,7 +45,7 @@ fn a_backup_after_its_table_was_deleted_and_made_again() {
     aws.table("music");
     aws.put("music", json!({"pk": "a", "v": 1}));
     aws.advance_s(6 * 3_600);
-    let old = aws.backup("music");
+    let old_table_backup = aws.backup("music");
     aws.delete_table("music");
     aws.ok(
         "CreateTable",
@@ -57,11 +57,16 @@ fn a_backup_after_its_table_was_deleted_and_made_again() {
     );
     aws.settle();
     aws.backup("music");
-    script.call(&mut aws, "DescribeBackup", json!({"BackupArn": old}));
+    script.call(
+        &mut aws,
+        "DescribeBackup",
+        json!({"BackupArn": old_table_backup}),
+    );
     script.call(&mut aws, "ListBackups", json!({"TableName": "music"}));
     assert_snapshot!(script.text());
 }
 
+/// ListBackups with a page limit, and for a table that never existed.
 #[test]
 fn pages_of_a_listing() {
     let (mut aws, mut script) = (World::exact(), Script::default());

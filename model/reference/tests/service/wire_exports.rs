@@ -59,6 +59,7 @@ fn the_lifecycle_of_an_export() {
 #[test]
 fn the_lifecycle_of_an_incremental_export() {
     let (mut script, mut aws) = (Script::default(), world_with_one_item());
+    // The exported period starts at the next whole second.
     let from_us = aws.now_us - aws.now_us % SECOND_US + SECOND_US;
     aws.now_us = from_us + HOUR_US;
     aws.put("music", json!({"pk": "b", "v": 1}));
@@ -106,6 +107,7 @@ fn the_lifecycle_of_an_import() {
     let body = script.call(&mut aws, "ImportTable", import_input(json!({})));
     let arn = text(&body["ImportTableDescription"]["ImportArn"]);
     script.expect_error(&mut aws, "DescribeTable", json!({"TableName": "music"}));
+    // The test stands in for S3: it tells the service that the source objects exist, then supplies their items.
     script.note("its source is found");
     aws.wait_for_due_import();
     aws.service.open_import(&arn);
@@ -117,6 +119,7 @@ fn the_lifecycle_of_an_import() {
         Err(invalid_line_error()),
     ];
     aws.service.import_items(&arn, items);
+    // 123 is the number of bytes read.
     aws.service.import_ended(&arn, Ok(123));
     aws.wait_for_status("music", "ACTIVE");
     script.call(&mut aws, "ListImports", json!({}));

@@ -12,8 +12,10 @@ fn indexed_item(pk: &str, v: i64, gpk: &str) -> Value {
     json!({"pk": pk, "v": v, "gpk": gpk})
 }
 
-/// Creates a provisioned table with a global index, three items and one day of recovery. After the returned instant it
-/// changes items and capacity.
+/// Creates a provisioned table with a global index, three items and a one-day recovery period, then changes its items
+/// and capacity. Returns the fixture and a restore point (in microseconds) before those changes.
+///
+/// The offsets from `START_US`, here and in the tests, follow the recorded scenario. Recovery is enabled at 60.7 s.
 fn set_up_recorded_scenario(script: &mut Script) -> (World, i64) {
     let mut aws = World::typical();
     aws.table_with(
@@ -77,7 +79,7 @@ fn record_index_count(aws: &mut World, script: &mut Script, table: &str, gpk: &s
 }
 
 /// Restores to a past instant and to the latest restorable time. In the notes, "the switch" is the point-in-time
-/// recovery setting, and "pinned" means that the latest restorable time is still the start of the window.
+/// recovery setting, and "pinned" means that the latest restorable time still equals the earliest one.
 #[test]
 fn the_recorded_restores_of_one_source_to_two_times() {
     let mut script = Script::default();

@@ -39,7 +39,7 @@ fn what_is_left_of_a_table_with_everything() {
     );
     aws.settle();
     let table = script.call(&mut aws, "DescribeTable", json!({"TableName": "again"}));
-    let table = text(&table["Table"]["TableArn"]);
+    let table_arn = text(&table["Table"]["TableArn"]);
     script.call(
         &mut aws,
         "DescribeTimeToLive",
@@ -53,7 +53,7 @@ fn what_is_left_of_a_table_with_everything() {
     script.call(
         &mut aws,
         "ListTagsOfResource",
-        json!({"ResourceArn": table}),
+        json!({"ResourceArn": table_arn}),
     );
     assert_snapshot!(script.text());
 }

@@ -48,24 +48,24 @@ fn a_table_that_is_updated() {
         table_input("music", indexed_table_parameters()),
     );
     aws.settle();
-    let raise = json!({"TableName": "music", "ProvisionedThroughput": capacity(9, 1)});
-    script.call(&mut aws, "UpdateTable", raise);
+    let change_capacity = json!({"TableName": "music", "ProvisionedThroughput": capacity(9, 1)});
+    script.call(&mut aws, "UpdateTable", change_capacity);
     aws.settle();
-    let switch = json!({"TableName": "music", "BillingMode": "PAY_PER_REQUEST"});
-    script.call(&mut aws, "UpdateTable", switch);
+    let switch_to_on_demand = json!({"TableName": "music", "BillingMode": "PAY_PER_REQUEST"});
+    script.call(&mut aws, "UpdateTable", switch_to_on_demand);
     aws.settle();
-    let index = json!({
+    let create_index = json!({
         "TableName": "music",
         "AttributeDefinitions": [{"AttributeName": "mood", "AttributeType": "S"}],
         "GlobalSecondaryIndexUpdates": [{"Create": global_index("by-mood", "mood", "KEYS_ONLY", None)}],
     });
-    script.call(&mut aws, "UpdateTable", index);
+    script.call(&mut aws, "UpdateTable", create_index);
     aws.settle();
-    let delete = json!({
+    let delete_index = json!({
         "TableName": "music",
         "GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": "by-genre"}}],
     });
-    script.call(&mut aws, "UpdateTable", delete);
+    script.call(&mut aws, "UpdateTable", delete_index);
     aws.settle();
     script.call(&mut aws, "DescribeTable", json!({"TableName": "music"}));
     assert_snapshot!(script.text());

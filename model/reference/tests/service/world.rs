@@ -115,7 +115,7 @@ impl World {
         let answer = self
             .service
             .answer(self.now_us, &self.caller, Some(&target), body);
-        // The check reads all data, so long tests run it only periodically.
+        // `check_invariants` reads all data, so long tests run it only periodically.
         self.calls += 1;
         if self.calls <= 64 || self.calls.is_multiple_of(32) {
             self.service.check_invariants().unwrap();
@@ -141,15 +141,15 @@ impl World {
             (400..500).contains(&status),
             "{operation} {input}: {status} {body}"
         );
-        let name = body["__type"].as_str().unwrap();
+        let error_type = body["__type"].as_str().unwrap();
         let message = body.get("message").or(body.get("Message"));
         Err(error_response(
-            name.split_once('#').unwrap().1,
+            error_type.split_once('#').unwrap().1,
             message.and_then(Value::as_str).unwrap_or_default(),
         ))
     }
 
-    /// The response to a call that must succeed.
+    /// Makes a call that must succeed, and returns its response.
     pub fn ok(&mut self, operation: &str, input: Value) -> Value {
         match self.call(operation, input.clone()) {
             Ok(body) => body,
@@ -220,7 +220,8 @@ impl World {
         self.ok("DescribeTable", json!({"TableName": table}))["Table"].take()
     }
 
-    /// TableStatus, or `gone`. Falls back to ListTables because DescribeTable may miss a new table.
+    /// The TableStatus, or `gone` if the table does not exist. Falls back to ListTables because DescribeTable may miss
+    /// a new table.
     pub fn status(&mut self, table: &str) -> String {
         match self.call("DescribeTable", json!({"TableName": table})) {
             Ok(body) => body["Table"]["TableStatus"].as_str().unwrap().to_owned(),
@@ -255,7 +256,7 @@ impl World {
         assert_eq!(self.status(table), "gone");
     }
 
-    // --- items, as plain values: see `value`
+    // --- items, as plain JSON without type tags (see the `value` module)
 
     /// Calls PutItem with an item in plain JSON.
     pub fn put(&mut self, table: &str, item: Value) {
@@ -279,7 +280,7 @@ impl World {
         );
     }
 
-    /// All items, page by page.
+    /// All items of a table, from a consistent Scan of every page.
     pub fn items(&mut self, table: &str) -> Items {
         self.scan_all(table, json!({"TableName": table, "ConsistentRead": true}))
     }
@@ -289,6 +290,7 @@ impl World {
         self.scan_all(table, json!({"TableName": table, "IndexName": index}))
     }
 
+    /// Reads every page of the Scan request `scan`.
     fn scan_all(&mut self, table: &str, mut scan: Value) -> Items {
         let keys: Vec<String> = self.describe(table)["KeySchema"]
             .as_array()
@@ -305,7 +307,7 @@ impl World {
                 assert_eq!(
                     items.insert(key.join("/"), item),
                     None,
-                    "an item came twice"
+                    "the scan returned an item twice"
                 );
             }
             match page.get("LastEvaluatedKey") {
@@ -334,7 +336,7 @@ impl World {
         self.ok("DescribeBackup", json!({"BackupArn": arn}))["BackupDescription"].take()
     }
 
-    /// BackupStatus, or `gone`.
+    /// The BackupStatus, or `gone` if the backup does not exist.
     pub fn backup_status(&mut self, arn: &str) -> String {
         match self.call("DescribeBackup", json!({"BackupArn": arn})) {
             Ok(body) => text(&body["BackupDescription"]["BackupDetails"]["BackupStatus"]),

@@ -17,12 +17,12 @@ pub struct ContentsCache {
 }
 
 impl ContentsCache {
-    /// [`Dataset::contents`], continued from the latest kept version of the dataset.
+    /// Like [`Dataset::contents`], but replays only the rounds after the latest cached version of the dataset.
     pub fn contents(&mut self, dataset: &Dataset) -> Contents {
         let earlier = self
             .versions
             .iter()
-            .filter(|(version, _)| dataset.continues(version));
+            .filter(|(version, _)| dataset.is_continuation_of(version));
         let (first_round, mut contents) = earlier
             .max_by_key(|(version, _)| version.round_count())
             .map(|(version, contents)| (version.round_count(), contents.clone()))
@@ -34,7 +34,7 @@ impl ContentsCache {
         contents
     }
 
-    /// [`Dataset::next_writes`].
+    /// Like [`Dataset::next_writes`], but takes the current items from the cache.
     pub fn next_writes(&mut self, dataset: &Dataset, activity: Activity) -> Vec<Write> {
         dataset.writes_after(|| self.contents(dataset), activity)
     }

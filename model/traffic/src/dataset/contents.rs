@@ -46,7 +46,7 @@ impl Contents {
         self.entries.len()
     }
 
-    /// Drops the items that lack an attribute.
+    /// Keeps only the items that have the attribute `name`.
     pub fn retain_having(&mut self, name: &str) {
         self.entries
             .retain(|_, (_, item)| item.as_ref().is_some_and(|item| item.contains_key(name)));
@@ -73,7 +73,7 @@ impl Contents {
         let entries = self
             .entries
             .iter()
-            .filter(move |(_, (last, _))| *last >= round);
+            .filter(move |(_, (last_write_round, _))| *last_write_round >= round);
         entries.map(|(key, (_, item))| (key, item.as_deref()))
     }
 }

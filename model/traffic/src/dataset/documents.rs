@@ -9,9 +9,10 @@ use super::schema::{GROUP, RANK, VALUE};
 use super::{Key, Scalar, Schema, values};
 use crate::rng::SeededRng;
 
-/// More elements than the usual limits of 1,000 and 1,024.
-const WIDTH: usize = 1_030;
+/// The number of elements in a wide container: more than the usual limits of 1,000 and 1,024.
+const WIDE_ELEMENT_COUNT: usize = 1_030;
 
+/// Attribute names that a store, a serialiser or a language runtime might treat as its own.
 #[rustfmt::skip]
 const METADATA_NAMES: &[&str] = &[
     "Item", "Items", "Key", "Keys", "NewImage", "OldImage", "Metadata", "Record", "TableName", "PK", "sk", "id", "_id", "_rev", "key", "type",
@@ -19,6 +20,7 @@ const METADATA_NAMES: &[&str] = &[
     "timestamp", "_ts", "version", "_version", "deleted", "_deleted", "__deleted", "tombstone", "rowid", "aws:rep:deleting", "password",
 ];
 
+/// The initial items of a documents dataset: fixed edge cases, then `count` random items.
 pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, Item)> {
     let mut non_key_attributes = vec![Item::new()];
     for value in minimal_values() {
@@ -29,12 +31,12 @@ pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(
         non_key_attributes.push(attributes([(VALUE, value.clone())]));
         non_key_attributes.push(attributes([("map", nested), ("list", L(vec![value]))]));
     }
-    let shapes = deeply_nested_values()
+    let containers = deeply_nested_values()
         .chain(wide_containers())
         .chain(lookalikes());
-    non_key_attributes.extend(shapes.map(|value| attributes([(VALUE, value)])));
+    non_key_attributes.extend(containers.map(|value| attributes([(VALUE, value)])));
     non_key_attributes.push(
-        (0..WIDTH)
+        (0..WIDE_ELEMENT_COUNT)
             .map(|it| (format!("a{it:04}"), number(it)))
             .collect(),
     );
@@ -42,6 +44,7 @@ pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(
         ("a.b", number(1)),
         ("a", M(attributes([("b", number(2))]))),
     ]));
+    // Each is a prefix length and a last character. The first two names differ only after 255 bytes.
     let long_names = [(255, '1'), (255, '2'), (2_000, '1'), (32_999, '1')];
     non_key_attributes.push(
         long_names
@@ -63,7 +66,7 @@ pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(
     }
     // Items that differ only in their keys.
     non_key_attributes.extend(vec![attributes([(VALUE, text("twin"))]); 4]);
-    non_key_attributes.extend((0..count).map(|_| values::mixed_attributes(rng)));
+    non_key_attributes.extend((0..count).map(|_| values::edge_case_attributes(rng)));
 
     // Edge-case partition keys in a table without a sort key.
     let keys = values::texts()
@@ -72,15 +75,16 @@ pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(
     let items = keys
         .zip(non_key_attributes)
         .enumerate()
-        .map(|(position, (key, mut body))| {
+        .map(|(position, (key, mut item))| {
+            // A third of the items get index keys.
             if position % 3 == 1 {
-                body.insert(GROUP.to_owned(), text("documents"));
-                body.insert(
+                item.insert(GROUP.to_owned(), text("documents"));
+                item.insert(
                     RANK.to_owned(),
                     schema.ordinary_value(RANK, position % 5).value(),
                 );
             }
-            ((Scalar::S(key), None), body)
+            ((Scalar::S(key), None), item)
         });
     items.collect()
 }
@@ -107,6 +111,7 @@ fn minimal_values() -> Vec<AttributeValue> {
 /// Nested maps, nested lists, and both alternating, down to the nesting limit (ITEM-009).
 fn deeply_nested_values() -> impl Iterator<Item = AttributeValue> {
     let levels_max = NESTING_LEVELS_MAX;
+    // Each is `(levels, map_every)`: every `map_every`-th level is a map, and the others are lists.
     let shapes = [
         (levels_max, 1),
         (levels_max, 2),
@@ -123,13 +128,13 @@ fn deeply_nested_values() -> impl Iterator<Item = AttributeValue> {
 
 fn wide_containers() -> [AttributeValue; 5] {
     [
-        L((0..WIDTH).rev().map(number).collect()),
-        M((0..WIDTH)
+        L((0..WIDE_ELEMENT_COUNT).rev().map(number).collect()),
+        M((0..WIDE_ELEMENT_COUNT)
             .map(|it| (format!("{it:04}"), Bool(it % 2 == 0)))
             .collect()),
-        Ss((0..WIDTH).map(|it| it.to_string()).collect()),
-        Ns((0..WIDTH as u64).map(Number::from).collect()),
-        Bs((0..WIDTH as u16)
+        Ss((0..WIDE_ELEMENT_COUNT).map(|it| it.to_string()).collect()),
+        Ns((0..WIDE_ELEMENT_COUNT as u64).map(Number::from).collect()),
+        Bs((0..WIDE_ELEMENT_COUNT as u16)
             .map(|it| it.to_be_bytes().to_vec())
             .collect()),
     ]

@@ -21,10 +21,13 @@ pub(super) fn initial_items(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
     let rng = &mut SeededRng::new(dataset.seed, 0);
     let mut items = match dataset.kind {
         Kind::Numbers => {
-            let drawn = (0..count).map(|_| values::random_number(rng));
+            let random_values = (0..count).map(|_| values::random_number(rng));
             let mut items = items_for_scalars(
                 schema,
-                values::numbers().into_iter().chain(drawn).map(Scalar::N),
+                values::numbers()
+                    .into_iter()
+                    .chain(random_values)
+                    .map(Scalar::N),
             );
             // Concatenating the parts of either key gives "314".
             for (hash, range) in [(3_u64, 14_u64), (31, 4)] {
@@ -36,19 +39,25 @@ pub(super) fn initial_items(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
             items
         }
         Kind::Text => {
-            let drawn = (0..count).map(|_| random_text(rng, 40));
+            let random_values = (0..count).map(|_| random_text(rng, 40));
             let mut items = items_for_scalars(
                 schema,
-                values::texts().into_iter().chain(drawn).map(Scalar::S),
+                values::texts()
+                    .into_iter()
+                    .chain(random_values)
+                    .map(Scalar::S),
             );
             items.extend(confusable_keys(Scalar::S));
             items
         }
         Kind::Bytes => {
-            let drawn = (0..count).map(|position| random_bytes(rng, 50 + position % 50));
+            let random_values = (0..count).map(|position| random_bytes(rng, 50 + position % 50));
             let mut items = items_for_scalars(
                 schema,
-                values::bytes().into_iter().chain(drawn).map(Scalar::B),
+                values::bytes()
+                    .into_iter()
+                    .chain(random_values)
+                    .map(Scalar::B),
             );
             items.extend(confusable_keys(|text| Scalar::B(text.into_bytes())));
             items
@@ -74,7 +83,7 @@ pub(super) fn initial_items(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
     for last in 1..items.len() {
         items.swap(last, rng.below(last as u64 + 1) as usize);
     }
-    let complete = items.into_iter().filter_map(|(key, item)| {
+    let items_with_keys = items.into_iter().filter_map(|(key, item)| {
         let item = schema.with_key(&key, item);
         let item = if dataset.flat {
             flatten(schema, item)?
@@ -83,7 +92,7 @@ pub(super) fn initial_items(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
         };
         Some((key, Arc::new(item)))
     });
-    complete.collect()
+    items_with_keys.collect()
 }
 
 /// An item from pairs of names and values.
@@ -103,11 +112,13 @@ pub(super) fn text(value: &str) -> AttributeValue {
     S(value.to_owned())
 }
 
-/// Each value as a sort key, a partition key, an index key, an attribute, a name and an element of each container.
+/// Items that use each value as a sort key, a partition key, an index key, an attribute value, an attribute name
+/// and an element of a map, a list and a set.
 fn items_for_scalars(schema: &Schema, values: impl Iterator<Item = Scalar>) -> Vec<(Key, Item)> {
     let values: Vec<Scalar> = values.collect::<BTreeSet<_>>().into_iter().collect();
     let ordinary_value = |number: usize| schema.ordinary_value(schema.hash, 9_000_000 + number);
     let mut items = Vec::new();
+    // `mirrored` is the value at the same position from the other end, so the index sorts opposite to the table.
     for (value, mirrored) in values.iter().zip(values.iter().rev()) {
         let indexed = attributes([
             (GROUP, ordinary_value(0).value()),
@@ -120,28 +131,34 @@ fn items_for_scalars(schema: &Schema, values: impl Iterator<Item = Scalar>) -> V
             attributes([(VALUE, mirrored.value())]),
         ));
     }
-    for copy in 1..=3 {
+    // Three items hold the first 500 values: as top-level attributes, in a map and a set, and in a list.
+    for variant in 1..=3 {
         let name = |position: usize, value: &Scalar| match value {
             Scalar::S(text) => text.clone(),
             _ => format!("m{position}"),
         };
-        let named = values.iter().take(500).enumerate();
-        let named: Item = named
+        let values_by_name = values.iter().take(500).enumerate();
+        let values_by_name: Item = values_by_name
             .map(|(position, value)| (name(position, value), value.value()))
             .collect();
-        let body = match copy {
-            1 => named,
-            2 => attributes([("map", M(named)), ("set", set_of(&values))]),
+        let body = match variant {
+            1 => values_by_name,
+            2 => attributes([("map", M(values_by_name)), ("set", set_of(&values))]),
             _ => attributes([(
                 "list",
-                L(named.values().cloned().chain([set_of(&values)]).collect()),
+                L(values_by_name
+                    .values()
+                    .cloned()
+                    .chain([set_of(&values)])
+                    .collect()),
             )]),
         };
-        items.push(((ordinary_value(1), Some(ordinary_value(copy))), body));
+        items.push(((ordinary_value(1), Some(ordinary_value(variant))), body));
     }
     items
 }
 
+/// A set of the first 500 values, which all have the same type.
 fn set_of(values: &[Scalar]) -> AttributeValue {
     let (mut texts, mut numbers, mut binaries) =
         (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
@@ -166,10 +183,10 @@ fn confusable_keys(scalar: impl Fn(String) -> Scalar) -> Vec<(Key, Item)> {
         ("q".to_owned(), "p".to_owned()),
         ("p".to_owned(), "p".to_owned()),
     ];
-    let single = "#|:/,;.-_~$@+= \t\n\0\u{1}\u{1e}\u{1f}\\"
+    let single_characters = "#|:/,;.-_~$@+= \t\n\0\u{1}\u{1e}\u{1f}\\"
         .chars()
         .map(String::from);
-    for separator in single.chain(["", "::", "||", "##", "__"].map(String::from)) {
+    for separator in single_characters.chain(["", "::", "||", "##", "__"].map(String::from)) {
         pairs.push((format!("x{separator}y"), "z".to_owned()));
         pairs.push(("x".to_owned(), format!("y{separator}z")));
     }
@@ -193,7 +210,7 @@ fn confusable_keys(scalar: impl Fn(String) -> Scalar) -> Vec<(Key, Item)> {
 /// Items around the usual buffer sizes, then `count` items of nearly the largest size.
 fn large_items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, Item)> {
     let key = |position: usize| (Scalar::S(format!("large{position:04}")), None);
-    let overhead = item_size_bytes(&schema.key_item(&key(0))) + VALUE.len();
+    let key_and_name_bytes = item_size_bytes(&schema.key_item(&key(0))) + VALUE.len();
     let letters = |rng: &mut SeededRng, length: usize| {
         // A prime period: no block repeats at a buffer boundary.
         let period: String = (0..1_021)
@@ -207,7 +224,7 @@ fn large_items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, 
         letters(rng, 4_097),
         letters(rng, 65_536),
         L(vec![M(attributes([("nested", letters(rng, 70_000))]))]),
-        letters(rng, ITEM_SIZE_BYTES_MAX - overhead),
+        letters(rng, ITEM_SIZE_BYTES_MAX - key_and_name_bytes),
         // Characters of several bytes lie across every buffer boundary.
         S("é日😀".repeat(24_000)),
         S("😀é日".repeat(24_000)),
@@ -228,7 +245,7 @@ fn large_items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, 
     items.collect()
 }
 
-/// Small items. A quarter shares one partition, which exceeds a page of one megabyte.
+/// Small items. A quarter of them share one "hot" partition, which exceeds a page of one megabyte.
 fn many_items(rng: &mut SeededRng, count: usize) -> Vec<(Key, Item)> {
     let items = (0..count).map(|position| {
         let is_hot = position % 4 == 0;
@@ -237,6 +254,7 @@ fn many_items(rng: &mut SeededRng, count: usize) -> Vec<(Key, Item)> {
         } else {
             format!("p{}", position / 2)
         };
+        // 2,500 hot items with 44 repeats of 10 bytes each add up to more than a megabyte.
         let repeats = if is_hot && position < 10_000 { 44 } else { 1 };
         let value = format!("é{:08x}", rng.below(1 << 32)).repeat(repeats);
         let key = (
@@ -252,7 +270,7 @@ fn many_items(rng: &mut SeededRng, count: usize) -> Vec<(Key, Item)> {
 }
 
 /// Reduces an item to what CSV can represent: typed keys and text (IMPORT-033). RFC 4180 allows no control characters
-/// except line breaks.
+/// except line breaks. `None` if CSV cannot represent the item's primary key.
 fn flatten(schema: &Schema, mut item: Item) -> Option<Item> {
     item.retain(|name, value| {
         schema.is_key(name) || (name == VALUE && !matches!(value, L(_) | B(_)))
@@ -271,6 +289,7 @@ fn flatten(schema: &Schema, mut item: Item) -> Option<Item> {
 
 fn random_text(rng: &mut SeededRng, length: usize) -> String {
     let letters = (0..length).filter_map(|_| {
+        // The exclusive upper bounds of the code points that take 1, 2, 3 and 4 bytes in UTF-8.
         let end = rng.pick(0x80, &[0x800, 0x1_0000, 0x11_0000]);
         char::from_u32(rng.below(end) as u32)
     });
@@ -278,6 +297,6 @@ fn random_text(rng: &mut SeededRng, length: usize) -> String {
 }
 
 fn random_bytes(rng: &mut SeededRng, length: usize) -> Vec<u8> {
-    let words = std::iter::repeat_with(|| rng.below(u64::MAX).to_le_bytes());
-    words.flatten().take(length).collect()
+    let chunks = std::iter::repeat_with(|| rng.below(u64::MAX).to_le_bytes());
+    chunks.flatten().take(length).collect()
 }

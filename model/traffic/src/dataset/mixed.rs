@@ -1,4 +1,4 @@
-//! Random writes on a few keys, in a table with a random layout.
+//! Random writes on a few keys, in a table with random key attributes and indexes.
 
 mod update;
 
@@ -17,7 +17,7 @@ use crate::rng::SeededRng;
 /// The attributes that are written. Some are index keys or projected, and some look like paths or like each other.
 const ATTRIBUTE_NAMES: [&str; 9] = [GROUP, RANK, "n", "m", "l", "tags", "m.x", "Value", "é #"];
 /// The first key number of the items that are written only once.
-const WRITE_ONCE_KEYS: usize = 1_000;
+const WRITE_ONCE_KEYS_START: usize = 1_000;
 
 /// The writes of a round, given the items before it.
 pub(super) fn writes(dataset: &Dataset, before: &Contents, round: usize) -> Vec<Write> {
@@ -32,11 +32,12 @@ pub(super) fn writes(dataset: &Dataset, before: &Contents, round: usize) -> Vec<
         before,
         written: BTreeMap::new(),
         rng: SeededRng::new(dataset.seed, round as u64 + 1),
+        // Each round has its own range of stamps.
         last_stamp: round << 20,
     };
     // Each round leaves an item that no later write touches, so that no two versions of the table are equal.
     let mut writes = vec![Write::single(
-        generator.put(schema.ordinary_key(WRITE_ONCE_KEYS + round)),
+        generator.put(schema.ordinary_key(WRITE_ONCE_KEYS_START + round)),
     )];
     for _ in 0..dataset.count() {
         let write = generator.write(&keys);
@@ -74,18 +75,22 @@ struct Generator<'a> {
     written: BTreeMap<Key, Option<Arc<Item>>>,
     rng: SeededRng,
     /// The last number written to the attribute `stamp`. An update that must apply at most once writes the next number,
-    /// on the condition that the item does not have it yet.
+    /// on the condition that the item's `stamp` does not equal that number yet.
     last_stamp: usize,
 }
 
 impl Generator<'_> {
+    /// A random single-item write, transaction or batch on up to four of `keys`.
     fn write(&mut self, keys: &[Key]) -> Write {
         const ALWAYS_FALSE: &str = "attribute_exists(absent_attribute)";
         const ALWAYS_TRUE: &str = "attribute_not_exists(absent_attribute)";
-        let drawn = (0..self.rng.between(1, 4))
+        let picked_keys = (0..self.rng.between(1, 4))
             .filter_map(|_| keys.get(self.rng.below(keys.len() as u64) as usize));
         let mut distinct = BTreeSet::new();
-        let keys: Vec<Key> = drawn.filter(|key| distinct.insert(*key)).cloned().collect();
+        let keys: Vec<Key> = picked_keys
+            .filter(|key| distinct.insert(*key))
+            .cloned()
+            .collect();
         let write = match (self.rng.below(8), keys.first().cloned()) {
             (2.., Some(key)) => self.single_item_write(key, true),
             (1, _) => Write::transaction(
@@ -111,7 +116,7 @@ impl Generator<'_> {
         }
     }
 
-    /// A put, a delete or an update, either standalone or as part of a transaction.
+    /// A put, a delete or an update. `is_standalone` is false for an action of a transaction.
     fn single_item_write(&mut self, key: Key, is_standalone: bool) -> Write {
         let parameters = if is_standalone && self.rng.chance(300) {
             json!({ "ReturnValues": "ALL_OLD" })
@@ -140,6 +145,7 @@ impl Generator<'_> {
             .map_or_else(|| self.before.get(key), Option::as_deref)
     }
 
+    /// The effect of putting an item with random attributes.
     fn put(&mut self, key: Key) -> Effect {
         let mut body = Item::new();
         for name in ATTRIBUTE_NAMES.into_iter().chain([VALUE]) {

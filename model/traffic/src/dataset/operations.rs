@@ -11,7 +11,7 @@ use super::items::{attributes, number, text};
 use super::schema::{GROUP, RANK, VALUE};
 use super::{Key, Schema};
 
-/// A key and its item after a write; `None` deletes it.
+/// The outcome of a write for one key: the key, and its new item or `None` if the item is deleted.
 pub type Effect = (Key, Option<Arc<Item>>);
 
 /// How a correct service answers a write. Every write is safe to send twice.
@@ -35,7 +35,7 @@ impl Expected {
     }
 }
 
-/// One request that writes.
+/// One write request, with its expected response and effects.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Write {
@@ -43,10 +43,10 @@ pub struct Write {
     pub operation: &'static str,
     /// The correct answer.
     pub expected: Expected,
-    /// What it does if it is accepted.
+    /// The changes to items if the write is accepted.
     pub effects: Vec<Effect>,
-    /// For each effect, the request's further members: expressions and conditions.
-    members: Vec<Value>,
+    /// For each effect, a JSON object with extra request parameters, such as expressions and conditions.
+    parameters: Vec<Value>,
 }
 
 impl Write {
@@ -60,39 +60,40 @@ impl Write {
             operation: "BatchWriteItem",
             expected: Expected::Accepted,
             effects,
-            members: Vec::new(),
+            parameters: Vec::new(),
         }
     }
 
-    /// A write of one item, with further request `members` such as an update expression.
-    pub(super) fn with_parameters(effect: Effect, members: Value) -> Self {
+    /// A write of one item, with extra request `parameters` such as an update expression.
+    pub(super) fn with_parameters(effect: Effect, parameters: Value) -> Self {
         Self {
-            operation: operation_of(&effect, &members),
+            operation: operation_of(&effect, &parameters),
             expected: Expected::Accepted,
             effects: vec![effect],
-            members: vec![members],
+            parameters: vec![parameters],
         }
     }
 
-    pub(super) fn transaction(parts: impl IntoIterator<Item = Self>) -> Self {
-        let parts = parts
+    /// Combines single-item writes into one TransactWriteItems request.
+    pub(super) fn transaction(writes: impl IntoIterator<Item = Self>) -> Self {
+        let actions = writes
             .into_iter()
-            .flat_map(|part| part.effects.into_iter().zip(part.members));
-        let (effects, members) = parts.unzip();
+            .flat_map(|write| write.effects.into_iter().zip(write.parameters));
+        let (effects, parameters) = actions.unzip();
         Self {
             operation: "TransactWriteItems",
             expected: Expected::Accepted,
             effects,
-            members,
+            parameters,
         }
     }
 
     /// Whether a condition expression can be added: it has none, and no legacy parameter.
     pub(super) fn can_take_condition(&self) -> bool {
-        self.members.iter().all(|members| {
-            members
+        self.parameters.iter().all(|parameters| {
+            parameters
                 .get("ConditionExpression")
-                .or(members.get("AttributeUpdates"))
+                .or(parameters.get("AttributeUpdates"))
                 .is_none()
         })
     }
@@ -103,38 +104,39 @@ impl Write {
 
     /// The body of the request.
     pub fn body(&self, schema: &Schema, table: &str) -> Value {
-        let mut parts = self.effects.iter().enumerate().map(|(position, effect)| {
-            let members = self.members.get(position).unwrap_or(&Value::Null);
-            let operation = operation_of(effect, members);
-            let mut part = members.as_object().cloned().unwrap_or_default();
+        let mut actions = self.effects.iter().enumerate().map(|(position, effect)| {
+            let parameters = self.parameters.get(position).unwrap_or(&Value::Null);
+            let operation = operation_of(effect, parameters);
+            let mut action = parameters.as_object().cloned().unwrap_or_default();
             let (name, item) = match (operation, effect) {
                 ("PutItem", (_, Some(item))) => ("Item", AnswerItem(Arc::clone(item))),
                 (_, (key, _)) => ("Key", schema.key_item(key).into()),
             };
-            part.insert(name.to_owned(), json!(item));
+            action.insert(name.to_owned(), json!(item));
             if self.operation != "BatchWriteItem" {
-                part.insert("TableName".to_owned(), json!(table));
+                action.insert("TableName".to_owned(), json!(table));
             }
-            (operation.trim_end_matches("Item"), Value::Object(part))
+            (operation.trim_end_matches("Item"), Value::Object(action))
         });
         // `json!` would copy the items at each level.
         let wrap = |name: &str, value: Value| Value::from_iter([(name, value)]);
         match self.operation {
             "BatchWriteItem" => {
-                let requests = parts.map(|(verb, part)| wrap(&format!("{verb}Request"), part));
+                let requests =
+                    actions.map(|(verb, action)| wrap(&format!("{verb}Request"), action));
                 wrap("RequestItems", wrap(table, requests.collect()))
             }
             "TransactWriteItems" => wrap(
                 "TransactItems",
-                parts.map(|(verb, part)| wrap(verb, part)).collect(),
+                actions.map(|(verb, action)| wrap(verb, action)).collect(),
             ),
-            _ => parts.next().map(|(_, part)| part).unwrap_or_default(),
+            _ => actions.next().map(|(_, action)| action).unwrap_or_default(),
         }
     }
 }
 
-fn operation_of((_, item): &Effect, members: &Value) -> &'static str {
-    let has = |name| members.get(name).is_some();
+fn operation_of((_, item): &Effect, parameters: &Value) -> &'static str {
+    let has = |name| parameters.get(name).is_some();
     match item {
         _ if has("UpdateExpression") || has("AttributeUpdates") => "UpdateItem",
         Some(_) => "PutItem",
@@ -145,7 +147,7 @@ fn operation_of((_, item): &Effect, members: &Value) -> &'static str {
 /// The number of existing items that are set aside for one round's operations to change.
 pub(super) const STARTING_ITEM_COUNT: usize = 36;
 
-/// An item for an operation to change. It has a suitable attribute for each update action.
+/// The state of an item before one of the [`Operations`] changes it. It has a suitable attribute for each update action.
 pub(super) fn starting_item(schema: &Schema, key: &Key) -> Item {
     let body = attributes([
         (GROUP, schema.ordinary_value(GROUP, 1).value()),
@@ -166,13 +168,15 @@ fn tags(list: &[&str]) -> AttributeValue {
 /// Builds writes that each have a key of their own, so that no later write hides a lost one.
 pub(super) struct Operations<'a> {
     schema: &'a Schema,
+    /// The key number of the next existing item to change.
     next_existing: usize,
+    /// The next key number that has no item.
     next_unused: usize,
 }
 
 impl<'a> Operations<'a> {
-    /// The [`STARTING_ITEM_COUNT`] key numbers from `first` on belong to existing items. The same number after them are
-    /// unused.
+    /// The [`STARTING_ITEM_COUNT`] key numbers from `first` on belong to existing items. Equally many key numbers after
+    /// them have no item yet.
     pub fn new(schema: &'a Schema, first: usize) -> Self {
         Self {
             schema,
@@ -187,9 +191,10 @@ impl<'a> Operations<'a> {
             with_condition(write, condition).expecting(Expected::AcceptedOnce)
         };
         let new_rank = self.schema.ordinary_value(RANK, 2).value();
-        let one = || L(vec![number(1)]);
-        let legacy =
+        let list_of_one = || L(vec![number(1)]);
+        let legacy_update =
             json!({ "AttributeUpdates": { "n": { "Action": "PUT", "Value": number(7) } } });
+        // An item that is put and deleted within the same round.
         let transient_put = self.insert(edge_case_value);
         let transient_deletes = transient_put
             .effects
@@ -214,7 +219,7 @@ impl<'a> Operations<'a> {
                 Some(M(attributes([("x", edge_case_value.clone())]))),
             ),
             self.update("REMOVE #a.x", "m", None, Some(M(Item::new()))),
-            self.update("REMOVE #a[1]", "l", None, Some(one())),
+            self.update("REMOVE #a[1]", "l", None, Some(list_of_one())),
             self.update(
                 "SET #a = if_not_exists(#a, :v)",
                 "added",
@@ -246,14 +251,14 @@ impl<'a> Operations<'a> {
                 self.update(
                     "SET #a = list_append(#a, :v)",
                     "l",
-                    Some(one()),
+                    Some(list_of_one()),
                     Some(L(vec![number(1), number(2), number(1)])),
                 ),
                 "attribute_not_exists(#a[2])",
             ),
             accepted_once(self.replace(edge_case_value), "attribute_exists(n)"),
             accepted_once(self.delete(), "attribute_exists(n)"),
-            Write::with_parameters(self.effect_of_setting("n", Some(number(7))), legacy),
+            Write::with_parameters(self.effect_of_setting("n", Some(number(7))), legacy_update),
             Write::transaction([
                 self.insert(edge_case_value),
                 self.replace(edge_case_value),
@@ -338,7 +343,8 @@ impl<'a> Operations<'a> {
         )
     }
 
-    /// An update of the attribute `name` (`#a`) with an `operand` (`:v`), which leaves `result` there.
+    /// An UpdateItem with the expression `text`, in which `#a` is the attribute `name` and `:v` is `operand`. `result`
+    /// is the attribute's value afterwards, or `None` if it is removed.
     fn update(
         &mut self,
         text: &str,
@@ -352,6 +358,7 @@ impl<'a> Operations<'a> {
         )
     }
 
+    /// The effect of setting the attribute `name` of the next existing item, or of removing it if `value` is `None`.
     fn effect_of_setting(&mut self, name: &str, value: Option<AttributeValue>) -> Effect {
         let key = self.existing_key();
         let mut item = starting_item(self.schema, &key);
@@ -383,20 +390,20 @@ pub(super) fn put_effect(schema: &Schema, key: Key, body: Item) -> Effect {
     (key, Some(Arc::new(item)))
 }
 
-/// The request members of an update expression, in which `#a` is `name` and `:v` is `operand`.
+/// The request parameters of an update expression, in which `#a` is `name` and `:v` is `operand`.
 pub(super) fn expression(text: &str, name: &str, operand: Option<&AttributeValue>) -> Value {
-    let required_members = [
+    let required_parameters = [
         ("UpdateExpression", json!(text)),
         ("ExpressionAttributeNames", json!({ "#a": name })),
     ];
     let values = operand.map(|operand| ("ExpressionAttributeValues", json!({ ":v": operand })));
-    required_members.into_iter().chain(values).collect()
+    required_parameters.into_iter().chain(values).collect()
 }
 
 /// Adds a condition expression to every action of a write.
 pub(super) fn with_condition(mut write: Write, condition: &str) -> Write {
-    for members in write.members.iter_mut().filter_map(Value::as_object_mut) {
-        members.insert("ConditionExpression".to_owned(), json!(condition));
+    for parameters in write.parameters.iter_mut().filter_map(Value::as_object_mut) {
+        parameters.insert("ConditionExpression".to_owned(), json!(condition));
     }
     write
 }

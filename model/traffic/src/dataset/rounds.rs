@@ -12,19 +12,21 @@ use super::schema::VALUE;
 use super::{Activity, Contents, Dataset, Effect, Key, Kind, Schema, Write, mixed, values};
 use crate::rng::SeededRng;
 
-/// The limits of a batch (ITEM-016). Escapes can multiply its bytes by six on the wire.
+/// The maximum number of items in a batch (ITEM-016).
 const BATCH_ITEMS_MAX: usize = 25;
+/// The maximum total item size of a batch. It is far below the request limit (ITEM-016), because JSON escapes can
+/// multiply the size by six.
 const BATCH_BYTES_MAX: usize = 2 << 20;
 /// The maximum number of items in a transaction (ITEM-018).
 const TRANSACTION_ITEMS_MAX: usize = 100;
 
-/// The first key number of each group of items.
-const NEAR_EQUAL_VALUE_KEYS: usize = 0;
-const HISTORY_KEYS: usize = 100;
-const TRANSACTION_KEYS: usize = 200;
-const EXPIRING_KEYS: usize = 300;
-const STARTING_ITEM_KEYS: usize = 1_000;
-const SEQUENCE_KEYS: usize = 5_000_000;
+// The first key number of each group of items.
+const NEAR_EQUAL_VALUE_KEYS_START: usize = 0;
+const HISTORY_KEYS_START: usize = 100;
+const TRANSACTION_KEYS_START: usize = 200;
+const EXPIRING_KEYS_START: usize = 300;
+const STARTING_ITEM_KEYS_START: usize = 1_000;
+const SEQUENCE_KEYS_START: usize = 5_000_000;
 
 /// The number of items that expire.
 const EXPIRING_COUNT: usize = 30;
@@ -41,12 +43,13 @@ pub(super) fn writes(
     let schema = &dataset.schema();
     match activity {
         Activity::PutExpiring(at_s) => batches(expiring(schema, at_s)),
-        Activity::Expire => {
-            batches((0..EXPIRING_COUNT).map(|it| (schema.ordinary_key(EXPIRING_KEYS + it), None)))
-        }
+        Activity::Expire => batches(
+            (0..EXPIRING_COUNT).map(|it| (schema.ordinary_key(EXPIRING_KEYS_START + it), None)),
+        ),
         Activity::Write if dataset.kind == Kind::Mixed => mixed::writes(dataset, before, round),
         Activity::Write => {
             let earlier = dataset.rounds.iter().take(round);
+            // From here on, `round` counts only the rounds of `Activity::Write`.
             let round = earlier.filter(|it| it.activity == Activity::Write).count();
             let mut writes = Vec::new();
             // The first round of a flat (CSV-compatible) dataset writes only what CSV can hold.
@@ -77,10 +80,11 @@ fn bulk_effects(schema: &Schema, initial_items: &[(Key, Arc<Item>)], round: usiz
     effects.collect()
 }
 
-/// Every write operation. Each round changes the starting items that the previous round put, so that a backup or an
-/// export between the rounds holds their old state.
+/// Writes that cover every write operation. Each round changes items that the previous round put for this purpose (see
+/// [`starting_item`]), so that a backup or an export between the rounds holds their old state.
 fn operations(dataset: &Dataset, schema: &Schema, round: usize) -> Vec<Write> {
-    let first_key_number = |round: usize| STARTING_ITEM_KEYS + 2 * STARTING_ITEM_COUNT * round;
+    let first_key_number =
+        |round: usize| STARTING_ITEM_KEYS_START + 2 * STARTING_ITEM_COUNT * round;
     let rounds_to_prepare = if round == 0 {
         0..=1
     } else {
@@ -107,14 +111,14 @@ fn operations(dataset: &Dataset, schema: &Schema, round: usize) -> Vec<Write> {
 }
 
 fn edge_case_value(kind: Kind, rng: &mut SeededRng) -> AttributeValue {
-    let drawn = rng.below(1 << 32);
+    let random_number = rng.below(1 << 32);
     match kind {
-        Kind::Numbers => N(Number::from(u64::MAX - drawn)),
-        Kind::Text => S(format!(" \"e\u{301}\\\r\n😀\0{drawn} ")),
-        Kind::Bytes => B([&[0, 0xff, 0xfb][..], &drawn.to_le_bytes()].concat()),
-        Kind::Documents => M(values::mixed_attributes(rng)),
-        Kind::Large => S(format!("{drawn:010}").repeat(900)),
-        Kind::Many | Kind::History | Kind::Mixed => S(drawn.to_string()),
+        Kind::Numbers => N(Number::from(u64::MAX - random_number)),
+        Kind::Text => S(format!(" \"e\u{301}\\\r\n😀\0{random_number} ")),
+        Kind::Bytes => B([&[0, 0xff, 0xfb][..], &random_number.to_le_bytes()].concat()),
+        Kind::Documents => M(values::edge_case_attributes(rng)),
+        Kind::Large => S(format!("{random_number:010}").repeat(900)),
+        Kind::Many | Kind::History | Kind::Mixed => S(random_number.to_string()),
     }
 }
 
@@ -145,7 +149,7 @@ fn near_equal_value_changes(schema: &Schema, round: usize) -> impl Iterator<Item
             let value = if round.is_multiple_of(2) { even } else { odd };
             put_effect(
                 schema,
-                schema.ordinary_key(NEAR_EQUAL_VALUE_KEYS + position),
+                schema.ordinary_key(NEAR_EQUAL_VALUE_KEYS_START + position),
                 attributes([(VALUE, value)]),
             )
         })
@@ -162,7 +166,7 @@ fn history(schema: &Schema, round: usize, versions: usize) -> Vec<Write> {
     };
     let mut writes = Vec::new();
     for next in round * versions..(round + 1) * versions {
-        let effect = version(HISTORY_KEYS, next);
+        let effect = version(HISTORY_KEYS_START, next);
         writes.push(match next % 3 {
             0 => Write::single(effect),
             1 => Write::with_parameters(
@@ -170,30 +174,31 @@ fn history(schema: &Schema, round: usize, versions: usize) -> Vec<Write> {
                 expression("SET #a = :v", VALUE, Some(&number(next))),
             ),
             _ => {
-                let (key, item) = version(HISTORY_KEYS + 1, next);
+                let (key, item) = version(HISTORY_KEYS_START + 1, next);
                 Write::batch(vec![effect, (key, item.filter(|_| next % 2 == 0))])
             }
         });
     }
-    let parts =
-        (0..TRANSACTION_ITEMS_MAX).map(|it| Write::single(version(TRANSACTION_KEYS + it, round)));
-    writes.push(Write::transaction(parts));
+    let puts = (0..TRANSACTION_ITEMS_MAX)
+        .map(|it| Write::single(version(TRANSACTION_KEYS_START + it, round)));
+    writes.push(Write::transaction(puts));
     writes
 }
 
-/// Every sequence of three of PutItem, UpdateItem and DeleteItem. The first round starts without the items; each round
-/// puts those that the next one starts with.
+/// All 27 sequences of three operations out of PutItem, UpdateItem and DeleteItem, each on its own item. In the first
+/// round those items do not exist yet. Each round also puts the items that the next round's sequences start from.
 fn sequences(schema: &Schema, round: usize) -> Vec<Write> {
-    const SEQUENCES: usize = 27;
+    const SEQUENCE_COUNT: usize = 27;
     let key = |round: usize, sequence: usize| {
-        schema.ordinary_key(SEQUENCE_KEYS + round * SEQUENCES + sequence)
+        schema.ordinary_key(SEQUENCE_KEYS_START + round * SEQUENCE_COUNT + sequence)
     };
     let initial = || attributes([("initial", Bool(true))]);
     let mut writes =
-        batches((0..SEQUENCES).map(|it| put_effect(schema, key(round + 1, it), initial())));
-    for sequence in 0..SEQUENCES {
+        batches((0..SEQUENCE_COUNT).map(|it| put_effect(schema, key(round + 1, it), initial())));
+    for sequence in 0..SEQUENCE_COUNT {
         let key = key(round, sequence);
         let mut body = if round == 0 { Item::new() } else { initial() };
+        // Each base-3 digit of `sequence` selects one operation.
         for (name, operation) in [
             ("first", sequence % 3),
             ("second", sequence / 3 % 3),
@@ -221,7 +226,8 @@ fn sequences(schema: &Schema, round: usize) -> Vec<Write> {
     writes
 }
 
-/// Items that expire by the attribute `expires_s`, then items that do not (TTL-005).
+/// Items whose time-to-live attribute `expires_s` is `at_s`, then items that must not expire (TTL-005): their time is
+/// in the future, more than five years ago, in milliseconds, zero or a string.
 fn expiring(schema: &Schema, at_s: u64) -> impl Iterator<Item = Effect> {
     const YEAR_S: u64 = 365 * 86_400;
     let non_expiring_times = [
@@ -237,7 +243,7 @@ fn expiring(schema: &Schema, at_s: u64) -> impl Iterator<Item = Effect> {
         .chain([S(at_s.to_string())])
         .enumerate()
         .map(|(position, time)| {
-            let key = schema.ordinary_key(EXPIRING_KEYS + position);
+            let key = schema.ordinary_key(EXPIRING_KEYS_START + position);
             let mut item = starting_item(schema, &key);
             item.insert("expires_s".to_owned(), time);
             (key, Some(Arc::new(item)))

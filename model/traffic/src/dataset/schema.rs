@@ -39,7 +39,7 @@ impl Scalar {
         }
     }
 
-    /// The same as an attribute value.
+    /// Converts the key value to an attribute value.
     pub fn value(&self) -> AttributeValue {
         match self.clone() {
             Self::S(text) => AttributeValue::S(text),
@@ -88,7 +88,7 @@ impl Schema {
         let (hash, hash_type, range, sort_and_index_key_type) = match kind {
             Kind::Numbers => ("pk", "N", Some("sk"), "N"),
             Kind::Text => ("pk", "S", Some("sk"), "S"),
-            // These names need quoting, and the sort key comes first in the alphabet.
+            // These names need quoting, and the sort key's name sorts before the partition key's.
             Kind::Bytes => ("user-id", "B", Some("Order"), "B"),
             Kind::Mixed | Kind::Documents | Kind::Large => ("pk", "S", None, "S"),
             Kind::Many => ("pk", "S", Some("sk"), "N"),
@@ -145,6 +145,7 @@ impl Schema {
             ]);
         }
         index_keys.retain(|_| rng.chance(500));
+        // Keep the last five.
         let indexes = index_keys
             .into_iter()
             .rev()
@@ -173,7 +174,7 @@ impl Schema {
         }
     }
 
-    /// The members of CreateTable, without the table's name, and with only the indexes that `includes_index` accepts.
+    /// The parameters of CreateTable, without the table's name, and with only the indexes that `includes_index` accepts.
     pub fn definition(&self, includes_index: impl Fn(&Index) -> bool) -> Map<String, Value> {
         let mut definition = Map::new();
         let mut names: BTreeSet<&str> = self.range.into_iter().chain([self.hash]).collect();
@@ -204,10 +205,11 @@ impl Schema {
                 definition.insert(member.to_owned(), list.into());
             }
         }
-        let typed = |name| json!({ "AttributeName": name, "AttributeType": self.type_of(name) });
+        let attribute_definition =
+            |name| json!({ "AttributeName": name, "AttributeType": self.type_of(name) });
         definition.insert(
             "AttributeDefinitions".to_owned(),
-            names.into_iter().map(typed).collect(),
+            names.into_iter().map(attribute_definition).collect(),
         );
         definition.insert("KeySchema".to_owned(), key_schema(self.hash, self.range));
         definition.insert("BillingMode".to_owned(), json!("PAY_PER_REQUEST"));
@@ -261,11 +263,12 @@ impl Schema {
     /// Whether an attribute is a key of the table or of an index.
     pub(super) fn is_key(&self, name: &str) -> bool {
         let index_keys = self.indexes.iter().map(|index| (index.hash, index.range));
-        let mut all = index_keys.chain([(self.hash, self.range)]);
-        all.any(|(hash, range)| hash == name || range == Some(name))
+        let mut key_names = index_keys.chain([(self.hash, self.range)]);
+        key_names.any(|(hash, range)| hash == name || range == Some(name))
     }
 
-    /// An ordinary value for the key attribute `name`, distinct for each number and from all edge-case values.
+    /// An ordinary value for the key attribute `name`. Each `number` gives a different value, and none equals an
+    /// edge-case value.
     pub(super) fn ordinary_value(&self, name: &str, number: usize) -> Scalar {
         match self.type_of(name) {
             "N" => Scalar::N(Number::from(70_000_000 + number as u64)),

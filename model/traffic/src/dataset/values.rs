@@ -34,6 +34,7 @@ const TEXTS: &[&str] = &[
     "Aa", "BB", "plumless", "buckeroo", "costarring", "liquid",
 ];
 
+/// Non-negative edge-case numbers.
 #[rustfmt::skip]
 const MAGNITUDES: &[&str] = &[
     "0", "1", "2", "9", "10", "100", "1200", "0.1", "0.5", "1.5", "1.05", "19.99", "0.001", "1E-7", "1.5E-10", "0.30000000000000004",
@@ -80,13 +81,13 @@ pub fn bytes() -> Vec<Vec<u8>> {
 }
 
 /// A few small attributes with edge-case names and values, in DynamoDB JSON. Each name starts with `hard`.
-pub fn hard_attributes(seed: u64) -> Map<String, Value> {
-    let attributes = mixed_attributes(&mut SeededRng::new(seed, 0)).into_iter();
+pub fn edge_case_attributes_json(seed: u64) -> Map<String, Value> {
+    let attributes = edge_case_attributes(&mut SeededRng::new(seed, 0)).into_iter();
     attributes.map(|(name, it)| (name, json!(it))).collect()
 }
 
 /// A few small attributes of different types, with edge-case names and values.
-pub(super) fn mixed_attributes(rng: &mut SeededRng) -> Item {
+pub(super) fn edge_case_attributes(rng: &mut SeededRng) -> Item {
     use AttributeValue::{B, Bool, Bs, L, M, N, Ns, Null, S, Ss};
     let text = |rng: &mut SeededRng| rng.pick("", TEXTS).to_owned();
     let binary = |rng: &mut SeededRng| rng.pick(&[][..], BYTES).to_vec();
@@ -106,7 +107,7 @@ pub(super) fn mixed_attributes(rng: &mut SeededRng) -> Item {
     ])
 }
 
-/// An edge-case value of a key type.
+/// A random edge-case value of the key type `descriptor` (`S`, `N` or `B`).
 pub(super) fn scalar(descriptor: &str, rng: &mut SeededRng) -> Scalar {
     match descriptor {
         "N" => Scalar::N(edge_case_number(rng)),
@@ -140,6 +141,7 @@ pub(super) fn random_number(rng: &mut SeededRng) -> Number {
     let sign = rng.pick("", &["-"]);
     let digits = (0..rng.between(1, 38)).map(|_| char::from(b'1' + rng.below(9) as u8));
     let digits: String = digits.collect();
+    // With up to 38 digits, exponents from -130 to 87 stay within DynamoDB's range.
     let exponent = rng.below(218) as i64 - 130;
     Number::parse(&format!("{sign}{digits}E{exponent}")).unwrap_or_else(|_| Number::from(0_u64))
 }

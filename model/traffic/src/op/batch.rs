@@ -9,11 +9,15 @@ use lookback_protocol::wire::batch::{
 use super::write::full_item;
 use crate::client::{Client, TableRef};
 
-/// The maximum size of a generated batch.
+/// The maximum number of items in a generated batch.
 const ITEMS_MAX: u64 = 10;
 
 /// Draws between 1 and `count_max` distinct key numbers.
-pub(super) fn keys(client: &mut Client, table: TableRef<'_>, count_max: u64) -> Vec<u32> {
+pub(super) fn random_key_numbers(
+    client: &mut Client,
+    table: TableRef<'_>,
+    count_max: u64,
+) -> Vec<u32> {
     let wanted = client.rng.between(1, count_max);
     let popularity = client.profile.popularity;
     popularity.distinct_keys(&mut client.rng, table.shape.keys, wanted)
@@ -21,7 +25,10 @@ pub(super) fn keys(client: &mut Client, table: TableRef<'_>, count_max: u64) -> 
 
 pub(super) fn write(client: &mut Client, table: TableRef<'_>) -> Request {
     let mut requests = Vec::new();
-    for (batch_position, key) in keys(client, table, ITEMS_MAX).into_iter().enumerate() {
+    for (batch_position, key) in random_key_numbers(client, table, ITEMS_MAX)
+        .into_iter()
+        .enumerate()
+    {
         let request = if client.rng.chance(750) {
             let item = full_item(client, table, key, Some(batch_position));
             WriteRequest {
@@ -45,7 +52,7 @@ pub(super) fn write(client: &mut Client, table: TableRef<'_>) -> Request {
 }
 
 pub(super) fn get(client: &mut Client, table: TableRef<'_>) -> Request {
-    let chosen = keys(client, table, ITEMS_MAX);
+    let chosen = random_key_numbers(client, table, ITEMS_MAX);
     let keys = KeysAndAttributes {
         keys: chosen.into_iter().map(|key| table.key(key)).collect(),
         consistent_read: client.rng.chance(750).then_some(true),

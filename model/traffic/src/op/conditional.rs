@@ -21,6 +21,7 @@ pub(super) struct Condition {
 }
 
 impl Condition {
+    /// `value` is the placeholder and value of the operand in `expression`, if it has one.
     fn new(
         expression: &str,
         attribute: &str,
@@ -39,18 +40,18 @@ impl Condition {
     }
 }
 
-/// Draws a condition, usually a compare-and-swap against this client's last write. Call it before drawing the new
-/// value.
+/// Draws a condition, usually a compare-and-swap against this client's last write. Call it before generating
+/// the write's new value, which replaces the client's record of its last write.
 pub(super) fn condition(client: &mut Client, table: TableRef<'_>, key: u32) -> Condition {
-    let last = client.last_written(table.index, key).cloned();
-    match (last, client.rng.below(10)) {
-        (Some(last), 0..6) => {
-            let last = WireValue::S(last);
+    let last_written = client.last_written(table.index, key).cloned();
+    match (last_written, client.rng.below(10)) {
+        (Some(last_written), 0..6) => {
+            let old_value = WireValue::S(last_written);
             Condition::new(
                 &format!("#{VALUE} = :old"),
                 VALUE,
-                Some((":old", last.clone())),
-                legacy::expect_value(last),
+                Some((":old", old_value.clone())),
+                legacy::expect_value(old_value),
             )
         }
         (_, 6) => {
@@ -81,7 +82,7 @@ fn non_empty(values: WireItem) -> Option<WireItem> {
     Some(values).filter(|values| !values.is_empty())
 }
 
-/// Sometimes requests the old item on failure, which gives the checker another read.
+/// Sometimes requests the old item on failure. The consistency checker treats a returned item as a read.
 fn return_values_on_failure(client: &mut Client) -> Option<String> {
     client.rng.chance(400).then(|| "ALL_OLD".to_owned())
 }

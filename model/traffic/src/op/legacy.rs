@@ -1,4 +1,4 @@
-//! Entries of AttributeUpdates and Expected.
+//! Builds entries of DynamoDB's legacy parameters AttributeUpdates and Expected, which predate expressions.
 
 use lookback_protocol::wire::WireValue;
 use lookback_protocol::wire::legacy::{AttributeValueUpdate, ExpectedAttributeValue};

@@ -6,17 +6,20 @@ use lookback_protocol::wire::transaction::{
     TransactWriteItemsInput, Update,
 };
 
-use super::batch::keys;
+use super::batch::random_key_numbers;
 use super::conditional::condition;
 use super::write::{assignment, full_item};
 use crate::client::{Client, TableRef};
 
-/// The maximum size of a generated transaction.
+/// The maximum number of items in a generated transaction.
 const ITEMS_MAX: u64 = 5;
 
 pub(super) fn write(client: &mut Client, table: TableRef<'_>) -> Request {
     let mut items = Vec::new();
-    for (batch_position, key) in keys(client, table, ITEMS_MAX).into_iter().enumerate() {
+    for (batch_position, key) in random_key_numbers(client, table, ITEMS_MAX)
+        .into_iter()
+        .enumerate()
+    {
         items.push(action(client, table, key, batch_position));
     }
     TransactWriteItemsInput {
@@ -27,7 +30,8 @@ pub(super) fn write(client: &mut Client, table: TableRef<'_>) -> Request {
     .into()
 }
 
-/// One action. Conditions are rare, because one failure cancels the whole transaction.
+/// A random Put, Update, Delete or ConditionCheck. Conditions are rare, because one failure cancels the whole
+/// transaction.
 fn action(
     client: &mut Client,
     table: TableRef<'_>,
@@ -79,14 +83,16 @@ fn action(
 }
 
 pub(super) fn get(client: &mut Client, table: TableRef<'_>) -> Request {
-    let gets = keys(client, table, ITEMS_MAX).into_iter().map(|key| {
-        let get = Get {
-            key: table.key(key),
-            table_name: table.name.to_owned(),
-            ..Get::default()
-        };
-        TransactGetItem { get }
-    });
+    let gets = random_key_numbers(client, table, ITEMS_MAX)
+        .into_iter()
+        .map(|key| {
+            let get = Get {
+                key: table.key(key),
+                table_name: table.name.to_owned(),
+                ..Get::default()
+            };
+            TransactGetItem { get }
+        });
     TransactGetItemsInput {
         transact_items: gets.collect(),
         ..TransactGetItemsInput::default()

@@ -18,8 +18,8 @@ pub(super) fn full_item(
     batch_position: Option<usize>,
 ) -> WireItem {
     let unique_value = client.unique_write_value(batch_position);
-    let (values, sizes) = (client.profile.values, client.profile.sizes);
-    let value = item::value(&mut client.rng, values, &unique_value);
+    let (frequencies, sizes) = (client.profile.values, client.profile.sizes);
+    let value = item::value(&mut client.rng, frequencies, &unique_value);
     client.record_written_value(table.index, key, &value);
     let mut item = item::item(&mut client.rng, sizes, table, key, value);
     if let Some(rng) = &mut client.edge_case_rng {
@@ -28,7 +28,8 @@ pub(super) fn full_item(
     item
 }
 
-/// Draws ReturnValues. A returned item gives the checker another read.
+/// Sometimes picks a ReturnValues setting: `NONE` or one of `kinds`. The consistency checker treats a returned item as a
+/// read.
 pub(super) fn return_values(client: &mut Client, kinds: &[&str]) -> Option<String> {
     if client.rng.chance(600) {
         return None;
@@ -91,7 +92,7 @@ pub(super) struct Assignment {
     pub updates: BTreeMap<String, AttributeValueUpdate>,
 }
 
-/// Draws an update of the value, and sometimes of the index keys.
+/// Generates an update that sets the [`VALUE`] attribute, and sometimes changes the index keys.
 pub(super) fn assignment(
     client: &mut Client,
     table: TableRef<'_>,
@@ -101,13 +102,13 @@ pub(super) fn assignment(
     let unique_value = client.unique_write_value(batch_position);
     let value = item::value(&mut client.rng, client.profile.values, &unique_value);
     client.record_written_value(table.index, key, &value);
-    let mut mentioned = vec![VALUE];
+    let mut attribute_names = vec![VALUE];
     let value = WireValue::S(value);
     let mut updates = BTreeMap::from([legacy::update(VALUE, "PUT", Some(value.clone()))]);
     let mut values = WireItem::from([(":v".to_owned(), value)]);
     let mut expression = format!("SET #{VALUE} = :v");
     if client.rng.chance(200) {
-        mentioned.push(GROUP);
+        attribute_names.push(GROUP);
         let group = item::group(&mut client.rng, table);
         updates.extend([legacy::update(GROUP, "PUT", Some(group.clone()))]);
         values.insert(":g".to_owned(), group);
@@ -115,14 +116,14 @@ pub(super) fn assignment(
     }
     match client.rng.below(10) {
         0 => {
-            mentioned.push(ORDER);
+            attribute_names.push(ORDER);
             let order = item::order(&mut client.rng, table);
             updates.extend([legacy::update(ORDER, "PUT", Some(order.clone()))]);
             values.insert(":l".to_owned(), order);
             expression.push_str(&format!(", #{ORDER} = :l"));
         }
         1 => {
-            mentioned.push(ORDER);
+            attribute_names.push(ORDER);
             updates.extend([legacy::update(ORDER, "DELETE", None)]);
             expression.push_str(&format!(" REMOVE #{ORDER}"));
         }
@@ -130,7 +131,7 @@ pub(super) fn assignment(
     }
     Assignment {
         expression,
-        names: name_placeholders(&mentioned).unwrap_or_default(),
+        names: name_placeholders(&attribute_names).unwrap_or_default(),
         values,
         updates,
     }

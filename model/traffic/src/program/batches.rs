@@ -18,6 +18,7 @@ impl Generator<'_> {
         }
         if self.should_malform() {
             items.insert(
+                // A table that does not exist.
                 "${t}-none".to_owned(),
                 json!({ "Keys": [{ "pk": { "S": "a" } }] }),
             );
@@ -105,6 +106,7 @@ impl Generator<'_> {
         if self.chance(200) {
             let token = self.pick("${t}-1", &["${t}-2", "${t}-3"]).to_owned();
             let token = if self.should_malform() {
+                // One character more than the limit.
                 "x".repeat(37)
             } else {
                 token
@@ -160,7 +162,7 @@ impl Generator<'_> {
         json!({ kind: request })
     }
 
-    /// One table, or both.
+    /// Picks one random table, or all of them.
     fn pick_tables<'t>(&mut self, tables: &'t [TablePlan]) -> Vec<&'t TablePlan> {
         let count = tables.len() as u64;
         if self.chance(400) {

@@ -95,15 +95,15 @@ impl Generator<'_> {
             _ => {
                 let (path, kind) = self.path(placeholders);
                 let comparator = self.comparator();
-                let other = if self.chance(150) {
+                let operand = if self.chance(150) {
                     self.path(placeholders).0
                 } else {
                     placeholders.value(self.value(kind))
                 };
                 if self.chance(100) {
-                    format!("{other} {comparator} {path}")
+                    format!("{operand} {comparator} {path}")
                 } else {
-                    format!("{path} {comparator} {other}")
+                    format!("{path} {comparator} {operand}")
                 }
             }
         }
@@ -129,6 +129,7 @@ impl Generator<'_> {
         self.pick("=", &["=", "<>", "<", "<=", ">", ">="])
     }
 
+    /// A condition that is invalid, or close to a limit on its size.
     fn malformed_condition(&mut self, placeholders: &mut Placeholders) -> String {
         let mut value = |generator: &mut Self| placeholders.value(generator.value(Type::N));
         match self.between(0, 18) {
@@ -155,24 +156,25 @@ impl Generator<'_> {
             14 => "n = n".to_owned(),
             15 => format!("((n = {}))", value(self)),
             16 => {
-                let deep = self.pick(20, &[100, 300]);
+                let nesting_depth = self.pick(20, &[100, 300]);
                 format!(
                     "{}n = {}{}",
-                    "(NOT ".repeat(deep),
+                    "(NOT ".repeat(nesting_depth),
                     value(self),
-                    ")".repeat(deep)
+                    ")".repeat(nesting_depth)
                 )
             }
             17 => {
-                let parts = self.pick(100_usize, &[150, 301]);
+                let term_count = self.pick(100_usize, &[150, 301]);
                 let operand = value(self);
-                vec![format!("n = {operand}"); parts].join(" OR ")
+                vec![format!("n = {operand}"); term_count].join(" OR ")
             }
             _ => format!("n BETWEEN {} OR {}", value(self), value(self)),
         }
     }
 
-    /// A key condition: equality on the partition key, and optionally a condition on the sort key.
+    /// A key condition: equality on the partition key, and optionally a condition on the sort key. `hash` and `range`
+    /// are the name and type of those keys.
     pub fn key_condition(
         &mut self,
         placeholders: &mut Placeholders,
@@ -215,7 +217,7 @@ impl Generator<'_> {
             };
         }
         if self.should_malform() {
-            let end = self.pick(
+            let invalid_suffix = self.pick(
                 " AND n = :none",
                 &[
                     " OR sk = :v0",
@@ -226,7 +228,7 @@ impl Generator<'_> {
                     " AND (n = :v0)",
                 ],
             );
-            text.push_str(end);
+            text.push_str(invalid_suffix);
         } else if self.chance(50) {
             text = format!("({text})");
         }

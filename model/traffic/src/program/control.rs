@@ -9,6 +9,7 @@ use super::tables::{TablePlan, set};
 impl Generator<'_> {
     /// A random control-plane call.
     pub fn control_plane_call(&mut self, table: &TablePlan) -> ProgramStep {
+        // `${t}` and `${u}` stand for the names of the program's tables. `${t}-none` is a table that does not exist.
         let name = if self.should_malform() {
             self.pick("${t}-none", &["", "ab", "a b", "${t}!"])
         } else {

@@ -8,6 +8,7 @@ use super::{Body, ProgramStep, Reading};
 impl Generator<'_> {
     /// Applies one random corruption to the request.
     pub fn corrupt(&mut self, mut step: ProgramStep) -> ProgramStep {
+        // Do not follow the pages of a corrupted request: compare only whether it is accepted.
         if step.reading == Reading::Pages {
             step.reading = Reading::Outcome;
         }
@@ -19,10 +20,10 @@ impl Generator<'_> {
             step.body = Body::Raw(text);
             return step;
         }
-        let mut paths = Vec::new();
-        collect_json_pointers(body, String::new(), &mut paths);
-        let position = self.between(0, (paths.len() as u64).saturating_sub(1)) as usize;
-        let Some(pointer) = paths.get(position) else {
+        let mut pointers = Vec::new();
+        collect_json_pointers(body, String::new(), &mut pointers);
+        let position = self.between(0, (pointers.len() as u64).saturating_sub(1)) as usize;
+        let Some(pointer) = pointers.get(position) else {
             return step;
         };
         if self.chance(350) {
@@ -69,21 +70,25 @@ impl Generator<'_> {
 }
 
 /// Collects the JSON pointers of all nested values.
-pub(super) fn collect_json_pointers(value: &Value, prefix: String, found: &mut Vec<String>) {
+pub(super) fn collect_json_pointers(
+    value: &Value,
+    prefix: String,
+    pointers_found: &mut Vec<String>,
+) {
     match value {
         Value::Object(members) => {
             for (name, inner) in members {
                 let name = name.replace('~', "~0").replace('/', "~1");
                 let pointer = format!("{prefix}/{name}");
-                found.push(pointer.clone());
-                collect_json_pointers(inner, pointer, found);
+                pointers_found.push(pointer.clone());
+                collect_json_pointers(inner, pointer, pointers_found);
             }
         }
         Value::Array(elements) => {
             for (position, inner) in elements.iter().enumerate() {
                 let pointer = format!("{prefix}/{position}");
-                found.push(pointer.clone());
-                collect_json_pointers(inner, pointer, found);
+                pointers_found.push(pointer.clone());
+                collect_json_pointers(inner, pointer, pointers_found);
             }
         }
         _ => {}

@@ -6,8 +6,8 @@ use super::generator::Generator;
 use super::value::Type;
 
 impl Generator<'_> {
-    /// Conditions by attribute: ScanFilter, QueryFilter.
-    pub fn conditions(&mut self) -> Value {
+    /// A random ScanFilter or QueryFilter parameter: conditions by attribute name.
+    pub fn legacy_filter(&mut self) -> Value {
         let mut conditions = Map::new();
         for _ in 0..self.between(1, 2) {
             let (name, kind) = self.attribute();
@@ -112,7 +112,7 @@ impl Generator<'_> {
         updates.into()
     }
 
-    /// KeyConditions that fit a key.
+    /// A random KeyConditions parameter. `hash` and `range` are the name and type of the partition and sort key.
     pub fn key_conditions(&mut self, hash: (&str, Type), range: Option<(&str, Type)>) -> Value {
         let mut conditions = Map::new();
         let operator = if self.should_malform() { "LT" } else { "EQ" };
@@ -141,7 +141,7 @@ impl Generator<'_> {
         conditions.into()
     }
 
-    /// AttributesToGet.
+    /// A random AttributesToGet parameter.
     pub fn attributes_to_get(&mut self) -> Value {
         let mut names: Vec<&str> = Vec::new();
         for _ in 0..self.between(1, 3) {

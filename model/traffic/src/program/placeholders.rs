@@ -9,7 +9,7 @@ use super::value::Type;
 /// Attribute names that are reserved words.
 const RESERVED: [&str; 2] = ["name", "size"];
 
-/// The placeholders of one request.
+/// The ExpressionAttributeNames and ExpressionAttributeValues of one request.
 #[derive(Default)]
 pub(super) struct Placeholders {
     names: Map<String, Value>,
@@ -43,7 +43,7 @@ impl Placeholders {
         self.values.remove(placeholder);
     }
 
-    /// Adds the placeholders to a request.
+    /// Adds the placeholders to a request body. A deliberately malformed request gets unused, invalid or missing ones.
     pub fn finish(mut self, generator: &mut Generator<'_>, body: &mut Value) {
         if generator.should_malform() {
             match generator.between(0, 5) {

@@ -10,7 +10,7 @@ use super::{ProgramStep, Reading};
 impl Generator<'_> {
     pub fn query(&mut self, table: &TablePlan) -> ProgramStep {
         let mut body = json!({ "TableName": table.name });
-        let index = self.index(table, &mut body);
+        let index = self.pick_index(table, &mut body);
         let (hash, range) = match &index {
             Some(index) => (index.hash, index.range),
             None => (("pk", table.hash), table.range.map(|kind| ("sk", kind))),
@@ -19,7 +19,7 @@ impl Generator<'_> {
         if self.should_use_legacy() {
             set(&mut body, "KeyConditions", self.key_conditions(hash, range));
             if self.chance(400) {
-                set(&mut body, "QueryFilter", self.conditions());
+                set(&mut body, "QueryFilter", self.legacy_filter());
                 if self.chance(400) {
                     self.add_conditional_operator(&mut body);
                 }
@@ -42,6 +42,7 @@ impl Generator<'_> {
             set(&mut body, "ScanIndexForward", self.chance(400));
         }
         self.add_read_options(&mut body, table, index.as_ref(), placeholders);
+        // Index entries with equal keys have no specified order, so single pages of an index cannot be compared.
         let reading = match &index {
             Some(_) if body.get("ExclusiveStartKey").is_some() => Reading::Outcome,
             Some(_) if body.get("Limit").is_some() => Reading::Pages,
@@ -52,10 +53,10 @@ impl Generator<'_> {
 
     pub fn scan(&mut self, table: &TablePlan) -> ProgramStep {
         let mut body = json!({ "TableName": table.name });
-        let index = self.index(table, &mut body);
+        let index = self.pick_index(table, &mut body);
         let mut placeholders = Placeholders::default();
         if self.should_use_legacy() {
-            set(&mut body, "ScanFilter", self.conditions());
+            set(&mut body, "ScanFilter", self.legacy_filter());
             if self.chance(400) {
                 self.add_conditional_operator(&mut body);
             }
@@ -71,21 +72,22 @@ impl Generator<'_> {
         }
         self.add_read_options(&mut body, table, index.as_ref(), placeholders);
         if self.chance(150) {
-            let total = if self.should_malform() {
+            let total_segments = if self.should_malform() {
                 self.pick(0, &[-1, 1_000_001])
             } else {
                 self.pick(1, &[2, 3, 4])
             };
             let segment = if self.should_malform() {
-                self.pick(total, &[-1, 9])
+                self.pick(total_segments, &[-1, 9])
             } else {
                 0
             };
-            set(&mut body, "TotalSegments", total);
+            set(&mut body, "TotalSegments", total_segments);
             if !self.should_malform() {
                 set(&mut body, "Segment", segment);
             }
         }
+        // A Scan has no specified order, so single pages cannot be compared.
         let reading = if body.get("ExclusiveStartKey").is_some() {
             Reading::Outcome
         } else {
@@ -94,8 +96,8 @@ impl Generator<'_> {
         ProgramStep::new("Scan", body).with_reading(reading)
     }
 
-    /// Sometimes adds an IndexName, which may not exist.
-    fn index(&mut self, table: &TablePlan, body: &mut Value) -> Option<IndexPlan> {
+    /// Sometimes adds an IndexName to `body`, and returns that index. `None` if there is no name or an invalid one.
+    fn pick_index(&mut self, table: &TablePlan, body: &mut Value) -> Option<IndexPlan> {
         if self.should_malform() {
             set(
                 body,
@@ -122,8 +124,8 @@ impl Generator<'_> {
         index: Option<&IndexPlan>,
         mut placeholders: Placeholders,
     ) {
-        let global = index.is_some_and(|index| index.is_global);
-        if self.chance(300) && (!global || self.chance(80)) {
+        let is_global_index = index.is_some_and(|index| index.is_global);
+        if self.chance(300) && (!is_global_index || self.chance(80)) {
             set(body, "ConsistentRead", self.chance(600));
         }
         if self.chance(300) {
@@ -147,7 +149,7 @@ impl Generator<'_> {
         let uses_expressions =
             body.get("KeyConditions").is_none() && body.get("ScanFilter").is_none();
         if self.chance(200) && (uses_expressions || self.should_malform()) {
-            let text = if global && !self.chance(100) {
+            let text = if is_global_index && !self.chance(100) {
                 self.pick("pk", &["g", "h"]).to_owned()
             } else {
                 self.projection(&mut placeholders)
@@ -159,7 +161,7 @@ impl Generator<'_> {
         if self.chance(150) {
             let is_projected =
                 body.get("ProjectionExpression").is_some() || body.get("AttributesToGet").is_some();
-            let usual = match (is_projected, index) {
+            let valid_select = match (is_projected, index) {
                 (true, _) => "SPECIFIC_ATTRIBUTES",
                 (false, Some(_)) => self.pick("ALL_PROJECTED_ATTRIBUTES", &["COUNT"]),
                 (false, None) => self.pick("COUNT", &["ALL_ATTRIBUTES"]),
@@ -170,7 +172,7 @@ impl Generator<'_> {
                     &["ALL_PROJECTED_ATTRIBUTES", "SPECIFIC_ATTRIBUTES", "COUNT"],
                 )
             } else {
-                usual
+                valid_select
             };
             let select = if self.should_malform() {
                 "NOTHING"

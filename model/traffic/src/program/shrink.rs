@@ -1,4 +1,4 @@
-//! Shrinks item programs: fewer steps, smaller requests, simpler values, shorter waits.
+//! Shrinks failing test programs: fewer steps, smaller requests, simpler values, shorter waits.
 
 use proptest::strategy::ValueTree;
 use serde_json::{Value, json};
@@ -6,35 +6,37 @@ use serde_json::{Value, json};
 use super::damage::{collect_json_pointers, remove};
 use super::{Body, Program, ProgramStep};
 
-/// The proptest value tree of an item program.
+/// The proptest value tree that shrinks a [`Program`].
 #[derive(Clone, Debug)]
 pub struct ProgramValueTree {
     /// The smallest program that is known to fail.
     best: Program,
     /// The current candidate.
     current: Program,
-    /// The simplifications of `best`, computed lazily. `next` is the index of the next one to try.
+    /// The simplifications of `best`, computed lazily.
     simplifications: Option<Vec<Simplification>>,
-    next: usize,
+    /// The index of the next simplification to try.
+    next_index: usize,
     /// Whether the current pass over the simplifications has found a smaller program.
-    progress: bool,
+    made_progress: bool,
 }
 
-/// One simplification.
+/// One way to make a program smaller.
 #[derive(Clone, Debug)]
 enum Simplification {
-    /// Removes a range of steps.
-    Steps(usize, usize),
+    /// Removes a range of steps, given by its first index and its length.
+    RemoveSteps(usize, usize),
     /// Removes the second table.
-    Table,
+    RemoveSecondTable,
     /// Removes the value at a JSON pointer of a request.
     Remove(Location, String),
     /// Replaces the value at a JSON pointer with a simpler one.
     Replace(Location, String, Value),
     /// Removes the wait before a step.
-    NoWait(usize),
+    RemoveWait(usize),
 }
 
+/// A request body of a program: that of a step, or the CreateTable request of a table, by index.
 #[derive(Clone, Copy, Debug)]
 enum Location {
     Step(usize),
@@ -42,14 +44,14 @@ enum Location {
 }
 
 impl ProgramValueTree {
-    /// The tree of a program.
+    /// Starts shrinking from `program`.
     pub fn new(program: Program) -> Self {
         Self {
             best: program.clone(),
             current: program,
             simplifications: None,
-            next: 0,
-            progress: false,
+            next_index: 0,
+            made_progress: false,
         }
     }
 
@@ -60,15 +62,15 @@ impl ProgramValueTree {
             let simplifications = self
                 .simplifications
                 .get_or_insert_with(|| simplifications(best));
-            if let Some(next) = simplifications.get(self.next) {
-                let candidate = next.apply(best);
+            if let Some(simplification) = simplifications.get(self.next_index) {
+                let candidate = simplification.apply(best);
                 if candidate != *best {
                     self.current = candidate;
                     return true;
                 }
-                self.next += 1;
-            } else if self.progress {
-                (self.simplifications, self.next, self.progress) = (None, 0, false);
+                self.next_index += 1;
+            } else if self.made_progress {
+                (self.simplifications, self.next_index, self.made_progress) = (None, 0, false);
             } else {
                 self.current = self.best.clone();
                 return false;
@@ -88,8 +90,8 @@ impl ValueTree for ProgramValueTree {
     fn simplify(&mut self) -> bool {
         if self.current != self.best {
             self.best = self.current.clone();
-            self.progress = true;
-            // Removing a part shifts the positions of later ones.
+            self.made_progress = true;
+            // Removing a step or an element shifts the indexes of later ones, so the list is computed again.
             self.simplifications = None;
         }
         self.advance()
@@ -97,7 +99,7 @@ impl ValueTree for ProgramValueTree {
 
     /// Discards the candidate, and tries the next one.
     fn complicate(&mut self) -> bool {
-        self.next += 1;
+        self.next_index += 1;
         self.advance()
     }
 }
@@ -106,26 +108,26 @@ impl Simplification {
     fn apply(&self, program: &Program) -> Program {
         let mut candidate = program.clone();
         match self {
-            Self::Steps(from, count) => {
+            Self::RemoveSteps(from, count) => {
                 let until = (from + count).min(candidate.steps.len());
                 candidate.steps.drain((*from).min(until)..until);
             }
-            Self::Table => candidate.tables.truncate(1),
-            Self::Remove(position, pointer) => {
-                if let Some(body) = body(&mut candidate, *position) {
+            Self::RemoveSecondTable => candidate.tables.truncate(1),
+            Self::Remove(location, pointer) => {
+                if let Some(body) = body_at(&mut candidate, *location) {
                     remove(body, pointer);
                     prune_placeholders(body);
                 }
             }
-            Self::Replace(position, pointer, value) => {
-                if let Some(body) = body(&mut candidate, *position) {
+            Self::Replace(location, pointer, value) => {
+                if let Some(body) = body_at(&mut candidate, *location) {
                     if let Some(old) = body.pointer_mut(pointer) {
                         *old = value.clone();
                     }
                     prune_placeholders(body);
                 }
             }
-            Self::NoWait(position) => {
+            Self::RemoveWait(position) => {
                 if let Some(step) = candidate.steps.get_mut(*position) {
                     step.gap_s = 0;
                 }
@@ -135,8 +137,8 @@ impl Simplification {
     }
 }
 
-fn body(program: &mut Program, position: Location) -> Option<&mut Value> {
-    match position {
+fn body_at(program: &mut Program, location: Location) -> Option<&mut Value> {
+    match location {
         Location::Table(position) => program.tables.get_mut(position),
         Location::Step(position) => match program.steps.get_mut(position) {
             Some(ProgramStep {
@@ -153,51 +155,55 @@ fn simplifications(program: &Program) -> Vec<Simplification> {
     let mut simplifications = Vec::new();
     let mut count = program.steps.len();
     while count > 0 {
-        // The two services under comparison disagree at the last step, so the steps before it are removed first.
+        // Earlier steps are removed first, because the last step is the one at which the compared services disagree.
         simplifications.extend(
             (0..program.steps.len())
                 .step_by(count)
-                .map(|from| Simplification::Steps(from, count)),
+                .map(|from| Simplification::RemoveSteps(from, count)),
         );
         count /= 2;
     }
-    simplifications.push(Simplification::Table);
+    simplifications.push(Simplification::RemoveSecondTable);
     for (position, step) in program.steps.iter().enumerate() {
         if step.gap_s > 0 {
-            simplifications.push(Simplification::NoWait(position));
+            simplifications.push(Simplification::RemoveWait(position));
         }
     }
     for (position, table) in program.tables.iter().enumerate() {
-        simplify_body(Location::Table(position), table, &mut simplifications);
+        add_body_simplifications(Location::Table(position), table, &mut simplifications);
     }
     for (position, step) in program.steps.iter().enumerate() {
         if let Body::Json(body) = &step.body {
-            simplify_body(Location::Step(position), body, &mut simplifications);
+            add_body_simplifications(Location::Step(position), body, &mut simplifications);
         }
     }
     simplifications
 }
 
-fn simplify_body(position: Location, body: &Value, simplifications: &mut Vec<Simplification>) {
-    let mut paths = Vec::new();
-    collect_json_pointers(body, String::new(), &mut paths);
+fn add_body_simplifications(
+    location: Location,
+    body: &Value,
+    simplifications: &mut Vec<Simplification>,
+) {
+    let mut pointers = Vec::new();
+    collect_json_pointers(body, String::new(), &mut pointers);
     simplifications.extend(
-        paths
+        pointers
             .iter()
-            .map(|pointer| Simplification::Remove(position, pointer.clone())),
+            .map(|pointer| Simplification::Remove(location, pointer.clone())),
     );
-    for pointer in paths {
+    for pointer in pointers {
         let Some(value) = body.pointer(&pointer) else {
             continue;
         };
-        for simpler in simpler(&pointer, value) {
-            simplifications.push(Simplification::Replace(position, pointer.clone(), simpler));
+        for simpler in simpler_values(&pointer, value) {
+            simplifications.push(Simplification::Replace(location, pointer.clone(), simpler));
         }
     }
 }
 
-/// Simpler values of a member.
-fn simpler(pointer: &str, value: &Value) -> Vec<Value> {
+/// Simpler replacements for the `value` at a JSON pointer.
+fn simpler_values(pointer: &str, value: &Value) -> Vec<Value> {
     let name = pointer.rsplit('/').next().unwrap_or_default();
     match value {
         Value::String(text) if name.ends_with("Expression") => {
@@ -223,7 +229,7 @@ fn is_attribute_value(members: &serde_json::Map<String, Value>) -> bool {
         .any(|name| members.contains_key(*name))
 }
 
-/// Parts of an expression.
+/// Shorter expressions, made by splitting `text` at operators and commas or by removing an outer NOT or parentheses.
 fn subexpressions(text: &str) -> Vec<String> {
     let mut parts = Vec::new();
     for separator in [

@@ -126,9 +126,10 @@ impl Generator<'_> {
         set(body, "ConditionalOperator", operator);
     }
 
-    fn add_return_options(&mut self, body: &mut Value, usual: &[&'static str]) {
+    /// Randomly adds ReturnValues, ReturnConsumedCapacity and ReturnItemCollectionMetrics.
+    fn add_return_options(&mut self, body: &mut Value, valid_return_values: &[&'static str]) {
         if self.chance(500) {
-            let name = self.pick("ALL_OLD", usual);
+            let name = self.pick("ALL_OLD", valid_return_values);
             let name = if self.should_malform() {
                 self.pick("ALL_NEW", &["UPDATED_OLD", "all_old", "SOME", ""])
             } else {

@@ -13,8 +13,9 @@ use super::{ACCOUNT, ErrorResponse, HOME_REGION, Items, START_US, World, merged,
 
 /// The description and records of a completed export.
 pub struct CompletedExport {
-    /// ExportDescription once it is written.
+    /// The ExportDescription after the export has completed.
     pub description: Value,
+    /// The exported items or changes, as plain JSON (see `plain_record`).
     pub records: Vec<Value>,
 }
 
@@ -47,7 +48,7 @@ fn plain_record(record: &ExportRecord) -> Value {
     }
 }
 
-/// The records as plain JSON.
+/// The exported items or changes, as plain JSON.
 pub fn records(due: &DueExport) -> Vec<Value> {
     due.records().map(|record| plain_record(&record)).collect()
 }
@@ -128,7 +129,7 @@ impl World {
         self.ok("DescribeExport", json!({"ExportArn": arn}))["ExportDescription"].take()
     }
 
-    /// Runs an export to its end and returns its description.
+    /// Starts an export, waits until it completes or fails, and returns its description.
     pub fn export(&mut self, table: &str, parameters: Value) -> Value {
         let description = self.start_export(table, parameters);
         let arn = text(&description["ExportArn"]);
@@ -156,7 +157,7 @@ impl World {
         }
     }
 
-    /// Runs an export to completion and returns its records.
+    /// Runs an export to completion and returns its description and records. Needs [`World::with_buckets`].
     pub fn run_export(&mut self, table: &str, parameters: Value) -> CompletedExport {
         let arn = text(&self.start_export(table, parameters)["ExportArn"]);
         let due = self.wait_for_due_export();

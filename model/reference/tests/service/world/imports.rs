@@ -67,7 +67,7 @@ impl World {
         }
     }
 
-    /// Moves the clock until the source of an import is to be read.
+    /// Advances the clock until an import is ready to read its S3 objects, and returns that import.
     pub fn wait_for_due_import(&mut self) -> DueImport {
         loop {
             if let Some(due) = self.service.next_due_import(self.now_us) {
@@ -77,7 +77,7 @@ impl World {
         }
     }
 
-    /// Runs an import of these items to its end and returns its description.
+    /// Runs an import of these items to its end and returns its description. An `Err` stands for an unparsable line.
     pub fn run_import(
         &mut self,
         table: &str,
@@ -88,6 +88,7 @@ impl World {
         self.wait_for_due_import();
         assert!(self.service.open_import(&arn));
         self.service.import_items(&arn, items);
+        // An arbitrary number of bytes read.
         self.service.import_ended(&arn, Ok(1_000));
         self.wait_for_import(&arn)
     }

@@ -9,7 +9,7 @@ pub fn us_to_timestamp(us: i64) -> Value {
     json!(us as f64 / 1e6)
 }
 
-/// Converts a wire timestamp to microseconds.
+/// Converts a wire timestamp to microseconds, rounded to the millisecond.
 pub fn timestamp_to_us(seconds: &Value) -> i64 {
     (seconds.as_f64().unwrap() * 1e3).round() as i64 * 1_000
 }
@@ -45,6 +45,7 @@ impl World {
         enabled: bool,
         days: Option<i64>,
     ) -> Result<Value, ErrorResponse> {
+        // `merged` drops null members, so RecoveryPeriodInDays is absent if `days` is `None`.
         let specification = merged(
             json!({"PointInTimeRecoveryEnabled": enabled, "RecoveryPeriodInDays": days}),
             json!({}),
@@ -91,13 +92,16 @@ impl World {
         self.wait_for_status(target, "ACTIVE");
     }
 
-    /// Advances the clock until the table has this status. Unlike `settle`, it does not jump to the expiry of SYSTEM
-    /// backups.
+    /// Advances the clock until the table has this status (`gone` if it does not exist). Unlike `settle`, it does not
+    /// jump to the expiry of SYSTEM backups.
     pub fn wait_for_status(&mut self, table: &str, status: &str) {
-        let until_us = self.now_us + 1_000 * SECOND_US;
+        let deadline_us = self.now_us + 1_000 * SECOND_US;
         while self.status(table) != status {
             let due_us = self.service.next_due(self.now_us).unwrap();
-            assert!(due_us <= until_us, "{table} is not {status} for too long");
+            assert!(
+                due_us <= deadline_us,
+                "{table} did not become {status} in time"
+            );
             self.now_us = due_us;
         }
     }

@@ -26,18 +26,20 @@ impl Script {
     /// The log so far, with random identifiers replaced by sequence numbers.
     pub fn text(&self) -> String {
         let is_id_character = |c: char| c == '-' || c.is_ascii_hexdigit();
-        let mut numbers: BTreeMap<&str, usize> = BTreeMap::new();
+        let mut numbers_by_id: BTreeMap<&str, usize> = BTreeMap::new();
         let mut text = self.text.clone();
         for token in self.text.split(|c| !is_id_character(c)) {
-            let next = numbers.len() + 1;
+            let next_number = numbers_by_id.len() + 1;
             match token.len() {
+                // A UUID.
                 36 => {
-                    let number = *numbers.entry(token).or_insert(next);
+                    let number = *numbers_by_id.entry(token).or_insert(next_number);
                     text = text.replace(token, &format!("00000000-0000-4000-8000-{number:012}"));
                 }
-                // A backup, export or import id. The suffix of SYSTEM backups is not random.
+                // A backup, export or import id: a 14-digit timestamp, `-` and 8 random hex digits. The suffix of
+                // SYSTEM backups is not random.
                 23 if !token.ends_with("-00000000") => {
-                    let number = *numbers.entry(token).or_insert(next);
+                    let number = *numbers_by_id.entry(token).or_insert(next_number);
                     text = text.replace(token, &format!("{}{number:08}", &token[..15]));
                 }
                 _ => {}

@@ -6,13 +6,13 @@ use super::World;
 
 /// The input of CreateTable for an on-demand table with the key `pk`, with `parameters` added or replaced.
 pub fn table_input(name: &str, parameters: Value) -> Value {
-    let plain = json!({
+    let defaults = json!({
         "TableName": name,
         "BillingMode": "PAY_PER_REQUEST",
         "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
         "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}],
     });
-    merged(plain, parameters)
+    merged(defaults, parameters)
 }
 
 /// The CreateTable parameters of [`World::create_indexed_table`].

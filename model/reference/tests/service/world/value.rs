@@ -4,16 +4,16 @@
 
 use serde_json::{Map, Value, json};
 
-/// The item as it is on the wire.
+/// Converts a plain JSON item to DynamoDB JSON by adding the type tags.
 pub fn wire_item(item: &Value) -> Value {
     let members = item.as_object().unwrap();
-    let wire_value = members
+    let wire_members = members
         .iter()
         .map(|(name, value)| (name.clone(), wire(value)));
-    Value::Object(wire_value.collect::<Map<_, _>>())
+    Value::Object(wire_members.collect::<Map<_, _>>())
 }
 
-/// A value as it is on the wire.
+/// Converts a plain JSON value to DynamoDB JSON.
 fn wire(value: &Value) -> Value {
     match value {
         Value::Null => json!({"NULL": true}),

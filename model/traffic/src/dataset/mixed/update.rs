@@ -18,8 +18,8 @@ struct Expression {
     clauses: BTreeMap<&'static str, Vec<String>>,
     names: Map<String, Value>,
     values: Map<String, Value>,
-    /// Whether a condition keeps a retry from applying the update again. Only then may it have actions that are not
-    /// idempotent.
+    /// Whether a condition keeps a retry from applying the update again. Only then may the expression have actions that
+    /// are not idempotent.
     applies_at_most_once: bool,
 }
 
@@ -177,9 +177,10 @@ impl Generator<'_> {
         new_value: AttributeValue,
     ) -> Option<AttributeValue> {
         let is_top_level = !path.contains(['.', '[']);
-        // Removing an element shifts the list, so that a repeat would remove another one.
+        // Removing an element shifts the list, so a retry of the request would remove another one.
         let is_removable =
             current_value.is_some() && (expression.applies_at_most_once || !path.ends_with(']'));
+        // A random number in 0..8 selects among the actions that suit the current value. The fallback is a plain SET.
         match (self.rng.below(8), current_value.cloned()) {
             (0, _) if is_removable => {
                 expression.add_action("REMOVE", path.to_owned(), None);
@@ -219,9 +220,9 @@ impl Generator<'_> {
                 list.splice(index..=index, value);
                 return Some(L(list));
             }
-            (choice @ 3.., Some(L(list))) if expression.applies_at_most_once => {
+            (roll @ 3.., Some(L(list))) if expression.applies_at_most_once => {
                 let new_elements = vec![self.random_value(0), self.random_value(0)];
-                let operands = if choice == 7 {
+                let operands = if roll == 7 {
                     format!("?, {path}")
                 } else {
                     format!("{path}, ?")
@@ -231,17 +232,17 @@ impl Generator<'_> {
                     format!("{path} = list_append({operands})"),
                     Some(&L(new_elements.clone())),
                 );
-                return Some(L(if choice == 7 {
+                return Some(L(if roll == 7 {
                     [new_elements, list]
                 } else {
                     [list, new_elements]
                 }
                 .concat()));
             }
-            (choice @ 3.., Some(N(current_value))) if expression.applies_at_most_once => {
+            (roll @ 3.., Some(N(current_value))) if expression.applies_at_most_once => {
                 let addend = values::edge_case_number(&mut self.rng);
                 if let Ok(sum) = current_value.checked_add(&addend) {
-                    match choice {
+                    match roll {
                         3 => expression.add_action(
                             "SET",
                             format!("{path} = {path} - ?"),
@@ -259,33 +260,33 @@ impl Generator<'_> {
                     return Some(N(sum));
                 }
             }
-            (choice @ 3.., Some(Ss(set))) if is_top_level => {
+            (roll @ 3.., Some(Ss(set))) if is_top_level => {
                 return add_or_delete_set_elements(
                     expression,
                     path,
                     set,
                     values::edge_case_text(&mut self.rng),
-                    choice < 6,
+                    roll < 6,
                     Ss,
                 );
             }
-            (choice @ 3.., Some(Ns(set))) if is_top_level => {
+            (roll @ 3.., Some(Ns(set))) if is_top_level => {
                 return add_or_delete_set_elements(
                     expression,
                     path,
                     set,
                     values::edge_case_number(&mut self.rng),
-                    choice < 6,
+                    roll < 6,
                     Ns,
                 );
             }
-            (choice @ 3.., Some(Bs(set))) if is_top_level => {
+            (roll @ 3.., Some(Bs(set))) if is_top_level => {
                 return add_or_delete_set_elements(
                     expression,
                     path,
                     set,
                     values::edge_case_bytes(&mut self.rng),
-                    choice < 6,
+                    roll < 6,
                     Bs,
                 );
             }
@@ -305,17 +306,17 @@ impl Generator<'_> {
 }
 
 /// Adds an ADD or DELETE action whose operand holds the set's first element and `element`. Returns the resulting set,
-/// or `None` if it is empty, which removes the attribute.
+/// or `None` if it is empty, which removes the attribute. `is_delete` selects DELETE.
 fn add_or_delete_set_elements<T: Ord + Clone>(
     expression: &mut Expression,
     path: &str,
     set: BTreeSet<T>,
     element: T,
-    deletes: bool,
+    is_delete: bool,
     to_attribute_value: fn(BTreeSet<T>) -> AttributeValue,
 ) -> Option<AttributeValue> {
     let operand: BTreeSet<T> = set.first().cloned().into_iter().chain([element]).collect();
-    let (clause, result) = if deletes {
+    let (clause, result) = if is_delete {
         ("DELETE", &set - &operand)
     } else {
         ("ADD", &set | &operand)
