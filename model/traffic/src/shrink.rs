@@ -2,28 +2,32 @@
 
 /// Removes each chunk that is not needed to reproduce a failure, from the whole list down to single elements.
 ///
-/// `reproduces` returns `None` once the budget is used up. That ends the search: each candidate copies the list, so
-/// continuing would take quadratic time.
+/// `reproduces` says whether a shorter list still fails, and must itself keep the last one that does. It returns `None`
+/// once its budget of attempts is used up. That ends the search: each candidate copies the list, so continuing would
+/// take quadratic time.
 pub fn remove_chunks<T: Clone>(
     mut list: Vec<T>,
     mut reproduces: impl FnMut(Vec<T>) -> Option<bool>,
 ) {
-    let mut size = list.len();
-    while size > 0 {
-        let mut at = 0;
-        while at < list.len() {
-            let rest = list.iter().take(at).chain(list.iter().skip(at + size));
+    let mut chunk_size = list.len();
+    while chunk_size > 0 {
+        let mut chunk_start = 0;
+        while chunk_start < list.len() {
+            let rest = list
+                .iter()
+                .take(chunk_start)
+                .chain(list.iter().skip(chunk_start + chunk_size));
             let rest: Vec<T> = rest.cloned().collect();
             match reproduces(rest.clone()) {
                 Some(true) => list = rest,
-                Some(false) => at += size,
+                Some(false) => chunk_start += chunk_size,
                 None => return,
             }
         }
-        size = if size == 1 {
+        chunk_size = if chunk_size == 1 {
             0
         } else {
-            size.min(list.len()).div_ceil(2)
+            chunk_size.min(list.len()).div_ceil(2)
         };
     }
 }
@@ -59,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unnecessary_list_is_removed_in_one_step() {
+    fn the_whole_list_is_removed_in_one_attempt_if_no_element_is_needed() {
         let mut attempts = 0;
         remove_chunks(vec![1, 2, 3], |_| {
             attempts += 1;

@@ -36,13 +36,13 @@ pub enum Pause {
     /// Until just before the next whole second of the service's clock. Writes around that boundary test restores to a
     /// whole second.
     SecondEdge {
-        /// The lead time in microseconds.
+        /// How long before that boundary the wait ends, in microseconds.
         before_us: u64,
     },
-    /// Until just before the end of the interval in which a backup may read its items. Without a recent
-    /// backup, like `SecondEdge`.
+    /// Until just before the end of the time window within which the latest backup may read its items. If there is no recent
+    /// backup, this is the same as `SecondEdge`.
     BandEdge {
-        /// The lead time in microseconds.
+        /// How long before that boundary the wait ends, in microseconds.
         before_us: u64,
     },
 }

@@ -9,9 +9,9 @@ use crate::table::{KeyType, Projected, TableShape};
 
 /// Selects an independent random sequence for profiles. Clients use their own numbers as stream ids.
 const RNG_STREAM_ID: u64 = u64::MAX - 2;
-/// How many families in a thousand are off.
-const OFF_PER_MILLE: u32 = 300;
-/// How many of the remaining families in a thousand are boosted.
+/// The chance that a family of operations is disabled.
+const DISABLE_PER_MILLE: u32 = 300;
+/// The chance that an enabled family is boosted.
 const BOOST_PER_MILLE: u32 = 200;
 /// The factor on a boosted family's weight.
 const BOOST_FACTOR: u32 = 6;
@@ -21,7 +21,7 @@ impl Profile {
     pub fn drawn(seed: u64) -> Self {
         let mut rng = SeededRng::new(seed, RNG_STREAM_ID);
         let rng = &mut rng;
-        let tables = (0..rng.between(1, 3)).map(|_| table(rng)).collect();
+        let tables = (0..rng.between(1, 3)).map(|_| random_table(rng)).collect();
         let popularity = rng.pick(
             Popularity::Uniform,
             &[Popularity::Zipf, Popularity::Hot { per_mille: 400 }],
@@ -34,13 +34,13 @@ impl Profile {
             tables,
             popularity,
             sizes,
-            mix: mix(rng),
+            mix: random_mix(rng),
             values: Values {
                 repeated_per_mille: rng.pick(0, &[0, 50, 300]),
                 same_token_per_mille: rng.pick(0, &[100, 300]),
                 legacy_per_mille: 0,
             },
-            pace: pace(rng),
+            pace: random_pace(rng),
             // `deeds` are the admin operations: backups, restores and table deletions.
             deeds: admin_weights(rng),
             deed_pause_us: rng.pick(
@@ -51,16 +51,18 @@ impl Profile {
     }
 }
 
-fn table(rng: &mut SeededRng) -> TableShape {
-    let kinds = [KeyType::N, KeyType::B];
+fn random_table(rng: &mut SeededRng) -> TableShape {
+    let non_string_key_types = [KeyType::N, KeyType::B];
     let projections = [
         None,
         Some(Projected::All),
         Some(Projected::KeysOnly),
         Some(Projected::Include),
     ];
-    let hash = rng.pick(KeyType::S, &kinds);
-    let range = rng.chance(600).then(|| rng.pick(KeyType::S, &kinds));
+    let hash = rng.pick(KeyType::S, &non_string_key_types);
+    let range = rng
+        .chance(600)
+        .then(|| rng.pick(KeyType::S, &non_string_key_types));
     TableShape {
         keys: rng.pick(12, &[4, 24, 40]),
         hash,
@@ -71,12 +73,12 @@ fn table(rng: &mut SeededRng) -> TableShape {
     }
 }
 
-/// Every mix includes a write of unique values and a strong read.
-fn mix(rng: &mut SeededRng) -> Mix {
+/// Random operation weights. They always include an operation that writes unique values and a strongly consistent read.
+fn random_mix(rng: &mut SeededRng) -> Mix {
     let balanced = Mix::balanced();
     let mut mix = Mix::default();
     for family in Family::ALL {
-        if rng.chance(OFF_PER_MILLE) {
+        if rng.chance(DISABLE_PER_MILLE) {
             continue;
         }
         let factor = if rng.chance(BOOST_PER_MILLE) {
@@ -96,7 +98,7 @@ fn mix(rng: &mut SeededRng) -> Mix {
     mix
 }
 
-fn pace(rng: &mut SeededRng) -> Pace {
+fn random_pace(rng: &mut SeededRng) -> Pace {
     Pace {
         pause_us: rng.pick((1_000, 400_000), &[(0, 50_000), (100_000, 1_500_000)]),
         burst_per_mille: rng.pick(30, &[0, 150]),
@@ -106,11 +108,11 @@ fn pace(rng: &mut SeededRng) -> Pace {
     }
 }
 
-/// Always includes backups, so that every run checks restored data.
+/// Random weights of the admin operations. They always include backups, so that every run checks restored data.
 fn admin_weights(rng: &mut SeededRng) -> Vec<(AdminOperationKind, u32)> {
     let mut admin_weights: Vec<(AdminOperationKind, u32)> = Vec::new();
     for kind in AdminOperationKind::ALL {
-        if kind == AdminOperationKind::Backup || !rng.chance(OFF_PER_MILLE) {
+        if kind == AdminOperationKind::Backup || !rng.chance(DISABLE_PER_MILLE) {
             let factor = if rng.chance(BOOST_PER_MILLE) {
                 BOOST_FACTOR
             } else {

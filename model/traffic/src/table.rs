@@ -42,11 +42,11 @@ impl KeyType {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Projected {
-    /// Everything.
+    /// All attributes.
     All,
     /// The keys.
     KeysOnly,
-    /// The keys and the counter.
+    /// The keys and the counter attribute of the generated items.
     Include,
 }
 
@@ -68,7 +68,7 @@ impl Projected {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TableShape {
-    /// How many different items it can hold.
+    /// The number of distinct primary keys that the workload uses.
     pub keys: u32,
     /// The type of the hash key `pk`.
     pub hash: KeyType,
@@ -118,25 +118,28 @@ impl TableShape {
 
     /// The CreateTable request of a table of this shape.
     pub fn create(&self, name: &str) -> Request {
-        let mut definitions = vec![attribute(HASH, self.hash)];
-        let mut key_schema = vec![element(HASH, "HASH")];
+        let mut definitions = vec![attribute_definition(HASH, self.hash)];
+        let mut key_schema = vec![key_schema_element(HASH, "HASH")];
         if let Some(range) = self.range {
-            definitions.push(attribute(RANGE, range));
-            key_schema.push(element(RANGE, "RANGE"));
+            definitions.push(attribute_definition(RANGE, range));
+            key_schema.push(key_schema_element(RANGE, "RANGE"));
         }
         let local = self.local_index().map(|projected| {
-            definitions.push(attribute(ORDER, KeyType::N));
+            definitions.push(attribute_definition(ORDER, KeyType::N));
             vec![LocalSecondaryIndex {
                 index_name: LOCAL_INDEX.to_owned(),
-                key_schema: vec![element(HASH, "HASH"), element(ORDER, "RANGE")],
+                key_schema: vec![
+                    key_schema_element(HASH, "HASH"),
+                    key_schema_element(ORDER, "RANGE"),
+                ],
                 projection: projected.to_wire_projection(),
             }]
         });
         let global = self.global_index.map(|projected| {
-            definitions.push(attribute(GROUP, KeyType::S));
+            definitions.push(attribute_definition(GROUP, KeyType::S));
             vec![GlobalSecondaryIndex {
                 index_name: GLOBAL_INDEX.to_owned(),
-                key_schema: vec![element(GROUP, "HASH")],
+                key_schema: vec![key_schema_element(GROUP, "HASH")],
                 projection: projected.to_wire_projection(),
                 ..GlobalSecondaryIndex::default()
             }]
@@ -154,14 +157,14 @@ impl TableShape {
     }
 }
 
-fn attribute(name: &str, kind: KeyType) -> AttributeDefinition {
+fn attribute_definition(name: &str, kind: KeyType) -> AttributeDefinition {
     AttributeDefinition {
         attribute_name: name.to_owned(),
         attribute_type: kind.name().to_owned(),
     }
 }
 
-fn element(name: &str, kind: &str) -> KeySchemaElement {
+fn key_schema_element(name: &str, kind: &str) -> KeySchemaElement {
     KeySchemaElement {
         attribute_name: name.to_owned(),
         key_type: kind.to_owned(),

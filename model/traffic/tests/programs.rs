@@ -57,12 +57,12 @@ fn different_seeds_or_numbers_give_different_programs() {
 }
 
 #[test]
-fn a_program_names_no_table_but_its_own() {
+fn every_table_name_is_a_placeholder_or_deliberately_invalid() {
     for number in 0..100 {
         for body in bodies(&generate(3, number)) {
             let text = body.to_string();
             let name_count = text.matches("\"TableName\":\"").count();
-            let own_name_count = text.matches("\"TableName\":\"${t}").count()
+            let placeholder_count = text.matches("\"TableName\":\"${t}").count()
                 + text.matches("\"TableName\":\"${u}").count();
             let invalid_names = [
                 "\"TableName\":\"\"",
@@ -74,13 +74,16 @@ fn a_program_names_no_table_but_its_own() {
                 .iter()
                 .map(|name| text.matches(name).count())
                 .sum();
-            assert!(own_name_count + invalid_name_count >= name_count, "{text}");
+            assert!(
+                placeholder_count + invalid_name_count >= name_count,
+                "{text}"
+            );
         }
     }
 }
 
 #[test]
-fn every_operation_is_drawn() {
+fn all_21_operations_are_generated() {
     let mut operations = BTreeSet::new();
     for number in 0..300 {
         operations.extend(
@@ -117,10 +120,10 @@ fn a_failure_in_one_step_shrinks_to_that_step() {
     let number = (0..)
         .find(|number| is_query(&generate(5, *number)))
         .unwrap();
-    let small = shrunk(program(Programs::default(), 5, number), is_query);
-    assert_eq!(small.steps.len(), 1);
-    assert_eq!(small.steps[0].body, Body::Json(json!({})));
-    assert_eq!(small.tables.len(), 1);
+    let minimal = shrunk(program(Programs::default(), 5, number), is_query);
+    assert_eq!(minimal.steps.len(), 1);
+    assert_eq!(minimal.steps[0].body, Body::Json(json!({})));
+    assert_eq!(minimal.tables.len(), 1);
 }
 
 #[test]
@@ -135,19 +138,21 @@ fn a_shrunk_expression_keeps_the_failing_part_and_its_placeholders() {
     let number = (0..)
         .find(|number| predicate(&generate(9, *number)))
         .unwrap();
-    let small = shrunk(program(Programs::default(), 9, number), predicate);
-    assert_eq!(small.steps.len(), 1);
-    let body = bodies(&small).next().unwrap();
+    let minimal = shrunk(program(Programs::default(), 9, number), predicate);
+    assert_eq!(minimal.steps.len(), 1);
+    let body = bodies(&minimal).next().unwrap();
     let placeholders = body["ExpressionAttributeValues"].as_object().unwrap();
     assert!(placeholders.len() <= 2, "{body}");
 }
 
 #[test]
 fn an_irreducible_program_is_unchanged() {
-    let whole = generate(2, 2);
+    let original = generate(2, 2);
     assert_eq!(
-        shrunk(ProgramValueTree::new(whole.clone()), |candidate| *candidate
-            == whole),
-        whole
+        shrunk(
+            ProgramValueTree::new(original.clone()),
+            |candidate| *candidate == original
+        ),
+        original
     );
 }

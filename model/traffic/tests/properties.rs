@@ -59,7 +59,7 @@ proptest! {
     }
 
     #[test]
-    fn the_api_model_accepts_every_request_as_it_is(seed: u64) {
+    fn every_request_round_trips_through_json_and_the_request_parser(seed: u64) {
         let traffic = traffic(seed);
         let mut all = traffic.tables();
         all.extend(requests(&traffic, 3, 300));
@@ -90,7 +90,7 @@ proptest! {
     }
 
     #[test]
-    fn every_drawn_profile_writes_and_reads(seed: u64) {
+    fn every_random_profile_writes_and_reads(seed: u64) {
         let mix = Profile::drawn(seed).mix;
         prop_assert!(mix.0.keys().any(|family| family.writes_values()));
         prop_assert!(mix.0.keys().any(|family| family.reads()));
@@ -98,7 +98,7 @@ proptest! {
 }
 
 #[test]
-fn frequencies_follow_the_weights() {
+fn operation_frequencies_follow_the_weights() {
     let profile = Profile::steady();
     let traffic = Traffic::new(11, &profile, "lb-m0000000");
     let mut counts: BTreeMap<Family, u32> = BTreeMap::new();
@@ -135,7 +135,7 @@ fn every_operation_family_is_disabled_by_some_seed_and_boosted_by_another() {
 }
 
 #[test]
-fn unshared_values_are_unique_and_name_their_client() {
+fn with_repeats_disabled_every_value_is_unique_and_contains_its_client_id() {
     let mut profile = Profile::steady();
     profile.values.repeated_per_mille = 0;
     let traffic = Traffic::new(5, &profile, "lb-m0000000");
@@ -156,7 +156,7 @@ fn unshared_values_are_unique_and_name_their_client() {
 }
 
 /// Counts the single-item writes with legacy parameters, and those with expressions.
-fn count_notations(legacy_per_mille: u32) -> (usize, usize) {
+fn count_legacy_and_expression_writes(legacy_per_mille: u32) -> (usize, usize) {
     let mut profile = Profile::steady();
     profile.values.legacy_per_mille = legacy_per_mille;
     let traffic = Traffic::new(5, &profile, "lb-m0000000");
@@ -171,7 +171,10 @@ fn count_notations(legacy_per_mille: u32) -> (usize, usize) {
             ),
             _ => continue,
         };
-        assert!(!(is_legacy && is_expression), "both at once");
+        assert!(
+            !(is_legacy && is_expression),
+            "a request has both legacy parameters and an expression"
+        );
         legacy += usize::from(is_legacy);
         expressions += usize::from(is_expression);
     }
@@ -180,27 +183,27 @@ fn count_notations(legacy_per_mille: u32) -> (usize, usize) {
 
 #[test]
 fn the_share_of_writes_with_legacy_parameters_follows_the_profile() {
-    let (legacy, expressions) = count_notations(0);
+    let (legacy, expressions) = count_legacy_and_expression_writes(0);
     assert!(legacy == 0 && expressions > 500, "{legacy} {expressions}");
-    let (legacy, expressions) = count_notations(1_000);
+    let (legacy, expressions) = count_legacy_and_expression_writes(1_000);
     assert!(legacy > 500 && expressions == 0, "{legacy} {expressions}");
-    let (legacy, expressions) = count_notations(500);
+    let (legacy, expressions) = count_legacy_and_expression_writes(500);
     assert!(legacy > 200 && expressions > 200, "{legacy} {expressions}");
 }
 
 #[test]
-fn a_token_is_reused_only_with_an_identical_request() {
+fn a_client_request_token_is_reused_only_with_an_identical_request() {
     let mut profile = Profile::steady();
     profile.values.same_token_per_mille = 500;
     let traffic = Traffic::new(5, &profile, "lb-m0000000");
-    let mut bodies: BTreeMap<String, Request> = BTreeMap::new();
+    let mut requests_by_token: BTreeMap<String, Request> = BTreeMap::new();
     let mut repeat_count = 0;
     for request in requests(&traffic, 0, 5_000) {
         let Request::TransactWriteItems(input) = &request else {
             continue;
         };
         let token = input.client_request_token.clone().unwrap();
-        if let Some(first) = bodies.insert(token, request.clone()) {
+        if let Some(first) = requests_by_token.insert(token, request.clone()) {
             assert_eq!(first, request);
             repeat_count += 1;
         }

@@ -1,4 +1,4 @@
-//! The program `lookback-simulate`: what `lookback simulate` and `lookback report` start.
+//! The `lookback-simulate` binary, to which `lookback simulate` and `lookback report` delegate.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,5 @@
-//! `lookback simulate`: a small distributed store or the reference model under virtual time and faults, judged by the checker.
+//! `lookback simulate`: a small distributed store or the reference model under virtual time and faults, with its
+//! history checked for consistency violations.
 //!
 //! A *mutant* is a planted bug. A *campaign* runs many seeds with one configuration. A *plan* fully determines one run.
 //! `--meta` checks that runs are deterministic.
@@ -27,7 +28,7 @@ use std::thread::available_parallelism;
 use lookback_sim::campaign::Kind;
 use lookback_sim::recovery;
 
-use args::{EXAMPLES, MORE_EXAMPLES, ReportArgs, ReportCommand, SimulateArgs};
+use args::{EXAMPLES, LONG_HELP_EXAMPLES, ReportArgs, ReportCommand, SimulateArgs};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use lookback_command::{CommandError, report_error, report_usage_error, with_short_help};
 use systems::{AnyBug, AnyPlan, SystemName};
@@ -43,7 +44,7 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Run a small distributed store under virtual time, faults and planted bugs, and judge it
-    #[command(after_help = EXAMPLES, after_long_help = MORE_EXAMPLES)]
+    #[command(after_help = EXAMPLES, after_long_help = LONG_HELP_EXAMPLES)]
     Simulate(Box<SimulateArgs>),
     /// Join the results of a campaign that was split
     Report(ReportArgs),
@@ -77,12 +78,12 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// The exit status for a finding.
+/// The exit status if a run found a failure (a *finding*).
 const EXIT_FINDING: u8 = 1;
 /// The default number of seeds.
-const SEEDS: u64 = 200;
+const DEFAULT_SEED_COUNT: u64 = 200;
 /// The default number of seeds for a planted bug.
-const PLANTED_BUG_SEEDS: u64 = 100;
+const PLANTED_BUG_SEED_COUNT: u64 = 100;
 
 /// Runs the command and returns the exit status: 0 for no finding, 1 for a finding, 130 if interrupted.
 ///
@@ -161,6 +162,7 @@ fn campaign_config(args: &SimulateArgs) -> Result<Kind, CommandError> {
     Ok(config)
 }
 
+/// The plan for one seed of a campaign.
 fn plan(config: &Kind, seed: u64) -> Result<AnyPlan, CommandError> {
     let plan = AnyPlan::new(config, seed);
     plan.ok_or_else(|| CommandError(format!("there is no profile {}", config.profile)))
@@ -169,9 +171,9 @@ fn plan(config: &Kind, seed: u64) -> Result<AnyPlan, CommandError> {
 /// The seeds that the options select.
 fn seeds(args: &SimulateArgs) -> Vec<u64> {
     let default = if args.mutant.is_some() {
-        PLANTED_BUG_SEEDS
+        PLANTED_BUG_SEED_COUNT
     } else {
-        SEEDS
+        DEFAULT_SEED_COUNT
     };
     let indexes = 0..args.seeds.unwrap_or(default);
     let in_shard = indexes.filter(|index| args.shard.is_none_or(|shard| shard.contains(*index)));

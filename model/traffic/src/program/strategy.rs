@@ -1,4 +1,4 @@
-//! Programs as a proptest strategy.
+//! A proptest strategy that generates test programs: random sequences of DynamoDB API calls.
 
 use proptest::prelude::Rng;
 use proptest::strategy::{NewTree, Strategy};
@@ -14,16 +14,16 @@ use crate::rng::SeededRng;
 /// The id of the random stream for programs.
 const RNG_STREAM_ID: u64 = u64::MAX - 3;
 /// The chance that a program omits a family of operations.
-const OFF_PER_MILLE: u32 = 200;
+const OMIT_PER_MILLE: u32 = 200;
 /// The chance that a family is six times as frequent.
 const BOOST_PER_MILLE: u32 = 200;
 
-/// Random programs.
+/// The strategy and its parameters.
 #[derive(Clone, Copy, Debug)]
 pub struct Programs {
     /// The maximum number of calls, excluding the final Scans. At least 1.
     pub steps_max: u32,
-    /// Whether to generate waits between calls. This needs a movable clock.
+    /// Whether to generate waits between calls. This needs a service whose clock the test can advance.
     pub gaps: bool,
 }
 
@@ -39,8 +39,8 @@ impl Default for Programs {
 /// The shrinkable program for this seed and number. It is the same on every machine.
 pub fn program(programs: Programs, seed: u64, number: u64) -> ProgramValueTree {
     let mut bytes = [0; 32];
-    for (part, number) in bytes.chunks_exact_mut(8).zip([seed, number]) {
-        part.copy_from_slice(&number.to_le_bytes());
+    for (chunk, value) in bytes.chunks_exact_mut(8).zip([seed, number]) {
+        chunk.copy_from_slice(&value.to_le_bytes());
     }
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &bytes);
     let config = Config {
@@ -72,7 +72,7 @@ impl Programs {
             tables.push(generator.table(SECOND_TABLE));
         }
         generator.malformed_per_mille = malformed_per_mille;
-        let families = families(generator.rng);
+        let families = pick_family_weights(generator.rng);
         let count = generator.between(u64::from(self.steps_max / 2), u64::from(self.steps_max));
         let mut steps = Vec::new();
         for number in 0..count {
@@ -80,9 +80,9 @@ impl Programs {
             let family = if number < 4 {
                 Some(Family::Put)
             } else {
-                family(generator.rng, &families)
+                pick_family(generator.rng, &families)
             };
-            let mut step = step(&mut generator, family.unwrap_or(Family::Put), &tables);
+            let mut step = generate_step(&mut generator, family.unwrap_or(Family::Put), &tables);
             if generator.chance(corruption_per_mille) {
                 step = generator.corrupt(step);
             }
@@ -124,6 +124,7 @@ enum Family {
     Control,
 }
 
+/// Each family with its default weight.
 const FAMILIES: [(Family, u64); 11] = [
     (Family::Put, 14),
     (Family::Get, 8),
@@ -139,10 +140,10 @@ const FAMILIES: [(Family, u64); 11] = [
 ];
 
 /// Picks the operation weights of one program: some operations are left out and others boosted.
-fn families(rng: &mut SeededRng) -> Vec<(Family, u64)> {
+fn pick_family_weights(rng: &mut SeededRng) -> Vec<(Family, u64)> {
     let mut families = Vec::new();
     for (family, weight) in FAMILIES {
-        if rng.chance(OFF_PER_MILLE) {
+        if rng.chance(OMIT_PER_MILLE) {
             continue;
         }
         let factor = if rng.chance(BOOST_PER_MILLE) { 6 } else { 1 };
@@ -151,12 +152,16 @@ fn families(rng: &mut SeededRng) -> Vec<(Family, u64)> {
     families
 }
 
-fn family(rng: &mut SeededRng, families: &[(Family, u64)]) -> Option<Family> {
+fn pick_family(rng: &mut SeededRng, families: &[(Family, u64)]) -> Option<Family> {
     let position = rng.weighted(families.iter().map(|(_, weight)| *weight))?;
     families.get(position).map(|(family, _)| *family)
 }
 
-fn step(generator: &mut Generator<'_>, family: Family, tables: &[TablePlan]) -> ProgramStep {
+fn generate_step(
+    generator: &mut Generator<'_>,
+    family: Family,
+    tables: &[TablePlan],
+) -> ProgramStep {
     let position = generator.between(0, tables.len() as u64 - 1) as usize;
     let Some(table) = tables.get(position).or(tables.first()) else {
         return ProgramStep::new("DescribeLimits", json!({}));

@@ -10,6 +10,7 @@ use super::value::Type;
 pub(super) struct IndexPlan {
     pub name: &'static str,
     pub is_global: bool,
+    /// The name and type of the hash key attribute.
     pub hash: (&'static str, Type),
     pub range: Option<(&'static str, Type)>,
 }
@@ -17,9 +18,11 @@ pub(super) struct IndexPlan {
 /// The definition of a generated table.
 #[derive(Clone, Debug)]
 pub(super) struct TablePlan {
-    /// The placeholder of its name.
+    /// A placeholder, such as `${t}`, that is replaced by the real table name when the program runs.
     pub name: &'static str,
+    /// The type of the hash key `pk`.
     pub hash: Type,
+    /// The type of the range key `sk`, if there is one.
     pub range: Option<Type>,
     pub indexes: Vec<IndexPlan>,
     /// The CreateTable request.
@@ -27,7 +30,7 @@ pub(super) struct TablePlan {
 }
 
 impl Generator<'_> {
-    /// A table with random key types, indexes and projections.
+    /// A table with random key types, indexes and projections. Its indexes use the attributes `g`, `h` and `o` as keys.
     pub fn table(&mut self, name: &'static str) -> TablePlan {
         let hash = self.key_type();
         let range = self.chance(650).then(|| self.key_type());
@@ -148,7 +151,7 @@ impl Generator<'_> {
         }
     }
 
-    /// Settings that have no effect on items.
+    /// Randomly adds settings that have no effect on items to a CreateTable request.
     fn add_settings(&mut self, body: &mut Value) {
         if self.chance(60) {
             set(body, "Tags", json!([{ "Key": "team", "Value": "a" }]));

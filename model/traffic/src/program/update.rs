@@ -1,4 +1,4 @@
-//! Update expressions.
+//! Generates random update expressions.
 
 use serde_json::json;
 
@@ -19,14 +19,14 @@ impl Generator<'_> {
             (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         for _ in 0..self.between(1, 4) {
             let (path, kind) = self.path(placeholders);
-            let top: String = path
+            let top_level_name: String = path
                 .chars()
                 .take_while(|character| !matches!(character, '.' | '['))
                 .collect();
-            if top_level_names.contains(&top) {
+            if top_level_names.contains(&top_level_name) {
                 continue;
             }
-            top_level_names.push(top);
+            top_level_names.push(top_level_name);
             let nested = path.contains(['.', '[']);
             match (self.between(0, 9), kind) {
                 (0..=1, _) => remove.push(path),

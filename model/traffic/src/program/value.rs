@@ -46,6 +46,7 @@ impl Type {
     }
 }
 
+/// Every type except `S`, which `any_type` passes to `pick` separately.
 const TYPES: [Type; 9] = [
     Type::N,
     Type::B,
@@ -85,7 +86,7 @@ impl Generator<'_> {
         self.pick(("s", Type::S), &ATTRIBUTES)
     }
 
-    /// Any type.
+    /// A random attribute type.
     pub fn any_type(&mut self) -> Type {
         self.pick(Type::S, &TYPES)
     }
@@ -111,9 +112,9 @@ impl Generator<'_> {
             Type::B => json!({ "B": self.bytes() }),
             Type::Bool => json!({ "BOOL": self.chance(500) }),
             Type::Null => json!({ "NULL": true }),
-            Type::Ss => json!({ "SS": self.members(Self::text) }),
-            Type::Ns => json!({ "NS": self.members(Self::number) }),
-            Type::Bs => json!({ "BS": self.members(Self::bytes) }),
+            Type::Ss => json!({ "SS": self.set_elements(Self::text) }),
+            Type::Ns => json!({ "NS": self.set_elements(Self::number) }),
+            Type::Bs => json!({ "BS": self.set_elements(Self::bytes) }),
             Type::L => {
                 let length = self.between(0, 3);
                 let elements: Vec<Value> = (0..length).map(|_| self.nested_value(depth)).collect();
@@ -188,7 +189,7 @@ impl Generator<'_> {
     }
 
     /// One to three distinct elements of a set.
-    fn members(&mut self, draw_member: fn(&mut Self) -> &'static str) -> Vec<&'static str> {
+    fn set_elements(&mut self, draw_member: fn(&mut Self) -> &'static str) -> Vec<&'static str> {
         let mut members = Vec::new();
         for _ in 0..self.between(1, 3) {
             let member = draw_member(self);

@@ -16,8 +16,9 @@ pub struct Definition {
 }
 
 impl Definition {
-    pub fn new(data: &Dataset, has_index: impl Fn(&Index) -> bool) -> Self {
-        let indexes = data.schema().indexes.into_iter().filter(has_index);
+    /// An on-demand table with those indexes of the dataset's schema that `includes_index` selects.
+    pub fn new(data: &Dataset, includes_index: impl Fn(&Index) -> bool) -> Self {
+        let indexes = data.schema().indexes.into_iter().filter(includes_index);
         Self {
             data: data.clone(),
             indexes: Some(indexes.map(|index| index.name).collect()),
@@ -26,11 +27,12 @@ impl Definition {
     }
 
     /// Whether the table is known to have this index.
-    pub fn has(&self, index: &Index) -> bool {
+    pub fn has_index(&self, index: &Index) -> bool {
         self.indexes.iter().any(|names| names.contains(index.name))
     }
 
-    /// The definition of a copy of the table. Unless `are_indexes_known`, its indexes are unspecified.
+    /// The definition that a backup or restore of the table inherits. Unless `are_indexes_known`, its indexes are
+    /// unspecified.
     pub fn copied(&self, are_indexes_known: bool) -> Self {
         Self {
             indexes: self.indexes.clone().filter(|_| are_indexes_known),
@@ -38,9 +40,10 @@ impl Definition {
         }
     }
 
+    /// The definition after a restore with these overrides.
     pub fn with_overrides(&self, overrides: Overrides) -> Self {
         let kept = Self::new(&self.data, |index| {
-            self.has(index)
+            self.has_index(index)
                 && match overrides {
                     Overrides::None => true,
                     Overrides::WithoutGlobalIndexes => index.is_local,

@@ -13,7 +13,7 @@ use super::{
 use crate::dataset::{Dataset, Kind};
 use crate::rng::SeededRng;
 
-/// Random recovery programs.
+/// A proptest strategy for recovery programs, and its parameters.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Programs {
@@ -38,6 +38,7 @@ impl Default for Programs {
 /// Adds the steps of one activity on a table.
 type Activity = fn(&mut Generator, Id) -> Option<()>;
 
+/// Each activity with its default weight.
 const ACTIVITIES: [(Activity, u64); 14] = [
     (Generator::write, 8),
     (Generator::wait_near_a_time_limit, 6),
@@ -47,15 +48,16 @@ const ACTIVITIES: [(Activity, u64); 14] = [
     (Generator::set_recovery, 2),
     (Generator::restore_to_time, 8),
     (Generator::export, 7),
-    (Generator::export_changes, 7),
+    (Generator::export_incrementally, 7),
     (Generator::import, 6),
     (Generator::delete_table, 6),
-    (Generator::change, 4),
+    (Generator::change_setting, 4),
     (Generator::inspect, 4),
     (Generator::burst, 1),
 ];
 
-const KINDS: [(Kind, u64); 8] = [
+/// Each kind of dataset with its weight.
+const DATASET_KINDS: [(Kind, u64); 8] = [
     (Kind::Mixed, 56),
     (Kind::Numbers, 8),
     (Kind::Text, 8),
@@ -71,11 +73,11 @@ impl Programs {
     pub fn draw(&self, seed: u64, number: u64) -> Program {
         let mut rng = SeededRng::new(seed, number);
         let kind = rng
-            .weighted(KINDS.iter().map(|(_, weight)| *weight))
-            .and_then(|position| KINDS.get(position));
+            .weighted(DATASET_KINDS.iter().map(|(_, weight)| *weight))
+            .and_then(|position| DATASET_KINDS.get(position));
         let weights = ACTIVITIES.map(|(_, weight)| weight * rng.pick(0, &[1, 1, 1, 3]));
         let mut generator = Generator {
-            kind: kind
+            dataset_kind: kind
                 .filter(|_| !self.has_small_data)
                 .map_or(Kind::Mixed, |(kind, _)| *kind),
             full_wait_per_mille: rng.pick(1_000, &[1_000, 900, 500]),
@@ -119,13 +121,14 @@ struct Generator {
     rng: SeededRng,
     state: State,
     steps: Vec<Step>,
-    kind: Kind,
-    /// How often a wait keeps writes outside the time tolerance of a backup, restore or export.
+    dataset_kind: Kind,
+    /// The chance that [`Self::wait_out_tolerance`] waits for the whole tolerance.
     full_wait_per_mille: u32,
     wait_s_max: u64,
 }
 
 impl Generator {
+    /// Appends a step. Returns `None`, and adds nothing, if its preconditions do not hold.
     fn push(&mut self, step: Step) -> Option<()> {
         self.state.apply(&step)?;
         self.steps.push(step);
@@ -138,7 +141,7 @@ impl Generator {
     }
 
     /// Picks an id, favouring the newest so that long chains of dependent steps form.
-    fn pick(&mut self, ids: Vec<Id>) -> Option<Id> {
+    fn pick_id(&mut self, ids: Vec<Id>) -> Option<Id> {
         let (&newest, others) = ids.split_last()?;
         Some(if self.rng.chance(400) {
             newest
@@ -153,7 +156,7 @@ impl Generator {
             .tables
             .iter()
             .filter(|(_, table)| table.is_usable());
-        self.pick(usable.map(|(id, _)| *id).collect())
+        self.pick_id(usable.map(|(id, _)| *id).collect())
             .unwrap_or_else(|| self.create_table())
     }
 
@@ -167,10 +170,10 @@ impl Generator {
         let free_names = names.filter(|name| {
             self.state
                 .tables_named(*name)
-                .all(|table| table.deleted.is_some())
+                .all(|table| table.deleted_at.is_some())
         });
         let reused = self
-            .pick(free_names.collect())
+            .pick_id(free_names.collect())
             .filter(|_| self.rng.chance(700));
         NewTable {
             id: self.next_id(),
@@ -179,11 +182,12 @@ impl Generator {
     }
 
     fn dataset(&mut self) -> Dataset {
-        let data = Dataset::new(self.kind, self.rng.below(1_000_000));
-        match self.kind {
+        let data = Dataset::new(self.dataset_kind, self.rng.below(1_000_000));
+        match self.dataset_kind {
             Kind::Mixed => data
                 .with_count(self.rng.pick(3, &[6, 12, 24]))
                 .with_layout(self.rng.below(1_000)),
+            // The count is that of the items of nearly 400 KB, which are left out.
             Kind::Large => data.with_count(0),
             _ => data,
         }
@@ -234,7 +238,7 @@ impl Generator {
 
     /// The id of a time that was saved earlier, or of a newly saved one with writes after it.
     fn past_saved_time(&mut self, table: Id, tolerance_s: u64) -> Option<Id> {
-        let enabled = self
+        let enabled_s = self
             .table(table)?
             .recovery
             .filter(|_| self.rng.chance(850))
@@ -243,9 +247,9 @@ impl Generator {
             .state
             .saved_times
             .iter()
-            .filter(|(_, at)| at.s_max > enabled);
+            .filter(|(_, at)| at.s_max > enabled_s);
         if let Some(saved_time_id) = self
-            .pick(saved_times.map(|(id, _)| *id).collect())
+            .pick_id(saved_times.map(|(id, _)| *id).collect())
             .filter(|_| self.rng.chance(600))
         {
             return Some(saved_time_id);
@@ -290,7 +294,7 @@ impl Generator {
 
     fn create_table(&mut self) -> Id {
         let (target, data) = (self.new_table(), self.dataset());
-        let has_indexes = self.rng.chance(750) || self.kind == Kind::History;
+        let has_indexes = self.rng.chance(750) || self.dataset_kind == Kind::History;
         self.push(Step::CreateTable {
             target,
             data,
@@ -341,7 +345,7 @@ impl Generator {
     }
 
     fn restore_backup(&mut self, _: Id) -> Option<()> {
-        let backup = self.pick(self.state.backups.keys().copied().collect())?;
+        let backup = self.pick_id(self.state.backups.keys().copied().collect())?;
         self.restore(backup)
     }
 
@@ -355,7 +359,7 @@ impl Generator {
     }
 
     fn delete_backup(&mut self, _: Id) -> Option<()> {
-        let backup = self.pick(self.state.backups.keys().copied().collect())?;
+        let backup = self.pick_id(self.state.backups.keys().copied().collect())?;
         self.push(Step::DeleteBackup { backup })
     }
 
@@ -392,12 +396,11 @@ impl Generator {
         self.push_export(table, scope)
     }
 
-    fn export_changes(&mut self, table: Id) -> Option<()> {
+    fn export_incrementally(&mut self, table: Id) -> Option<()> {
         self.can_wait(2 * EXPORT_PERIOD_S_MIN).then_some(())?;
         self.enable_recovery(table);
         let from = self.save_time(BACKUP_TOLERANCE_S)?;
-        // `save_time` waits one tolerance after `from`, so the wait below is shorter by that much. That wait also
-        // serves as the one before `to`.
+        // The period is often just inside or outside its limits of 15 minutes and 24 hours.
         let period_s = match self.rng.below(16) {
             0 => EXPORT_PERIOD_S_MIN - 100,
             1 => EXPORT_PERIOD_S_MIN - 1,
@@ -409,6 +412,7 @@ impl Generator {
             self.write(table);
             self.maybe_write(table);
         }
+        // `save_time` has already waited `BACKUP_TOLERANCE_S` after `from`. This wait also keeps writes away from `to`.
         self.wait(period_s - BACKUP_TOLERANCE_S)?;
         let to = self.save_time(BACKUP_TOLERANCE_S)?;
         self.maybe_write(table);
@@ -435,7 +439,7 @@ impl Generator {
 
     fn import(&mut self, _: Id) -> Option<()> {
         let target = self.new_table();
-        let export = self.pick(self.state.exports.keys().copied().collect());
+        let export = self.pick_id(self.state.exports.keys().copied().collect());
         export
             .and_then(|export| self.push(Step::ImportExport { export, target }))
             .or_else(|| {
@@ -466,7 +470,7 @@ impl Generator {
             self.maybe_write(table);
             self.next_id()
         });
-        let deleted = self.state.now;
+        let deleted_at = self.state.now;
         self.push(Step::DeleteTable {
             table,
             system_backup,
@@ -476,12 +480,12 @@ impl Generator {
         }
         let backup = system_backup?;
         if self.rng.chance(300) {
-            self.wait_near(deleted, SYSTEM_BACKUP_RETENTION_S);
+            self.wait_near(deleted_at, SYSTEM_BACKUP_RETENTION_S);
         }
         self.restore(backup)
     }
 
-    fn change(&mut self, table: Id) -> Option<()> {
+    fn change_setting(&mut self, table: Id) -> Option<()> {
         let may_toggle_ttl = self.can_wait(TTL_DELETION_S)
             || !self.table(table)?.timeline.current().newest.has_expiring;
         let change = match self.rng.below(5) {
@@ -496,20 +500,20 @@ impl Generator {
     fn inspect(&mut self, table: Id) -> Option<()> {
         let step = match self.rng.below(6) {
             0 => Step::ListBackups {
-                table: self.pick(self.state.backups.values().map(|it| it.table).collect())?,
+                table: self.pick_id(self.state.backups.values().map(|it| it.table).collect())?,
             },
             1 => Step::ListExports {
-                table: self.pick(self.state.exports.values().map(|it| it.table).collect())?,
+                table: self.pick_id(self.state.exports.values().map(|it| it.table).collect())?,
             },
             2 => Step::ReadExport {
-                export: self.pick(self.state.exports.keys().copied().collect())?,
+                export: self.pick_id(self.state.exports.keys().copied().collect())?,
             },
             _ => Step::Read { table },
         };
         self.push(step)
     }
 
-    /// Adds a burst of calls above a rate limit, then lists the backups to check its effect.
+    /// Adds a burst of calls above a rate limit, then lists the backups to check how many the burst created.
     fn burst(&mut self, table: Id) -> Option<()> {
         let burst = self.rng.pick(
             Burst::CreateBackup,

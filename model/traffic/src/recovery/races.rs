@@ -1,7 +1,7 @@
 //! Programs whose steps race with each other: none waits for a status, and times have a resolution of a microsecond.
 //!
-//! The contract specifies few of their results, so they need an oracle that shares the clock of the service. The reference
-//! model's own property tests have one.
+//! DynamoDB's documentation determines few of their results, so they need a test oracle that shares the clock of the
+//! service. The reference model's own property tests have such an oracle.
 
 use proptest::prelude::*;
 
@@ -54,35 +54,42 @@ pub enum Action {
         table: usize,
         key: u8,
     },
-    /// A batch write: `Some` puts an item and `None` deletes it.
+    /// A batch write: each write is a key and a value. A value of `None` deletes the item.
     Batch {
         table: usize,
         writes: Vec<(u8, Option<u8>)>,
     },
-    /// A transaction across tables. With `fails`, it includes a false condition.
+    /// A transaction across tables. Each write is a table, a key and a value, as in `Batch`. With `fails`, the
+    /// transaction includes a false condition.
     Transact {
         writes: Vec<(usize, u8, Option<u8>)>,
         fails: bool,
     },
+    /// Enables (`on`) or disables time to live.
     TimeToLive {
         table: usize,
         on: bool,
     },
+    /// Enables (`on`) or disables point-in-time recovery. `days` is the recovery period.
     Recovery {
         table: usize,
         on: bool,
         days: Option<u8>,
     },
+    /// Deletes a table.
     Drop {
         table: usize,
     },
+    /// Re-creates a table, if it has been deleted.
     Create {
         table: usize,
     },
+    /// Restores a table to a point in time.
     Restore {
         table: usize,
         when: When,
     },
+    /// Restores a SYSTEM backup. With `into_original`, the target has the name of the backup's source table.
     RestoreSystemBackup {
         backup: usize,
         into_original: bool,
@@ -93,6 +100,7 @@ pub enum Action {
     DeleteBackup {
         backup: usize,
     },
+    /// Restores an on-demand backup. With `into_original`, the target has the name of the backup's source table.
     RestoreBackup {
         backup: usize,
         into_original: bool,
@@ -192,7 +200,7 @@ fn action() -> impl Strategy<Value = Action> {
     ]
 }
 
-/// A program.
+/// A strategy for programs of 1 to 99 steps.
 pub fn program() -> impl Strategy<Value = Vec<Step>> {
     let step = (gap_us(), action()).prop_map(|(gap_us, action)| Step { gap_us, action });
     prop::collection::vec(step, 1..100)

@@ -15,6 +15,7 @@ use super::{Id, Program, Step};
 pub struct Script {
     steps: Vec<Value>,
     origins: Vec<Origin>,
+    /// Whether the case needs an S3 bucket, for exports or imports.
     has_bucket: bool,
 }
 
@@ -43,6 +44,7 @@ impl Script {
     }
 
     /// The text of the case file, with one step on each line. A failure is reported under `clause`, unless that is empty.
+    /// `why` explains the purpose of the case.
     pub fn case_file(&self, title: &str, clause: &str, why: &str) -> String {
         let mut clauses = Vec::from_iter((!clause.is_empty()).then_some(clause));
         for origin in self.origins.iter().rev() {
@@ -170,7 +172,7 @@ impl Writer<'_> {
         Some(())
     }
 
-    /// Sets the subject and the clause of the case steps that follow.
+    /// Sets what the following case steps check (`subject`), and the id of the contract clause that justifies them.
     fn set_origin(&mut self, subject: &str, clause: &'static str) {
         self.origin = Origin {
             step: self.origin.step,
@@ -181,12 +183,14 @@ impl Writer<'_> {
     }
 
     /// Like [`Self::set_origin`], for steps that are needed to recover items.
-    fn set_data_path_origin(&mut self, subject: &str, clause: &'static str) {
+    fn set_recovery_origin(&mut self, subject: &str, clause: &'static str) {
         self.set_origin(subject, clause);
         self.origin.returns_items = true;
     }
 
+    /// Appends a case step with the current origin.
     fn push(&mut self, step: Value) {
+        // A case step lists its expected items under `are`, or those of an incremental export under `changes`.
         let compares_items =
             self.origin.returns_items && step.get("are").or(step.get("changes")).is_some();
         self.script.origins.push(Origin {
@@ -219,7 +223,7 @@ impl Writer<'_> {
             });
             return Some(());
         };
-        let invalid = json!([time_error, "ValidationException"]);
+        let invalid_time_errors = json!([time_error, "ValidationException"]);
         let (subject, clause, error) = match reason {
             Reason::BackupDeleted => (
                 "deleted backup",
@@ -243,9 +247,21 @@ impl Writer<'_> {
                 },
                 json!("PointInTimeRecoveryUnavailableException"),
             ),
-            Reason::OutsideWindow => ("time outside the window", "PITR-CFG-015", invalid),
-            Reason::PeriodTooShort => ("period under 15 minutes", "EXPORT-INCR-006", invalid),
-            Reason::PeriodTooLong => ("period over 24 hours", "EXPORT-INCR-007", invalid),
+            Reason::OutsideWindow => (
+                "time outside the window",
+                "PITR-CFG-015",
+                invalid_time_errors,
+            ),
+            Reason::PeriodTooShort => (
+                "period under 15 minutes",
+                "EXPORT-INCR-006",
+                invalid_time_errors,
+            ),
+            Reason::PeriodTooLong => (
+                "period over 24 hours",
+                "EXPORT-INCR-007",
+                invalid_time_errors,
+            ),
         };
         self.set_origin(subject, clause);
         self.push(
@@ -275,6 +291,7 @@ fn variable(kind: &str, id: Id) -> String {
     format!("${{{kind}{id}}}")
 }
 
+/// The name of the case variable that holds this version of a table's items.
 fn version_name(version: Version) -> String {
     format!(
         "{}{}",
@@ -288,17 +305,21 @@ fn version_name(version: Version) -> String {
 }
 
 /// A reference to the case variable that holds this version of a table's items.
-fn dataset(version: Version) -> String {
+fn dataset_variable(version: Version) -> String {
     format!("${{{}}}", version_name(version))
 }
 
-/// The expected items (docs/generated-data.md).
-fn expected(versions: VersionRange) -> Value {
-    let newest = json!({ "$data": dataset(versions.newest) });
+/// The expected items (docs/generated-data.md). With `or_since`, each item may be as it was at any time since that
+/// older version.
+fn expected_items(versions: VersionRange) -> Value {
+    let newest = json!({ "$data": dataset_variable(versions.newest) });
     if versions.is_single_version() {
         newest
     } else {
-        merged(newest, json!({ "or_since": dataset(versions.oldest) }))
+        merged(
+            newest,
+            json!({ "or_since": dataset_variable(versions.oldest) }),
+        )
     }
 }
 

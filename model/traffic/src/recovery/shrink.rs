@@ -9,35 +9,35 @@ use super::{Format, NewTable, Overrides, Program, Scope, Step};
 impl Program {
     /// Strictly simpler programs, the largest reductions first.
     pub fn simplifications(&self) -> Vec<Self> {
-        let mut candidates = vec![self.needed_by_last()];
+        let mut candidates = vec![self.reduced_to_last_step()];
         let replaced = |position: usize, replacement: &[Step]| {
             let before = self.steps.iter().take(position).chain(replacement);
             Self::new(before.chain(self.steps.iter().skip(position + 1)).cloned())
         };
-        let positions = || self.steps.iter().enumerate();
+        let indexed_steps = || self.steps.iter().enumerate();
         // Less data comes first because it makes every later attempt cheaper.
-        for (position, step) in positions() {
+        for (position, step) in indexed_steps() {
             candidates.extend(
                 with_less_data(step)
                     .into_iter()
                     .map(|it| replaced(position, &[it])),
             );
         }
-        let mut shorter: Vec<Self> = positions()
+        let mut shorter: Vec<Self> = indexed_steps()
             .map(|(position, _)| replaced(position, &[]))
             .collect();
         let mut state = State::default();
-        for (position, step) in positions() {
+        for (position, step) in indexed_steps() {
             state.apply(step);
             shorter.extend(
                 direct_creation_steps(&state, step)
-                    .map(|steps| replaced(position, &steps).needed_by_last()),
+                    .map(|steps| replaced(position, &steps).reduced_to_last_step()),
             );
         }
         shorter.retain(|it| it.steps.len() < self.steps.len());
         shorter.sort_by_key(|it| it.steps.len());
         candidates.extend(shorter);
-        for (position, step) in positions() {
+        for (position, step) in indexed_steps() {
             candidates.extend(
                 simpler_steps(step)
                     .into_iter()
@@ -65,7 +65,7 @@ impl Program {
     }
 
     /// The last step, the steps that it depends on, and the writes and waits between them.
-    fn needed_by_last(&self) -> Self {
+    fn reduced_to_last_step(&self) -> Self {
         let mut needed = self.clone();
         for position in (0..self.steps.len().saturating_sub(1)).rev() {
             let mut steps = needed.steps.clone();
@@ -81,12 +81,12 @@ impl Program {
                 needed = candidate;
             }
         }
-        let waits = needed
+        let leading_waits = needed
             .steps
             .iter()
             .take_while(|step| matches!(step, Step::Wait { .. }))
             .count();
-        needed.steps.drain(..waits);
+        needed.steps.drain(..leading_waits);
         needed
             .steps
             .dedup_by(|next, previous| match (previous, next) {
@@ -100,7 +100,7 @@ impl Program {
     }
 }
 
-/// A table that is created and written to, in place of one that is restored or imported.
+/// Steps that create a table and write to it, as a replacement for a `step` that restores or imports the table.
 fn direct_creation_steps(state: &State, step: &Step) -> Option<[Step; 3]> {
     let (Step::RestoreBackup { target, .. }
     | Step::RestoreToTime { target, .. }
@@ -159,7 +159,7 @@ fn simpler_steps(step: &Step) -> Vec<Step> {
             .collect();
     }
     let mut steps = [step.clone(), step.clone(), step.clone()];
-    let [simpler_settings, simpler_request, own_name] = &mut steps;
+    let [simpler_settings, simpler_request, without_name_reuse] = &mut steps;
     match simpler_settings {
         Step::CreateTable { has_indexes, .. } => *has_indexes = false,
         Step::SetRecovery {
@@ -187,7 +187,7 @@ fn simpler_steps(step: &Step) -> Vec<Step> {
     | Step::RestoreBackup { target, .. }
     | Step::RestoreToTime { target, .. }
     | Step::ImportExport { target, .. }
-    | Step::ImportFiles { target, .. } = own_name
+    | Step::ImportFiles { target, .. } = without_name_reuse
     {
         target.name = target.id;
     }

@@ -43,20 +43,20 @@ pub struct Table {
     pub definition: Definition,
     pub timeline: Timeline,
     pub recovery: Option<Recovery>,
-    pub deleted: Option<Time>,
+    pub deleted_at: Option<Time>,
     pub has_stream: bool,
     pub has_ttl: bool,
     /// How many backups were created by bursts of calls that exceed the rate limit.
     pub burst_backups: usize,
-    ttl_changed: Option<Time>,
-    indexes_changed: Option<Time>,
+    ttl_changed_at: Option<Time>,
+    indexes_changed_at: Option<Time>,
 }
 
 impl Table {
-    /// Whether later steps can use it: it exists and its items are known. They are not known in a table that was restored
-    /// from a time close to a write.
+    /// Whether later steps can use the table: it exists and its items are known. The items are not known if the table was
+    /// restored from a time close to a write.
     pub fn is_usable(&self) -> bool {
-        self.deleted.is_none() && self.timeline.current().is_single_version()
+        self.deleted_at.is_none() && self.timeline.current().is_single_version()
     }
 }
 
@@ -64,8 +64,8 @@ impl Table {
 pub struct Backup {
     pub table: Id,
     pub is_system: bool,
-    pub created: Time,
-    pub deleted: Option<Time>,
+    pub created_at: Time,
+    pub deleted_at: Option<Time>,
     definition: Definition,
 }
 
@@ -103,8 +103,8 @@ fn indeterminate_unless(is_certain: bool) -> StepResult {
         .ok_or(Some(Prediction::Indeterminate))
 }
 
-fn rejected_if(is_certain: bool, reason: Reason) -> StepResult {
-    (!is_certain)
+fn rejected_if(must_be_rejected: bool, reason: Reason) -> StepResult {
+    (!must_be_rejected)
         .then_some(())
         .ok_or(Some(Prediction::Rejected(reason)))
 }
@@ -117,6 +117,7 @@ impl State {
             Err(prediction) => prediction?,
         };
         self.step_count += 1;
+        // A step may take no time at all, so only the upper bound advances, by the longest time allowed for the step.
         self.now.s_max += match step {
             Step::Wait { .. } | Step::Mark { .. } => PITR_TOLERANCE_S,
             Step::Write { .. } | Step::SetRecovery { .. } | Step::DeleteTable { .. } => {
@@ -145,11 +146,11 @@ impl State {
                     is_empty: true,
                     ..version
                 });
-                self.create(target, Definition::new(data, |_| has_indexes), empty)?;
+                self.create_table(target, Definition::new(data, |_| has_indexes), empty)?;
             }
             Step::Write { table } => {
                 let table = self.usable_table(table)?;
-                // Some writes of this kind are invalid only because of an index.
+                // A `History` dataset includes invalid writes, and some are invalid only if the table has an index.
                 let data = &table.definition.data;
                 require(
                     data.kind() != Kind::History
@@ -157,7 +158,7 @@ impl State {
                             .schema()
                             .indexes
                             .iter()
-                            .any(|index| table.definition.has(index)),
+                            .any(|index| table.definition.has_index(index)),
                 )?;
                 let has_expiring = table.timeline.current().newest.has_expiring;
                 table.timeline.push(
@@ -170,7 +171,7 @@ impl State {
             }
             Step::WriteExpiring { table } => {
                 let table = self.usable_table(table)?;
-                require(table.ttl_changed.is_none())?;
+                require(table.ttl_changed_at.is_none())?;
                 table.timeline.push(
                     now,
                     Version {
@@ -200,8 +201,8 @@ impl State {
             Step::CreateBackup { table, backup } => self.back_up(table, backup, false)?,
             Step::DeleteBackup { backup } => {
                 let backup = self.backups.get_mut(&backup).ok_or(None)?;
-                require(!backup.is_system && backup.deleted.is_none())?;
-                backup.deleted = Some(now);
+                require(!backup.is_system && backup.deleted_at.is_none())?;
+                backup.deleted_at = Some(now);
             }
             Step::DeleteTable {
                 table,
@@ -209,8 +210,8 @@ impl State {
             } => {
                 if let Some(backup) = system_backup {
                     let &mut Table { name, recovery, .. } = self.usable_table(table)?;
-                    // The listing tells the SYSTEM backups of one name apart by their time.
-                    let mut deletions = self.tables_named(name).filter_map(|it| it.deleted);
+                    // SYSTEM backups of same-named tables are told apart by time, so the deletions must be far apart.
+                    let mut deletions = self.tables_named(name).filter_map(|it| it.deleted_at);
                     require(
                         recovery.is_some()
                             && deletions.all(|at| now.since(at).s_min >= BACKUP_TOLERANCE_S),
@@ -218,7 +219,7 @@ impl State {
                     drop(deletions);
                     self.back_up(table, backup, true)?;
                 }
-                self.usable_table(table)?.deleted = Some(now);
+                self.usable_table(table)?.deleted_at = Some(now);
             }
             Step::RestoreBackup {
                 backup,
@@ -246,8 +247,8 @@ impl State {
                     enabled_s.min(RESTORABLE_LAG_S_MAX)
                 };
                 let versions = table.timeline.versions_around(at, PITR_TOLERANCE_S + lag_s);
-                let definition = table.definition.copied(table.indexes_changed.is_none());
-                self.create(target, definition.with_overrides(overrides), versions)?;
+                let definition = table.definition.copied(table.indexes_changed_at.is_none());
+                self.create_table(target, definition.with_overrides(overrides), versions)?;
             }
             Step::Export {
                 table,
@@ -275,7 +276,7 @@ impl State {
                 } = *self.exports.get(&export).ok_or(None)?;
                 require(matches!(scope, Scope::Full { .. }) && !versions.oldest.is_empty)?;
                 let data = &self.tables.get(&table).ok_or(None)?.definition.data;
-                self.create(
+                self.create_table(
                     target,
                     Definition::new(data, |index| !index.is_local),
                     versions,
@@ -288,7 +289,7 @@ impl State {
                 ..
             } => {
                 require(data.problem().is_none() && (format != Format::Csv || data.is_flat()))?;
-                self.create(
+                self.create_table(
                     target,
                     Definition::new(data, |index| !index.is_local),
                     VersionRange::single(version),
@@ -323,11 +324,11 @@ impl State {
     fn require_unused_name(&self, target: NewTable) -> StepResult {
         require(
             self.tables_named(target.name)
-                .all(|table| table.deleted.is_some()),
+                .all(|table| table.deleted_at.is_some()),
         )
     }
 
-    fn create(
+    fn create_table(
         &mut self,
         target: NewTable,
         definition: Definition,
@@ -339,22 +340,22 @@ impl State {
             definition,
             timeline: Timeline::new(versions),
             recovery: None,
-            deleted: None,
+            deleted_at: None,
             has_stream: false,
             has_ttl: false,
             burst_backups: 0,
-            ttl_changed: None,
-            indexes_changed: None,
+            ttl_changed_at: None,
+            indexes_changed_at: None,
         };
         self.tables.insert(target.id, table);
         Ok(())
     }
 
     fn back_up(&mut self, table: Id, backup: Id, is_system: bool) -> StepResult {
-        let (created, source) = (self.now, self.usable_table(table)?);
+        let (created_at, source) = (self.now, self.usable_table(table)?);
         let are_indexes_settled = source
-            .indexes_changed
-            .is_none_or(|at| created.since(at).s_min >= BACKUP_TOLERANCE_S);
+            .indexes_changed_at
+            .is_none_or(|at| created_at.since(at).s_min >= BACKUP_TOLERANCE_S);
         // Which indexes a SYSTEM backup keeps is not known (SYSTEM-BACKUP-011).
         let definition = source.definition.copied(are_indexes_settled && !is_system);
         self.backups.insert(
@@ -362,8 +363,8 @@ impl State {
             Backup {
                 table,
                 is_system,
-                created,
-                deleted: None,
+                created_at,
+                deleted_at: None,
                 definition,
             },
         );
@@ -376,14 +377,14 @@ impl State {
         let timeline = &self.tables.get(&backup.table).ok_or(None)?.timeline;
         rejected_if(
             backup
-                .deleted
+                .deleted_at
                 .is_some_and(|at| self.now.since(at).s_min >= BACKUP_TOLERANCE_S),
             Reason::BackupDeleted,
         )?;
-        indeterminate_unless(backup.deleted.is_none())?;
+        indeterminate_unless(backup.deleted_at.is_none())?;
         let versions = if backup.is_system {
-            let age = self.now.since(backup.created);
-            // How soon after its expiry it disappears is not documented.
+            let age = self.now.since(backup.created_at);
+            // How soon an expired SYSTEM backup disappears is not documented, so allow a day.
             rejected_if(
                 age.s_min >= SYSTEM_BACKUP_RETENTION_S + DAY_S,
                 Reason::BackupExpired,
@@ -391,9 +392,9 @@ impl State {
             indeterminate_unless(age.s_max + CHANGE_S_MAX < SYSTEM_BACKUP_RETENTION_S)?;
             timeline.current()
         } else {
-            timeline.versions_around(backup.created, BACKUP_TOLERANCE_S)
+            timeline.versions_around(backup.created_at, BACKUP_TOLERANCE_S)
         };
-        self.create(
+        self.create_table(
             target,
             backup.definition.with_overrides(overrides),
             versions,
@@ -423,6 +424,7 @@ impl State {
         Ok(at)
     }
 
+    /// The table versions that an export with this scope may hold.
     fn exported_versions(&mut self, table: Id, scope: Scope) -> StepResult<VersionRange> {
         if let Scope::Incremental { from, to, .. } = scope {
             require(from < to && self.saved_times.contains_key(&to))?;
@@ -486,16 +488,16 @@ impl State {
                 if !names.remove(index.name) {
                     names.insert(index.name);
                 }
-                table.indexes_changed = Some(now);
+                table.indexes_changed_at = Some(now);
             }
             Change::ToggleTimeToLive => {
                 // Time to live can be changed at most once an hour (TTL-004).
                 require(
                     table
-                        .ttl_changed
+                        .ttl_changed_at
                         .is_none_or(|at| now.since(at).s_min > HOUR_S),
                 )?;
-                table.ttl_changed = Some(now);
+                table.ttl_changed_at = Some(now);
                 table.has_ttl = !table.has_ttl;
                 let version = table.timeline.current().newest;
                 if version.has_expiring {

@@ -87,7 +87,7 @@ pub enum Step {
     },
     /// Changes a setting of a table.
     Change { table: Id, change: Change },
-    /// Lists the on-demand backups of a table, which may be deleted.
+    /// Lists the on-demand backups of a table, even of a deleted table.
     ListBackups { table: Id },
     /// Lists the exports of a table.
     ListExports { table: Id },
@@ -95,7 +95,7 @@ pub enum Step {
     Burst { table: Id, burst: Burst },
 }
 
-/// An alias, because serde would tie a visible `&str` to the lifetime of its input.
+/// `GZIP`, `ZSTD` or no compression. Without the alias, serde's derive would see the `&str` and borrow it from the input.
 type Compression = Option<&'static str>;
 
 fn compression<'de, D: Deserializer<'de>>(input: D) -> Result<Compression, D::Error> {
@@ -115,7 +115,7 @@ fn compression<'de, D: Deserializer<'de>>(input: D) -> Result<Compression, D::Er
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub enum Overrides {
-    /// None.
+    /// Nothing is overridden.
     None,
     /// The copy has no global index.
     WithoutGlobalIndexes,
@@ -124,7 +124,7 @@ pub enum Overrides {
 }
 
 impl Overrides {
-    /// The members of the restore request.
+    /// The members that these overrides add to a restore request.
     pub fn members(self) -> Map<String, Value> {
         let members = match self {
             Self::None => json!({}),
@@ -172,9 +172,9 @@ impl Format {
 pub enum Scope {
     /// All items at the saved time with the id `mark`, or else at present.
     Full { mark: Option<Id> },
-    /// The present items that have a certain attribute.
+    /// The current items that have the attribute `rank`.
     Filtered,
-    /// The changes between two saved times.
+    /// The changes between two saved times. With `new_image_only`, the records omit each item's old version.
     Incremental {
         from: Id,
         to: Id,
@@ -200,16 +200,16 @@ pub enum Change {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub enum Burst {
-    /// 50 calls a second (RATE-001).
+    /// Limited to 50 calls a second (RATE-001).
     CreateBackup,
-    /// 5 calls a second (RATE-004).
+    /// Limited to 5 calls a second (RATE-004).
     ListBackups,
-    /// 10 calls a second (RATE-006).
+    /// Limited to 10 calls a second (RATE-006).
     DescribeContinuousBackups,
 }
 
 impl Burst {
-    /// The number of calls.
+    /// The number of calls in a burst, which is slightly above the limit for one second.
     pub fn calls(self) -> usize {
         match self {
             Self::CreateBackup => 55,

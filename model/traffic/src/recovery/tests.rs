@@ -31,6 +31,7 @@ fn every_step_feature_and_rejection_occurs() {
             }
         }
     }
+    // `Step` has 20 variants and `Reason` has 6.
     assert_eq!(
         (steps.len(), features.len(), reasons.len()),
         (20, Feature::ALL.len(), 6)
@@ -86,6 +87,7 @@ fn only_writes_within_61_seconds_of_a_backup_may_or_may_not_be_in_it() {
                 overrides: Overrides::None,
             },
         ]);
+        // `or_since` in a case file accepts each item as it was at any time since an older version.
         program.script().case_file("", "", "").contains("or_since")
     };
     assert!(

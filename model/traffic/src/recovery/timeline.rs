@@ -1,7 +1,7 @@
 //! What is known about the times and the items of a program before it runs.
 //!
-//! A step takes an unknown time, so the time between two steps has a lower and an upper bound. A program expects only what
-//! holds for every time between them.
+//! A step takes an unknown time, so the time between two steps has a lower and an upper bound. A program asserts only what
+//! holds for every duration within those bounds.
 
 pub const HOUR_S: u64 = 3_600;
 pub const DAY_S: u64 = 24 * HOUR_S;
@@ -48,7 +48,7 @@ pub struct Version {
     pub is_empty: bool,
     /// Whether it has items that time to live would delete.
     pub has_expiring: bool,
-    /// Whether this is version `number` after time to live has deleted those items.
+    /// Whether this is version `number` after time to live has deleted its expiring items.
     pub is_expired: bool,
 }
 
@@ -77,7 +77,7 @@ impl VersionRange {
 #[derive(Clone, Debug)]
 pub struct Timeline {
     initial: VersionRange,
-    /// Each later version with the `s_min` of its writes.
+    /// For each later version: the earliest time of its writes ([`Time::s_min`]), and the version.
     changes: Vec<(u64, Version)>,
 }
 
@@ -100,7 +100,8 @@ impl Timeline {
             .map_or(self.initial, |(_, version)| VersionRange::single(*version))
     }
 
-    /// The versions within `tolerance_s` of an instant. Slow steps only move writes further away from it.
+    /// The versions within `tolerance_s` of an instant. Lower bounds on the times suffice, because slower steps only move
+    /// writes further away from the instant.
     pub fn versions_around(&self, at: Time, tolerance_s: u64) -> VersionRange {
         let mut versions = self.initial;
         for &(written_s, version) in &self.changes {

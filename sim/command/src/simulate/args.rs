@@ -1,7 +1,8 @@
 //! The options of `lookback simulate` and of `lookback report`.
 //!
 //! The *specimen* is the built-in distributed store. A *mutant* is a planted bug. A *campaign* runs many seeds with one
-//! configuration.
+//! configuration. A *plan* fully determines one run. A *cut* is the instant at which a backup reads an item. The "declared
+//! situations" are coverage points: rare events that some seed must reach.
 
 use std::path::PathBuf;
 
@@ -25,7 +26,7 @@ Exit status: 0 nothing was found, 1 something was found, 2 the run could not be 
 130 Ctrl-C ended it.";
 
 /// The footer of `--help`.
-pub const MORE_EXAMPLES: &str = "\
+pub const LONG_HELP_EXAMPLES: &str = "\
 Examples:
   lookback simulate                                  200 seeds of quick on all cores
   lookback simulate --system reference --seeds 1000  weeks of backups and restores on the reference model
@@ -56,7 +57,7 @@ pub struct SimulateArgs {
     /// A small distributed store, or the reference model for 40 virtual days and more [default: specimen]
     #[arg(long, value_name = "NAME", conflicts_with = "plan")]
     pub system: Option<SystemName>,
-    #[arg(long, value_name = "NAME", value_parser = profile, help = profile_help())]
+    #[arg(long, value_name = "NAME", value_parser = parse_profile, help = profile_help())]
     pub profile: Option<String>,
     /// How many seeds; with --bugs, at most for each bug [default: 200; 100 with --bugs or --bug]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
@@ -114,7 +115,7 @@ fn profile_help() -> String {
     )
 }
 
-fn profile(text: &str) -> Result<String, String> {
+fn parse_profile(text: &str) -> Result<String, String> {
     match Profile::named(text, 1) {
         Some(_) => Ok(text.to_owned()),
         None => Err(format!(

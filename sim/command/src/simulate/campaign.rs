@@ -13,7 +13,7 @@ use lookback_command::{CommandError, INTERRUPTED, print, write};
 
 /// The maximum number of distinct findings that are shrunk.
 const SHRUNK_FINDINGS_MAX: usize = 3;
-/// The minimum number of seeds without new coverage for `--until-flat`.
+/// `--until-flat` stops only after at least this many consecutive seeds have added no coverage.
 const PLATEAU_SEEDS_MIN: usize = 100;
 
 /// Runs the campaign and returns the exit status.
@@ -30,7 +30,7 @@ pub fn run(args: &SimulateArgs, config: Kind) -> Result<u8, CommandError> {
         );
         Ok::<_, CommandError>(seed_result)
     };
-    pool::in_order(
+    pool::run_in_order(
         jobs(args),
         &seeds,
         &interrupt,
@@ -44,8 +44,8 @@ pub fn run(args: &SimulateArgs, config: Kind) -> Result<u8, CommandError> {
             let joined = campaign.join(seed_result);
             joined.map_err(|why| CommandError(format!("seed {seed}: {why}")))?;
             bar.set_message(summary::progress_message(&campaign, started.elapsed()));
-            let window = (campaign.seeds.len() / 4).max(PLATEAU_SEEDS_MIN);
-            Ok(!(args.until_flat && campaign.is_flat(window)))
+            let plateau_seeds = (campaign.seeds.len() / 4).max(PLATEAU_SEEDS_MIN);
+            Ok(!(args.until_flat && campaign.is_flat(plateau_seeds)))
         },
     )?;
     if interrupt.is_requested() {
@@ -89,7 +89,7 @@ fn shrink_and_save(
         let failing = FailingPlan {
             plan: super::plan(&campaign.kind, seed)?,
             finding: finding.clone(),
-            name: file_prefix(&campaign.kind, seed),
+            file_prefix: file_prefix(&campaign.kind, seed),
         };
         failing.shrink_and_save(args, interrupt)?;
     }

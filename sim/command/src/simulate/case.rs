@@ -3,10 +3,10 @@
 //! The witness is the set of recorded operations (*facts*) that demonstrates the violation. The case repeats them in
 //! order, with gaps long enough for the documentation to promise one outcome: a minute around a backup, a second around
 //! a point in time. This works only for acknowledged, non-overlapping PutItem and DeleteItem calls on one item, and one
-//! backup, restore or export. Other findings are saved as plans only.
+//! backup or point-in-time restore (both called `backup` below). For other findings no case is saved.
 //!
-//! Conditions are dropped, since they were met. If the backup holds an item that the witness never writes, the case
-//! puts it first, so that a faulty service can bring it back.
+//! The writes' condition expressions are dropped, since they were met. If the backup holds a version of the item that no
+//! write of the witness produces, the case puts that version first, so that a faulty service can restore it.
 
 use lookback_checker::history::{Artefact, Call, Entry};
 use lookback_checker::verdict::{Fact, Role, Source};
@@ -34,9 +34,9 @@ pub fn from_violation(
         return Err("no clause of DynamoDB promises it");
     }
     let facts = &violation.witness.facts;
-    let artefact = find_restored_data(history, facts)?;
-    let writes = writes(history, facts)?;
-    let table = table(history, &artefact.table).ok_or("its table is not made in the history")?;
+    let backup = find_backup_entry(history, facts)?;
+    let writes = sequential_writes(history, facts)?;
+    let table = key_schema(history, &backup.table).ok_or("its table is not made in the history")?;
     let read_interval_us = facts.iter().find(|it| it.role == Role::ArtefactRead);
     let read_interval_us = read_interval_us
         .map(|it| it.shown_us)
@@ -44,8 +44,9 @@ pub fn from_violation(
     let (mut before, mut after) = (Vec::new(), Vec::new());
     for (fact, call) in writes {
         let step = put_or_delete(call)?;
-        // If the backup or restore has no nominal time, use the start of its call. `shown_us` is a fact's time interval.
-        let nominal_us = artefact.anchor_us.unwrap_or(read_interval_us.0);
+        // `anchor_us` is the time that the backup represents; without one, use the start of its call. `shown_us` is the
+        // (start, end) of a fact's call.
+        let nominal_us = backup.anchor_us.unwrap_or(read_interval_us.0);
         if fact.shown_us.1 <= nominal_us {
             before.push(step);
         } else if fact.shown_us.0 >= nominal_us {
@@ -54,7 +55,7 @@ pub fn from_violation(
             return Err("a write overlaps the artefact");
         }
     }
-    if let Some(put_step) = put_for_unwritten_item(artefact, facts, before.iter().chain(&after)) {
+    if let Some(put_step) = put_for_unwritten_item(backup, facts, before.iter().chain(&after)) {
         before.insert(0, put_step);
     }
     let expected: Vec<Value> = match before.last() {
@@ -62,7 +63,7 @@ pub fn from_violation(
         None => Vec::new(),
     };
     let mut steps = Vec::new();
-    match artefact.kind.as_str() {
+    match backup.kind.as_str() {
         "on-demand-backup" => add_backup_steps(&mut steps, before, after),
         "point-in-time-restore" => add_point_in_time_steps(&mut steps, before, after),
         "system-backup" if after.is_empty() => add_system_backup_steps(&mut steps, before),
@@ -81,7 +82,7 @@ pub fn from_violation(
 }
 
 /// The history's entry for the one backup, restore or export that the facts refer to.
-fn find_restored_data<'a>(
+fn find_backup_entry<'a>(
     history: &'a History,
     facts: &[Fact],
 ) -> Result<&'a Artefact, &'static str> {
@@ -89,18 +90,18 @@ fn find_restored_data<'a>(
         Source::Artefact(id) => Some(id),
         _ => None,
     });
-    let (Some(artefact_id), None) = (ids.next(), ids.next()) else {
+    let (Some(backup_id), None) = (ids.next(), ids.next()) else {
         return Err("it is not about one artefact");
     };
     let found = history.entries.iter().find_map(|entry| match entry {
-        Entry::Artefact(artefact) if artefact.id == artefact_id => Some(artefact),
+        Entry::Artefact(backup) if backup.id == backup_id => Some(backup),
         _ => None,
     });
     found.ok_or("its artefact is not in the history")
 }
 
 /// The writes of the witness in order of time; an error if they overlap.
-fn writes<'a, 'b>(
+fn sequential_writes<'a, 'b>(
     history: &'a History,
     facts: &'b [Fact],
 ) -> Result<Vec<(&'b Fact, &'a Call)>, &'static str> {
@@ -141,27 +142,28 @@ fn put_or_delete(call: &Call) -> Result<Value, &'static str> {
 
 /// A PutItem step for the restored version of the item, unless one of the writes puts it.
 fn put_for_unwritten_item<'a>(
-    artefact: &Artefact,
+    backup: &Artefact,
     facts: &[Fact],
     mut writes: impl Iterator<Item = &'a Value>,
 ) -> Option<Value> {
     let item = facts.iter().find_map(|fact| fact.item.as_deref())?;
+    // A fact identifies its item by the table name, a space and the key as JSON.
     let (_, key) = item.split_once(' ')?;
     let key: Map<String, Value> = serde_json::from_str(key).ok()?;
-    let mut items = artefact.items.iter();
+    let mut items = backup.items.iter();
     let restored_item = items.find_map(|item| {
         let item: Map<String, Value> = serde_json::from_str(item.get()).ok()?;
         let mut key = key.iter();
         key.all(|(name, value)| item.get(name) == Some(value))
             .then_some(Value::from(item))
     })?;
-    let put = writes.any(|step| step.pointer("/in/Item") == Some(&restored_item));
-    (!put)
+    let is_written = writes.any(|step| step.pointer("/in/Item") == Some(&restored_item));
+    (!is_written)
         .then(|| json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": restored_item } }))
 }
 
 /// The key schema of a table in the notation of cases.
-fn table(history: &History, name: &str) -> Option<Value> {
+fn key_schema(history: &History, name: &str) -> Option<Value> {
     let created = history.entries.iter().find_map(|entry| match entry {
         Entry::Call(call) if call.op == "CreateTable" => {
             let input: Value = serde_json::from_str(call.input.get()).ok()?;
@@ -189,8 +191,8 @@ fn table(history: &History, name: &str) -> Option<Value> {
     Some(table.into())
 }
 
-fn wait(s: u32, why: &str) -> Value {
-    json!({ "wait_s": s, "why": why })
+fn wait_step(duration_s: u32, why: &str) -> Value {
+    json!({ "wait_s": duration_s, "why": why })
 }
 
 fn enable_recovery_step() -> Value {
@@ -202,7 +204,7 @@ fn enable_recovery_step() -> Value {
 }
 
 /// Adds steps that wait until the backup is AVAILABLE and restore it.
-fn restore_backup(steps: &mut Vec<Value>) {
+fn add_restore_steps(steps: &mut Vec<Value>) {
     let available =
         json!({ "BackupDescription": { "BackupDetails": { "BackupStatus": "AVAILABLE" } } });
     steps.push(json!({
@@ -213,30 +215,34 @@ fn restore_backup(steps: &mut Vec<Value>) {
     steps.push(json!({ "call": "RestoreTableFromBackup", "in": input }));
 }
 
+/// Adds the writes `before`, an on-demand backup, the writes `after` and a restore of the backup.
 fn add_backup_steps(steps: &mut Vec<Value>, before: Vec<Value>, after: Vec<Value>) {
     steps.extend(before);
-    steps.push(wait(61, BACKUP_WAIT_REASON));
+    steps.push(wait_step(61, BACKUP_WAIT_REASON));
     steps.push(json!({
         "call": "CreateBackup", "in": { "TableName": "${t}", "BackupName": "nightly" },
         "bind": { "arn": "/BackupDetails/BackupArn" },
     }));
     if !after.is_empty() {
-        steps.push(wait(61, BACKUP_WAIT_REASON));
+        steps.push(wait_step(61, BACKUP_WAIT_REASON));
         steps.extend(after);
     }
-    restore_backup(steps);
+    add_restore_steps(steps);
 }
 
 fn add_point_in_time_steps(steps: &mut Vec<Value>, before: Vec<Value>, after: Vec<Value>) {
-    steps.extend([enable_recovery_step(), wait(2, POINT_IN_TIME_WAIT_REASON)]);
+    steps.extend([
+        enable_recovery_step(),
+        wait_step(2, POINT_IN_TIME_WAIT_REASON),
+    ]);
     steps.extend(before);
     steps.extend([
-        wait(2, POINT_IN_TIME_WAIT_REASON),
+        wait_step(2, POINT_IN_TIME_WAIT_REASON),
         json!({ "let": { "cut": "${now}" } }),
-        wait(2, POINT_IN_TIME_WAIT_REASON),
+        wait_step(2, POINT_IN_TIME_WAIT_REASON),
     ]);
     steps.extend(after);
-    steps.push(wait(660, RESTORE_WAIT_REASON));
+    steps.push(wait_step(660, RESTORE_WAIT_REASON));
     let input = json!({
         "SourceTableName": "${t}", "TargetTableName": "${case}-restored", "RestoreDateTime": "${cut}",
     });
@@ -253,7 +259,7 @@ fn add_system_backup_steps(steps: &mut Vec<Value>, before: Vec<Value>) {
         "until": { "body": { "BackupSummaries": [{ "BackupType": "SYSTEM" }] } }, "within_s": 15,
         "bind": { "arn": "/BackupSummaries/0/BackupArn" },
     }));
-    restore_backup(steps);
+    add_restore_steps(steps);
 }
 
 #[cfg(test)]
@@ -263,7 +269,7 @@ mod tests {
 
     use super::*;
 
-    /// Converts the first violation of a corpus trace.
+    /// Converts the first violation of a recorded history in `corpus/traces/`.
     fn convert(name: &str) -> Result<Value, &'static str> {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../corpus/traces/");
         let text = std::fs::read(format!("{folder}{name}.jsonl")).unwrap();
@@ -288,8 +294,8 @@ mod tests {
         let history = history::read(lines.as_bytes()).unwrap();
         let verdict = judge(&history, &Contract::dynamodb(), &Options::default());
         let case = from_violation(&history, verdict.violations.first().unwrap(), 7).unwrap();
-        let puts = case["steps"].as_array().unwrap();
-        assert_eq!(puts.last().unwrap()["are"][0]["v"]["S"], "c0-1");
+        let steps = case["steps"].as_array().unwrap();
+        assert_eq!(steps.last().unwrap()["are"][0]["v"]["S"], "c0-1");
     }
 
     #[test]

@@ -13,7 +13,7 @@ use super::systems::AnyPlan;
 use super::{EXIT_FINDING, jobs, pool};
 use lookback_command::{CommandError, INTERRUPTED, print};
 
-/// Where two logs differ.
+/// The first line at which the log of this process (`ours`) differs from that of the child process (`theirs`).
 struct Difference {
     line: usize,
     ours: String,
@@ -50,7 +50,7 @@ pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8,
         let difference = first_difference(&ours, &theirs);
         Ok::<_, CommandError>((ours.lines().count(), ours.len(), difference))
     };
-    pool::in_order(jobs(args), seeds, &interrupt, work, |bar, seed, result| {
+    pool::run_in_order(jobs(args), seeds, &interrupt, work, |bar, seed, result| {
         let (more_lines, more_bytes, difference) = result?;
         compared += 1;
         lines += more_lines;
@@ -127,11 +127,11 @@ fn first_difference(ours: &str, theirs: &str) -> Option<Difference> {
     loop {
         let (ours, theirs) = (left.next(), right.next());
         if ours != theirs || ours.is_none() {
-            let summary = |text: Option<&str>| text.unwrap_or("(the end)").to_owned();
+            let line_text = |text: Option<&str>| text.unwrap_or("(the end)").to_owned();
             return Some(Difference {
                 line,
-                ours: summary(ours),
-                theirs: summary(theirs),
+                ours: line_text(ours),
+                theirs: line_text(theirs),
             });
         }
         line += 1;

@@ -16,15 +16,15 @@ pub struct FailingPlan {
     pub plan: AnyPlan,
     /// The class of failure that every smaller plan must still show.
     pub finding: Finding,
-    /// The prefix of its file names.
-    pub name: String,
+    /// The prefix of the names of the saved files.
+    pub file_prefix: String,
 }
 
 impl FailingPlan {
     /// Shrinks the plan until it is minimal, `runs_max` is reached or the user interrupts.
     ///
     /// # Errors
-    /// The run cannot be repeated with its steps listed.
+    /// The failure does not recur once the steps that the seed generates are replaced by an explicit list.
     pub fn shrink_plan(
         &self,
         runs_max: u32,
@@ -43,24 +43,24 @@ impl FailingPlan {
         self.plan.shrink(&self.finding, budget)
     }
 
-    /// Shrinks it, saves plan, history and verdict, and prints where.
+    /// Shrinks the plan, saves it with the history and verdict of its run, and prints the paths.
     pub fn shrink_and_save(
         &self,
         args: &SimulateArgs,
         interrupt: &Interrupt,
     ) -> Result<(), CommandError> {
-        let bar = super::pool::bar(args.shrink_runs as usize, "runs");
+        let bar = super::pool::progress_bar(args.shrink_runs as usize, "runs");
         let shrunk = self.shrink_plan(args.shrink_runs, &bar, interrupt);
         bar.finish_and_clear();
         let shrunk = match shrunk {
             Ok(shrunk) => shrunk,
             Err(why) => {
-                eprintln!("{}: cannot be shrunk: {why}", self.name);
+                eprintln!("{}: cannot be shrunk: {why}", self.file_prefix);
                 return Ok(());
             }
         };
         let result = shrunk.plan.run(RunOptions::default());
-        let name = format!("{}-{}", self.name, self.finding.slug());
+        let name = format!("{}-{}", self.file_prefix, self.finding.slug());
         let files = saved::save(&args.save, &name, &shrunk.plan, &result)?;
         let (before, after) = (shrunk.before, shrunk.after);
         let suffix = if shrunk.finished {

@@ -15,10 +15,11 @@ pub fn render(report: &Report, reproduce_command: &str) -> String {
         let first = report.unfinished.first();
         first.map(|operation| format!("Did not finish: {operation}"))
     };
-    let first = violations.first();
-    let first = first.map(|it| it.witness.headline().to_owned());
-    let first = first.or_else(|| report.broken.first().map(ToString::to_string));
-    let headline = first.or_else(unfinished);
+    let first_violation = violations.first();
+    let headline = first_violation.map(|it| it.witness.headline().to_owned());
+    // `broken` holds the violations that the workload itself detected, rather than the checker.
+    let headline = headline.or_else(|| report.broken.first().map(ToString::to_string));
+    let headline = headline.or_else(unfinished);
     let headline = headline.unwrap_or_else(|| "Nothing was found".to_owned());
     let statistics = format!(
         "{:.1} s of virtual time, {} calls, {} artefacts, {} faults, {} messages",

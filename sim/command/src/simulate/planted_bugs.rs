@@ -13,7 +13,7 @@ use super::args::SimulateArgs;
 use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
 use super::systems::{AnyBug, SystemName};
-use super::{EXIT_FINDING, PLANTED_BUG_SEEDS, campaign, command, jobs, pool, saved};
+use super::{EXIT_FINDING, PLANTED_BUG_SEED_COUNT, campaign, command, jobs, pool, saved};
 use lookback_command::{CommandError, INTERRUPTED, print, write};
 
 /// The result for one planted bug.
@@ -21,20 +21,23 @@ use lookback_command::{CommandError, INTERRUPTED, print, write};
 struct BugResult {
     /// The planted bug.
     mutant: AnyBug,
-    /// The number of seeds needed; `None` if it escaped.
+    /// The number of seeds that it took to catch the bug; `None` if no seed caught it.
     seeds: Option<u64>,
     /// The finding that caught the bug.
     found: Option<Finding>,
+    /// A one-sentence description of the failing run's worst finding.
     #[serde(rename = "told")]
     description: Option<String>,
+    /// The simulated time of all seeds that were tried.
     virtual_s: f64,
+    /// The wall-clock time of all seeds that were tried.
     real_s: f64,
     /// The size of the failing plan before and after shrinking.
     before: Option<Size>,
     after: Option<Size>,
     /// The real time spent on shrinking.
     shrink_s: f64,
-    /// The finding of the same seed without the bug: a false alarm.
+    /// A false alarm: the description of the finding, if the same seed also fails without the bug.
     clean_flagged: Option<String>,
 }
 
@@ -55,7 +58,7 @@ pub fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     let bugs: Vec<AnyBug> = AnyBug::all().filter(|bug| bug.system() == system).collect();
     let mut results = Vec::new();
     let work = |bug: &AnyBug| run_until_caught(args, *bug, &interrupt);
-    pool::in_order(
+    pool::run_in_order(
         jobs(args),
         &bugs,
         &interrupt,
@@ -68,13 +71,18 @@ pub fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     )?;
     let (after, of) = (results.len() as u64, bugs.len() as u64);
     let interrupted = Some(Interrupted { after, of }).filter(|_| after < of);
-    print(&text(args, &results, interrupted, started.elapsed()));
+    print(&render_results(
+        args,
+        &results,
+        interrupted,
+        started.elapsed(),
+    ));
     if let Some(path) = &args.json {
-        let table = JsonReport {
+        let report = JsonReport {
             interrupted,
             mutants: &results,
         };
-        let json = serde_json::to_string_pretty(&table).unwrap_or_default();
+        let json = serde_json::to_string_pretty(&report).unwrap_or_default();
         write(path, &format!("{json}\n"))?;
     }
     let all_caught_without_false_alarms = results
@@ -108,7 +116,7 @@ fn run_until_caught(
         shrink_s: 0.0,
         clean_flagged: None,
     };
-    for index in 0..args.seeds.unwrap_or(PLANTED_BUG_SEEDS) {
+    for index in 0..args.seeds.unwrap_or(PLANTED_BUG_SEED_COUNT) {
         if interrupt.is_requested() {
             return Ok(None);
         }
@@ -131,7 +139,7 @@ fn run_until_caught(
         let plan_without_bug = super::plan(&bug.campaign_config_without_bug(), seed)?;
         bug_result.clean_flagged = Finding::describe(&plan_without_bug.run(RunOptions::default()));
         let failing = FailingPlan {
-            name: campaign::file_prefix(&bug.campaign_config(), seed),
+            file_prefix: campaign::file_prefix(&bug.campaign_config(), seed),
             plan,
             finding,
         };
@@ -157,7 +165,7 @@ fn shrink_and_save(
         bug_result.before = Some(shrunk.before);
         bug_result.after = Some(shrunk.after);
         let result = shrunk.plan.run(RunOptions::default());
-        let name = format!("{}-{}", failing.name, failing.finding.slug());
+        let name = format!("{}-{}", failing.file_prefix, failing.finding.slug());
         saved::save(&args.save, &name, &shrunk.plan, &result)?;
     }
     bug_result.shrink_s = started.elapsed().as_secs_f64();
@@ -165,7 +173,7 @@ fn shrink_and_save(
 }
 
 /// Renders the table, and a command that reproduces each false alarm.
-fn text(
+fn render_results(
     args: &SimulateArgs,
     results: &[BugResult],
     interrupted: Option<Interrupted>,
@@ -184,6 +192,7 @@ fn text(
         "load",
         "shrinking",
     ]);
+    // The numeric columns.
     for column in [1, 2, 3, 5, 6, 7, 8] {
         if let Some(column) = table.column_mut(column) {
             column.set_cell_alignment(CellAlignment::Right);
@@ -256,7 +265,7 @@ mod tests {
             before: None,
             after: None,
             shrink_s: 0.0,
-            clean_flagged: Some("what must not be".to_owned()),
+            clean_flagged: Some("some violation".to_owned()),
         }
     }
 
@@ -264,14 +273,15 @@ mod tests {
     fn false_alarm_prints_a_command_that_reproduces_it() {
         let args = Options::parse_from(["simulate", "--mutants", "--from", "7"]).args;
         for bug in AnyBug::all() {
-            let text = text(&args, &[false_alarm_result(bug)], None, Duration::ZERO);
+            let text = render_results(&args, &[false_alarm_result(bug)], None, Duration::ZERO);
             let line = text.lines().last().unwrap();
             let (command, description) = line.split_once("   # ").unwrap();
-            assert_eq!(description, "flagged without a bug: what must not be");
+            assert_eq!(description, "flagged without a bug: some violation");
             let (_, arguments) = command.split_once("simulate ").unwrap();
             let arguments = std::iter::once("simulate").chain(arguments.split(' '));
             let reparsed = Options::parse_from(arguments).args;
             let config = super::super::campaign_config(&reparsed).unwrap();
+            // The bug was caught by the fourth seed counting from 7, which is 10.
             assert_eq!(
                 (config, reparsed.seed),
                 (bug.campaign_config_without_bug(), Some(10)),
@@ -285,7 +295,7 @@ mod tests {
         let args = Options::parse_from(["simulate", "--mutants"]).args;
         let interrupted = Interrupted { after: 1, of: 9 };
         let results = [false_alarm_result(AnyBug::all().next().unwrap())];
-        let text = text(&args, &results, Some(interrupted), Duration::ZERO);
+        let text = render_results(&args, &results, Some(interrupted), Duration::ZERO);
         assert!(
             text.contains("interrupted after 1 of 9 planted bugs"),
             "{text}"

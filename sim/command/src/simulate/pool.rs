@@ -15,14 +15,14 @@ use super::interrupt::Interrupt;
 ///
 /// # Errors
 /// The error of `consume`.
-pub fn in_order<W: Sync, T: Send>(
+pub fn run_in_order<W: Sync, T: Send>(
     jobs: usize,
     inputs: &[W],
     interrupt: &Interrupt,
     work: impl Fn(&W) -> T + Sync,
     mut consume: impl FnMut(&ProgressBar, &W, T) -> Result<bool, CommandError>,
 ) -> Result<(), CommandError> {
-    let bar = bar(inputs.len(), "seeds");
+    let bar = progress_bar(inputs.len(), "seeds");
     let next = AtomicUsize::new(0);
     let stopped = AtomicBool::new(false);
     let (sender, receiver) = mpsc::channel();
@@ -70,7 +70,7 @@ pub fn in_order<W: Sync, T: Send>(
 }
 
 /// A progress bar that is drawn only on a terminal.
-pub fn bar(total: usize, unit: &str) -> ProgressBar {
+pub fn progress_bar(total: usize, unit: &str) -> ProgressBar {
     let bar = ProgressBar::with_draw_target(Some(total as u64), ProgressDrawTarget::stderr());
     let template = format!("{{bar:30}} {{pos}}/{{len}} {unit}, {{elapsed}}, {{msg}}");
     if let Ok(style) = ProgressStyle::with_template(&template) {
@@ -83,14 +83,14 @@ pub fn bar(total: usize, unit: &str) -> ProgressBar {
 mod tests {
     use super::*;
 
-    /// Doubles `0..all` on `jobs` threads, and stops after `last`.
-    fn collect_results(jobs: usize, all: u64, last: u64) -> Vec<u64> {
-        let (all, mut results): (Vec<u64>, _) = ((0..all).collect(), Vec::new());
+    /// Doubles `0..count` on `jobs` threads, and stops after `last`.
+    fn collect_results(jobs: usize, count: u64, last: u64) -> Vec<u64> {
+        let (inputs, mut results): (Vec<u64>, _) = ((0..count).collect(), Vec::new());
         let consume = |_: &ProgressBar, number: &u64, twice: u64| {
             results.push(twice);
             Ok(*number < last)
         };
-        in_order(jobs, &all, &Interrupt::default(), |it| it * 2, consume).unwrap();
+        run_in_order(jobs, &inputs, &Interrupt::default(), |it| it * 2, consume).unwrap();
         results
     }
 

@@ -39,6 +39,7 @@ pub struct Reference {
     /// How the model behaves where the documentation permits several behaviours.
     choices: ChoiceMode,
     throttling: RateLimits,
+    /// The chance that a read or write of an S3 object fails.
     object_failures_per_mille: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<ReferenceBug>,
@@ -67,7 +68,7 @@ enum RateLimits {
 }
 
 impl ReferencePlan {
-    /// The plan of a seed. The moduli are coprime, so any 30 consecutive seeds cover every configuration.
+    /// The plan of a seed. The moduli 2, 3 and 5 are coprime, so any 30 consecutive seeds cover every configuration.
     pub fn new(seed: u64, bug: Option<ReferenceBug>) -> Self {
         let reference = Reference {
             choices: match seed % 3 {
@@ -126,6 +127,7 @@ impl System for Reference {
 struct ReferenceStore {
     service: RefCell<Service>,
     bucket: RefCell<Bucket>,
+    /// Set if the run has a planted bug.
     proxy: Option<RefCell<FaultyProxy>>,
 }
 

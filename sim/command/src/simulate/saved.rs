@@ -30,7 +30,7 @@ pub fn save(
     plan: &AnyPlan,
     result: &Result<Report, String>,
 ) -> Result<Files, CommandError> {
-    let path = |ending: &str| folder.join(format!("{name}.{ending}"));
+    let path = |extension: &str| folder.join(format!("{name}.{extension}"));
     let mut files = Files {
         plan: path("plan.json"),
         others: Vec::new(),

@@ -34,7 +34,7 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     let result = plan.run(options);
     let real_s = started.elapsed().as_secs_f64();
     let text = match &result {
-        Ok(report) => text(report, real_s),
+        Ok(report) => render_report(report, real_s),
         Err(panic) => format!("seed {}: the simulation panicked: {panic}\n", plan.seed()),
     };
     let reproduce_command = reproduce_command(args, &plan);
@@ -63,7 +63,7 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     };
     if plan.is_generated() && !args.trace && args.shrink_runs > 0 {
         let failing = FailingPlan {
-            name: campaign::file_prefix(&plan.campaign_config(), plan.seed()),
+            file_prefix: campaign::file_prefix(&plan.campaign_config(), plan.seed()),
             plan,
             finding,
         };
@@ -80,8 +80,8 @@ fn reproduce_command(args: &SimulateArgs, plan: &AnyPlan) -> String {
     }
 }
 
-/// The text report of a run.
-fn text(report: &Report, real_s: f64) -> String {
+/// The text report of a run that took `real_s` seconds of wall-clock time.
+fn render_report(report: &Report, real_s: f64) -> String {
     let mut text = String::new();
     let (plan, stats) = (&report.plan, &report.stats);
     let bug = plan.bug.map(|bug| format!(" with {}", bug.name()));
@@ -111,6 +111,7 @@ fn text(report: &Report, real_s: f64) -> String {
     for (error, times) in &stats.deeds.oddities {
         let _ = writeln!(text, "  {times} times {error}");
     }
+    // `sometimes` counts how often the run reached each coverage point.
     let reached = report.sometimes.iter().filter(|(_, times)| **times > 0);
     let reached: Vec<&str> = reached.map(|(name, _)| *name).collect();
     if !reached.is_empty() {
@@ -124,6 +125,7 @@ fn text(report: &Report, real_s: f64) -> String {
             picture::text(violation, COLUMNS, Glyphs::UNICODE)
         );
     }
+    // `broken` holds the violations that the workload itself detected, rather than the checker.
     for broken in &report.broken {
         let _ = writeln!(text, "a promise is broken: {broken}");
     }

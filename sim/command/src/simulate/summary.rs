@@ -11,12 +11,15 @@ use super::command;
 
 /// The progress bar's message: findings and throughput.
 pub fn progress_message(campaign: &Campaign, elapsed: Duration) -> String {
-    let (seeds, virtual_s) = rates(campaign, elapsed);
-    let found = campaign.failing().count();
-    format!("{found} with a finding, {seeds:.1} seeds/s, {virtual_s:.0} virtual s/s")
+    let (seeds_per_s, virtual_s_per_s) = throughput(campaign, elapsed);
+    let failing_seeds = campaign.failing().count();
+    format!(
+        "{failing_seeds} with a finding, {seeds_per_s:.1} seeds/s, {virtual_s_per_s:.0} virtual s/s"
+    )
 }
 
-fn rates(campaign: &Campaign, elapsed: Duration) -> (f64, f64) {
+/// Seeds and simulated seconds, each per second of wall-clock time.
+fn throughput(campaign: &Campaign, elapsed: Duration) -> (f64, f64) {
     let real_s = elapsed.as_secs_f64().max(0.001);
     (
         campaign.seeds.len() as f64 / real_s,
@@ -36,10 +39,10 @@ fn virtual_s(campaign: &Campaign) -> f64 {
 pub fn failure_lines(campaign: &Campaign) -> String {
     let lines = campaign.failing().map(|(seed, result)| {
         let reproduce_command = command::for_seed(&campaign.kind, seed);
-        let found = result.findings.first().map(ToString::to_string);
-        let (found, description) = (found.unwrap_or_default(), result.told.as_deref());
+        let finding = result.findings.first().map(ToString::to_string);
+        let (finding, description) = (finding.unwrap_or_default(), result.told.as_deref());
         format!(
-            "{reproduce_command}   # {found}: {}\n",
+            "{reproduce_command}   # {finding}: {}\n",
             description.unwrap_or_default()
         )
     });
@@ -93,14 +96,14 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
         );
     }
     if !campaign.reached.is_empty() {
-        let reached = campaign
+        let reached_count = campaign
             .reached
             .values()
             .filter(|times| **times > 0)
             .count();
         let _ = writeln!(
             text,
-            "  {reached} of {} declared situations reached",
+            "  {reached_count} of {} declared situations reached",
             campaign.reached.len()
         );
         for (name, _) in campaign.reached.iter().filter(|(_, times)| **times == 0) {
@@ -115,10 +118,10 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
         );
     }
     if let Some(elapsed) = elapsed {
-        let (seeds, virtual_s) = rates(campaign, elapsed);
+        let (seeds_per_s, virtual_s_per_s) = throughput(campaign, elapsed);
         let _ = writeln!(
             text,
-            "  {:.1} s: {seeds:.1} seeds/s, {virtual_s:.0} virtual seconds per second",
+            "  {:.1} s: {seeds_per_s:.1} seeds/s, {virtual_s_per_s:.0} virtual seconds per second",
             elapsed.as_secs_f64()
         );
     }

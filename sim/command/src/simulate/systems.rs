@@ -26,7 +26,7 @@ pub enum SystemName {
 pub enum AnyBug {
     /// A bug of the built-in distributed store.
     Specimen(Bug),
-    /// A bug in front of the reference model.
+    /// A bug that a proxy injects in front of the reference model.
     Reference(ReferenceBug),
 }
 
@@ -36,7 +36,8 @@ impl AnyBug {
         specimen.chain(ReferenceBug::ALL.iter().copied().map(Self::Reference))
     }
 
-    /// The bug of a campaign. `Kind::mutant` can only hold the distributed store's, so the model's are part of the profile name.
+    /// The planted bug of a campaign. `Kind::mutant` can only hold a bug of the distributed store, so a bug of the reference
+    /// model is encoded in the profile name.
     pub fn from_campaign_config(config: &Kind) -> Option<Self> {
         let reference = ReferenceBug::ALL
             .iter()
@@ -85,7 +86,8 @@ impl AnyBug {
         }
     }
 
-    /// Whether a finding counts as detecting this bug. For the model, it must cite the bug's requirement id.
+    /// Whether a finding counts as detecting this bug. For the reference model, the finding must be a violation of the
+    /// contract clause that the bug breaks.
     pub fn is_caught_by(self, finding: &Finding) -> bool {
         match self {
             Self::Specimen(_) => true,
@@ -96,7 +98,7 @@ impl AnyBug {
     }
 }
 
-/// A plan of either system.
+/// Everything that determines one run of either system.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum AnyPlan {
@@ -109,15 +111,18 @@ pub enum AnyPlan {
 /// The result of shrinking.
 pub struct ShrunkPlan {
     pub plan: AnyPlan,
+    /// The plan's size before shrinking.
     pub before: Size,
+    /// The plan's size after shrinking.
     pub after: Size,
+    /// The number of runs that shrinking took.
     pub runs: u32,
     /// False if the budget stopped the search.
     pub finished: bool,
 }
 
 impl AnyPlan {
-    /// `None` if the profile is unknown.
+    /// The plan for one seed of a campaign, or `None` if its profile is unknown.
     pub fn new(config: &Kind, seed: u64) -> Option<Self> {
         Some(match AnyBug::from_campaign_config(config) {
             Some(AnyBug::Reference(bug)) => Self::Reference(ReferencePlan::new(seed, Some(bug))),
@@ -175,7 +180,7 @@ impl AnyPlan {
         }
     }
 
-    /// An `Err` is the message of a panic.
+    /// Runs the plan. An `Err` is the message of a panic.
     pub fn run(&self, options: RunOptions) -> Result<Report, String> {
         match self {
             Self::Specimen(plan) => run_on(&Specimen, plan, options),

@@ -11,7 +11,7 @@ const NOT_READY_ERRORS: [&str; 2] = [
     "TableNotFoundException",
     "ContinuousBackupsUnavailableException",
 ];
-const INVALID_TIME: &str = "InvalidRestoreTimeException";
+const INVALID_TIME_ERROR: &str = "InvalidRestoreTimeException";
 
 /// The clause that decides which indexes a restored table has.
 fn index_clause(overrides: Overrides) -> &'static str {
@@ -43,7 +43,7 @@ impl Writer<'_> {
     }
 
     pub(super) fn create_backup(&mut self, table: Id, backup: Id) -> Option<()> {
-        self.set_data_path_origin("backup", "BACKUP-CREATE-008");
+        self.set_recovery_origin("backup", "BACKUP-CREATE-008");
         let call = json!({
             "call": "CreateBackup",
             "in": { "TableName": self.name_of_table(table)?, "BackupName": "nightly" },
@@ -68,23 +68,24 @@ impl Writer<'_> {
 
     pub(super) fn delete_table(&mut self, table: Id, system_backup: Option<Id>) -> Option<()> {
         let name = self.name_of_table(table)?;
-        let has_predecessor = self
+        let is_name_reused = self
             .state
             .tables_named(self.state.tables.get(&table)?.name)
             .count()
             > 1;
         self.set_origin("deletion of a table", "TABLE-012");
-        if has_predecessor && system_backup.is_some() {
+        // A lower time bound keeps the SYSTEM backups of earlier tables with this name out of the listing below.
+        if is_name_reused && system_backup.is_some() {
             self.push(json!({ "let": { "recently": { "$add": ["${now}", -30] } } }));
         }
         self.push(json!({ "call": "DeleteTable", "in": { "TableName": name } }));
         self.push(json!({ "table": name, "becomes": "GONE", "within_s": CHANGE_S_MAX }));
         if let Some(backup) = system_backup {
-            self.set_data_path_origin("SYSTEM backup", "SYSTEM-BACKUP-001");
+            self.set_recovery_origin("SYSTEM backup", "SYSTEM-BACKUP-001");
             let input = json!({ "TableName": name, "BackupType": "SYSTEM" });
             self.push(json!({
                 "call": "ListBackups",
-                "in": merged(input, json!({ "TimeRangeLowerBound": has_predecessor.then_some("${recently}") })),
+                "in": merged(input, json!({ "TimeRangeLowerBound": is_name_reused.then_some("${recently}") })),
                 "until": { "body": { "BackupSummaries": [{ "BackupType": "SYSTEM" }] } },
                 "within_s": CHANGE_S_MAX,
                 "bind": { format!("backup{backup}"): "/BackupSummaries/0/BackupArn" },
@@ -100,12 +101,12 @@ impl Writer<'_> {
         overrides: Overrides,
     ) -> Option<()> {
         if self.state.backups.get(&backup)?.is_system {
-            self.set_data_path_origin("SYSTEM backup", "SYSTEM-BACKUP-007");
+            self.set_recovery_origin("SYSTEM backup", "SYSTEM-BACKUP-007");
         } else {
-            self.set_data_path_origin("backup", "CONSISTENCY-001");
+            self.set_recovery_origin("backup", "CONSISTENCY-001");
         }
         let input = json!({ "BackupArn": variable("backup", backup), "TargetTableName": table_name(target.name) });
-        self.start_restore_or_export(json!({ "call": "RestoreTableFromBackup", "in": merged(input, overrides.members().into()) }), None, INVALID_TIME)?;
+        self.start_restore_or_export(json!({ "call": "RestoreTableFromBackup", "in": merged(input, overrides.members().into()) }), None, INVALID_TIME_ERROR)?;
         self.verify_new_table(target.id, index_clause(overrides))
     }
 
@@ -116,7 +117,7 @@ impl Writer<'_> {
         target: NewTable,
         overrides: Overrides,
     ) -> Option<()> {
-        self.set_data_path_origin(
+        self.set_recovery_origin(
             if saved_time_id.is_some() {
                 "point in time"
             } else {
@@ -130,7 +131,7 @@ impl Writer<'_> {
             "RestoreDateTime": saved_time_id.map(|saved_time_id| variable("mark", saved_time_id)),
             "UseLatestRestorableTime": saved_time_id.is_none().then_some(true),
         });
-        self.start_restore_or_export(json!({ "call": "RestoreTableToPointInTime", "in": merged(input, overrides.members().into()) }), saved_time_id, INVALID_TIME)?;
+        self.start_restore_or_export(json!({ "call": "RestoreTableToPointInTime", "in": merged(input, overrides.members().into()) }), saved_time_id, INVALID_TIME_ERROR)?;
         self.verify_new_table(target.id, index_clause(overrides))
     }
 
@@ -141,11 +142,12 @@ impl Writer<'_> {
             .state
             .backups
             .iter()
-            .filter(|(_, it)| it.table == id && !it.is_system && it.deleted.is_none());
+            .filter(|(_, it)| it.table == id && !it.is_system && it.deleted_at.is_none());
         let listed: Vec<Value> = backups
             .map(|(backup, _)| json!({ "BackupArn": variable("backup", *backup) }))
             .collect();
-        // The count shows whether a throttled CreateBackup had an effect. Tables of one name may share a listing (SURVIVAL-003).
+        // The count shows whether a throttled CreateBackup had an effect. It is checked only if the name was never
+        // reused, because tables with the same name may share a listing (SURVIVAL-003).
         let count = listed.len() + table.burst_backups;
         let mut patterns = vec![json!({ "$contains": listed })];
         if self.state.tables_named(table.name).count() == 1 {
@@ -162,7 +164,7 @@ impl Writer<'_> {
         Some(())
     }
 
-    /// The runner repeats a throttled call, so each call has to succeed in the end.
+    /// Sends more calls than the rate limit allows. The runner retries throttled calls, so each must finally succeed.
     pub(super) fn burst(&mut self, table: Id, burst: Burst) -> Option<()> {
         let (operation, clause, backup_name) = match burst {
             Burst::CreateBackup => ("CreateBackup", "RATE-001", Some("burst-${n}")),

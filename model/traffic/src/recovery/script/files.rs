@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Writer, dataset, expected, merged, variable, version_name};
+use super::{Writer, dataset_variable, expected_items, merged, variable, version_name};
 use crate::dataset::{Activity, Dataset};
 use crate::recovery::timeline::JOB_S_MAX;
 use crate::recovery::{Format, Id, Scope};
@@ -60,7 +60,7 @@ impl Writer<'_> {
                 )
             }
         };
-        self.set_data_path_origin(&format!("{kind} export as {}", format.name()), clause);
+        self.set_recovery_origin(&format!("{kind} export as {}", format.name()), clause);
         self.script.has_bucket = true;
         self.bind_arn(table)?;
         let input = json!({ "TableArn": "${arn}", "S3Bucket": "${files}", "S3Prefix": format!("export{export}"), "ExportFormat": format.name() });
@@ -69,6 +69,7 @@ impl Writer<'_> {
             "in": merged(input, members),
             "bind": { format!("export{export}"): "/ExportDescription/ExportArn" },
         });
+        // If the response does not echo the filter, `else_unspecified` ends the case as unsupported rather than failed.
         if scope == Scope::Filtered {
             let echoes_filter = json!({ "body": { "ExportDescription": { "FilterSpecification": { "$any": true } } } });
             call = merged(
@@ -89,28 +90,28 @@ impl Writer<'_> {
         };
         let contents = match export.scope {
             Scope::Full { .. } if export.versions.oldest.is_empty => {
-                json!({ "are": [expected(export.versions)] })
+                json!({ "are": [expected_items(export.versions)] })
             }
             Scope::Full { .. } => {
                 // The reader infers the format from the extension, so without this check JSON files would pass as Ion.
-                let name = if export.format == Format::Ion {
+                let key_regex = if export.format == Format::Ion {
                     "[.]ion[.]gz$"
                 } else {
                     "[.]gz$"
                 };
                 json!({
-                    "are": [expected(export.versions)],
-                    "expect": { "body": { "data": { "$contains": [{ "key": { "$regex": name } }] } } },
+                    "are": [expected_items(export.versions)],
+                    "expect": { "body": { "data": { "$contains": [{ "key": { "$regex": key_regex } }] } } },
                     "bind": { format!("file{id}"): "/data/0/key" },
                 })
             }
             Scope::Filtered => {
-                json!({ "are": [merged(expected(export.versions), json!({ "having": FILTER_ATTRIBUTE }))] })
+                json!({ "are": [merged(expected_items(export.versions), json!({ "having": FILTER_ATTRIBUTE }))] })
             }
             Scope::Incremental { new_image_only, .. } => {
                 let (since, data) = (
-                    dataset(export.versions.oldest),
-                    dataset(export.versions.newest),
+                    dataset_variable(export.versions.oldest),
+                    dataset_variable(export.versions.newest),
                 );
                 json!({ "changes": [{ "$data": data, "since": since, "new_image_only": new_image_only }] })
             }
@@ -146,10 +147,11 @@ impl Writer<'_> {
 
     pub(super) fn import_export(&mut self, export: Id, table: Id) -> Option<()> {
         let format = self.state.exports.get(&export)?.format;
-        self.set_data_path_origin(
+        self.set_recovery_origin(
             &format!("import of an export as {}", format.name()),
             "IMPORT-028",
         );
+        // The export's folder is the part of a data file's key before `/data/`.
         self.push(
             json!({ "let": { "folder": { "$first": [variable("file", export), "/data/"] } } }),
         );
@@ -169,7 +171,7 @@ impl Writer<'_> {
             Format::Ion => "IMPORT-031",
             Format::Csv => "IMPORT-033",
         };
-        self.set_data_path_origin(&format!("import of {}", format.name()), clause);
+        self.set_recovery_origin(&format!("import of {}", format.name()), clause);
         self.script.has_bucket = true;
         let (version, prefix) = (
             self.state.tables.get(&table)?.timeline.current().newest,
@@ -178,8 +180,7 @@ impl Writer<'_> {
         self.push(
             json!({ "let": { version_name(version): data.after(Activity::Write, [].into()) } }),
         );
-        let lines =
-            json!([{ "$data": dataset(version), "format": format.name(), "objects": objects }]);
+        let lines = json!([{ "$data": dataset_variable(version), "format": format.name(), "objects": objects }]);
         self.push(merged(
             json!({ "put": prefix, "bucket": "${files}", "lines": lines }),
             json!({ "compress": compression }),
@@ -198,7 +199,7 @@ impl Writer<'_> {
             "S3BucketSource": { "S3Bucket": "${files}", "S3KeyPrefix": prefix },
             "InputFormat": format.name(),
             "ClientToken": format!("${{case}}-{table}"),
-            "TableCreationParameters": self.definition(table)?,
+            "TableCreationParameters": self.create_table_input(table)?,
         });
         self.push(json!({
             "call": "ImportTable",

@@ -2,18 +2,18 @@
 
 use serde_json::{Value, json};
 
-use super::{Writer, dataset, expected, merged, version_name};
+use super::{Writer, dataset_variable, expected_items, merged, version_name};
 use crate::recovery::timeline::{JOB_S_MAX, TTL_DELETION_S, Version};
 use crate::recovery::{Change, Id};
 
 impl Writer<'_> {
-    /// The members of CreateTable.
-    pub(super) fn definition(&self, table: Id) -> Option<Value> {
+    /// The body of the CreateTable request for this table.
+    pub(super) fn create_table_input(&self, table: Id) -> Option<Value> {
         let definition = &self.state.tables.get(&table)?.definition;
         let members = definition
             .data
             .schema()
-            .definition(|index| definition.has(index));
+            .definition(|index| definition.has_index(index));
         Some(merged(
             members.into(),
             json!({ "TableName": self.name_of_table(table)? }),
@@ -24,14 +24,17 @@ impl Writer<'_> {
         let table = self.state.tables.get(&id)?;
         self.set_origin("new table", "TABLE-001");
         self.push(json!({ "let": { version_name(table.timeline.current().newest): table.definition.data } }));
-        self.push(json!({ "call": "CreateTable", "in": self.definition(id)? }));
+        self.push(json!({ "call": "CreateTable", "in": self.create_table_input(id)? }));
         self.await_active(id)
     }
 
+    /// Sends the round of writes that follows version `previous`, then scans the table. With `is_expiring`, the round puts
+    /// items whose time to live has ended. `$write` is built into the test runner (docs/generated-data.md).
     pub(super) fn write(&mut self, table: Id, previous: Version, is_expiring: bool) -> Option<()> {
         let version = self.state.tables.get(&table)?.timeline.current().newest;
-        let input = json!({ "table": self.name_of_table(table)?, "data": dataset(previous) });
-        let expired = version_name(Version {
+        let input =
+            json!({ "table": self.name_of_table(table)?, "data": dataset_variable(previous) });
+        let expired_variable = version_name(Version {
             is_expired: true,
             ..version
         });
@@ -39,7 +42,7 @@ impl Writer<'_> {
         self.push(json!({
             "call": "$write",
             "in": merged(input, json!({ "expiring_at": is_expiring.then_some("${now}") })),
-            "bind": merged(json!({ version_name(version): "/data" }), json!({ expired: version.has_expiring.then_some("/expired") })),
+            "bind": merged(json!({ version_name(version): "/data" }), json!({ expired_variable: version.has_expiring.then_some("/expired") })),
         }));
         // Scan now, so that a faulty write is not blamed on a later backup.
         self.scan(table)
@@ -53,7 +56,7 @@ impl Writer<'_> {
         let versions = self.state.tables.get(&table)?.timeline.current();
         self.origin.may_be_empty = versions.oldest.is_empty;
         self.push(
-            json!({ "items": self.name_of_table(table)?, "are": [merged(expected(versions), options)] }),
+            json!({ "items": self.name_of_table(table)?, "are": [merged(expected_items(versions), options)] }),
         );
         Some(())
     }
@@ -72,7 +75,8 @@ impl Writer<'_> {
         Some(())
     }
 
-    /// The pattern of a table description with exactly the table's indexes.
+    /// A pattern that matches a table description with exactly the table's indexes. If `status` is given, the table and its
+    /// global indexes must have it.
     fn indexes_pattern(&self, table: Id, status: Option<&str>) -> Option<Value> {
         let definition = &self.state.tables.get(&table)?.definition;
         let pattern = |is_local: bool| {
@@ -81,7 +85,7 @@ impl Writer<'_> {
                 .schema()
                 .indexes
                 .into_iter()
-                .filter(|index| index.is_local == is_local && definition.has(index));
+                .filter(|index| index.is_local == is_local && definition.has_index(index));
             let status = json!({ "IndexStatus": status.filter(|_| !is_local) });
             let listed: Vec<Value> = indexes
                 .map(|index| merged(json!({ "IndexName": index.name }), status.clone()))
@@ -98,6 +102,7 @@ impl Writer<'_> {
         ))
     }
 
+    /// Changes a setting of the table. `previous` is the version of its items before the change.
     pub(super) fn change(&mut self, id: Id, change: Change, previous: Version) -> Option<()> {
         let (table, name) = (self.state.tables.get(&id)?, self.name_of_table(id)?);
         match change {
@@ -124,10 +129,10 @@ impl Writer<'_> {
                 self.set_origin("change of an index", "TABLE-011");
                 let schema = table.definition.data.schema();
                 let index = schema.indexes.get(position)?;
-                let update = if table.definition.has(index) {
+                let update = if table.definition.has_index(index) {
                     let single_index_table = schema.definition(|it| it.name == index.name);
                     json!({
-                        "AttributeDefinitions": self.definition(id)?.get("AttributeDefinitions"),
+                        "AttributeDefinitions": self.create_table_input(id)?.get("AttributeDefinitions"),
                         "GlobalSecondaryIndexUpdates": [{ "Create": single_index_table.get("GlobalSecondaryIndexes")?.get(0) }],
                     })
                 } else {

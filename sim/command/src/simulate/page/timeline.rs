@@ -39,6 +39,7 @@ fn add_nodes(report: &Report, timeline: &mut Timeline) {
         else {
             continue;
         };
+        // The log gives seconds with six decimals, so dropping the point yields microseconds.
         let at_us = at.replace('.', "").parse().unwrap_or(0);
         match event {
             "start" => {
@@ -103,13 +104,13 @@ fn add_history(report: &Report, timeline: &mut Timeline) {
                 ));
             }
             // A backup, restore or export; `anchor_us` is its nominal time.
-            Entry::Artefact(artefact) => {
-                if let Some(anchor_us) = artefact.anchor_us {
-                    let (kind, table) = (&artefact.kind, &artefact.table);
+            Entry::Artefact(backup) => {
+                if let Some(anchor_us) = backup.anchor_us {
+                    let (kind, table) = (&backup.kind, &backup.table);
                     let tooltip = format!(
                         "{kind} {} of {table}: {} items",
-                        artefact.id,
-                        artefact.items.len()
+                        backup.id,
+                        backup.items.len()
                     );
                     timeline.mark(elapsed_us(anchor_us), &tooltip);
                 }

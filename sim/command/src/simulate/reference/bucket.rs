@@ -29,7 +29,7 @@ impl Bucket {
         }
     }
 
-    fn inject_failure(&mut self, key: &str) -> io::Result<()> {
+    fn maybe_inject_failure(&mut self, key: &str) -> io::Result<()> {
         if self.rng.rand_range(0..1_000) >= self.failures_per_mille {
             return Ok(());
         }
@@ -42,32 +42,33 @@ impl Bucket {
     }
 
     pub fn get(&mut self, key: &str) -> Option<Rc<[u8]>> {
-        self.inject_failure(key).ok()?;
+        self.maybe_inject_failure(key).ok()?;
         self.objects.get(key).cloned()
     }
 
     /// Writes the exports and reads the imports that are due, as the reference server does.
     pub fn run_due_transfers(&mut self, service: &mut Service) {
         while let Some(export) = service.next_begun_export() {
+            // Write the empty `_started` marker object.
             let written = self.put(&export.started, &mut |_| Ok(()));
-            service.export_begun(&export.arn, written.map_err(failure));
+            service.export_begun(&export.arn, written.map_err(to_failure));
         }
         while let Some(export) = service.next_due_export(time::now_us()) {
             let plan = ExportPlan::new(&export.description, &export.key).map_err(io::Error::other);
             let written = plan.and_then(|plan| write_export(&plan, &export, self));
             let arn = export.description.export_arn.unwrap_or_default();
-            service.export_written(&arn, written.map_err(failure));
+            service.export_written(&arn, written.map_err(to_failure));
         }
         while let Some(import) = service.next_due_import(time::now_us()) {
             let arn = import.description.import_arn.as_deref().unwrap_or_default();
             if service.open_import(arn) {
                 let read = self.import(service, arn, &import.description);
-                service.import_ended(arn, read.map_err(failure));
+                service.import_ended(arn, read.map_err(to_failure));
             }
         }
     }
 
-    /// Returns the number of uncompressed bytes.
+    /// Feeds the objects under the import's prefix to the model. Returns the number of uncompressed bytes read.
     fn import(
         &mut self,
         service: &mut Service,
@@ -83,7 +84,7 @@ impl Bucket {
         objects.retain(|key, _| key.starts_with(prefix));
         let mut bytes = 0;
         for (key, object) in objects {
-            self.inject_failure(&key)?;
+            self.maybe_inject_failure(&key)?;
             let mut items = source.read(&*object);
             service.import_items(arn, &mut items);
             bytes += items.bytes();
@@ -92,8 +93,9 @@ impl Bucket {
     }
 }
 
-/// Only an injected failure gets the code that the workload accepts.
-fn failure(error: io::Error) -> Failure {
+/// Converts an I/O error into the failure of an export or import. Only an injected error gets the code that the workload
+/// tolerates; any other code is reported as a bug.
+fn to_failure(error: io::Error) -> Failure {
     let code = match error.kind() {
         io::ErrorKind::ConnectionReset => OBJECT_STORE_FAILURE,
         _ => "InternalServerError",
@@ -107,7 +109,7 @@ impl Sink for Bucket {
         key: &str,
         write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
     ) -> io::Result<()> {
-        self.inject_failure(key)?;
+        self.maybe_inject_failure(key)?;
         let mut bytes = Vec::new();
         write(&mut bytes)?;
         self.insert(key.to_owned(), bytes);

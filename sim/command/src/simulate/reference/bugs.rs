@@ -1,10 +1,10 @@
-//! The catalogue of the reference model's planted bugs. `faulty` implements them.
+//! The catalogue of the reference model's planted bugs. The module `faulty` implements them in a proxy.
 
 use serde::{Deserialize, Serialize};
 
 macro_rules! bugs {
     ($(#[doc = $about:literal] $variant:ident $name:literal $clause:literal;)*) => {
-        /// A planted bug in front of the reference model.
+        /// A planted bug, injected by a proxy in front of the reference model.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
         pub enum ReferenceBug { $(#[doc = $about] #[serde(rename = $name)] $variant,)* }
 
@@ -20,7 +20,7 @@ macro_rules! bugs {
                 match self { $(Self::$variant => concat!("reference+", $name),)* }
             }
 
-            /// The clause that a violation must cite for the bug to count as caught.
+            /// The id of the contract clause that a violation must cite for the bug to count as caught.
             pub fn clause(self) -> &'static str {
                 match self { $(Self::$variant => $clause,)* }
             }

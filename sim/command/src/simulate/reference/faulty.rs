@@ -1,4 +1,4 @@
-//! Implements the planted bugs as a layer in front of the model, so that the model itself has no switches.
+//! Implements the planted bugs as a layer in front of the model, so that the model itself contains no faulty code.
 
 use std::collections::BTreeMap;
 
@@ -18,15 +18,14 @@ const EXPIRY_ERROR_US: i64 = 10 * SECOND_US;
 /// Forwards requests to the model, and alters requests or responses to simulate one bug.
 pub struct FaultyProxy {
     bug: Bug,
-    /// By ARN.
-    backups: BTreeMap<String, Backup>,
+    backups_by_arn: BTreeMap<String, Backup>,
     /// By table: the time of each write, and the items just before it.
     snapshots: BTreeMap<String, Vec<(i64, Vec<Value>)>>,
-    /// Restored tables whose items are replaced before their first scan.
+    /// By restored table: the wrong items that replace its contents before its first scan.
     replacements: BTreeMap<String, Vec<Value>>,
     /// The times of the calls that the faulty rate limiter counts.
     rate_limited_calls_us: Vec<i64>,
-    /// Throttled requests that are executed later.
+    /// Throttled CreateBackup requests, which are executed anyway before the next ListBackups.
     deferred: Vec<Request>,
 }
 
@@ -34,9 +33,10 @@ pub struct FaultyProxy {
 struct Backup {
     table: String,
     created_us: i64,
-    /// Set for SYSTEM backups.
+    /// Set for SYSTEM backups, and `None` for on-demand ones.
     expires_us: Option<i64>,
     table_deleted: bool,
+    /// The last DescribeBackup response, which `ExpiresLate` repeats after the backup has expired.
     description: Option<DescribeBackupOutput>,
 }
 
@@ -44,7 +44,7 @@ impl FaultyProxy {
     pub fn new(bug: Bug) -> Self {
         Self {
             bug,
-            backups: BTreeMap::new(),
+            backups_by_arn: BTreeMap::new(),
             snapshots: BTreeMap::new(),
             replacements: BTreeMap::new(),
             rate_limited_calls_us: Vec::new(),
@@ -80,7 +80,7 @@ impl FaultyProxy {
         result
     }
 
-    /// The responses that bypass the model.
+    /// The faulty response to a request, if the bug answers it without calling the model.
     fn intercept(&mut self, request: &Request) -> Option<Result<Response, ServiceError>> {
         let error = |code, message| Some(Err(ServiceError::new(code, message)));
         let throttled = || error(ErrorCode::ThrottlingException, "Rate exceeded");
@@ -97,7 +97,7 @@ impl FaultyProxy {
                 throttled().filter(|_| since_us < 3 * SECOND_US)
             }
             (Bug::ExpiresLate, Request::DescribeBackup(input)) => {
-                let backup = self.backups.get(&input.backup_arn)?;
+                let backup = self.backups_by_arn.get(&input.backup_arn)?;
                 let overdue = (0..EXPIRY_ERROR_US).contains(&(now_us() - backup.expires_us?));
                 overdue.then_some(Ok(backup.description.clone()?.into()))
             }
@@ -111,7 +111,7 @@ impl FaultyProxy {
 
     /// Whether the bug makes this backup appear not to exist.
     fn hides(&self, arn: &str) -> bool {
-        self.backups
+        self.backups_by_arn
             .get(arn)
             .is_some_and(|backup| match (self.bug, backup.expires_us) {
                 (Bug::ExpiresEarly, Some(expires_us)) => now_us() > expires_us - EXPIRY_ERROR_US,
@@ -156,7 +156,8 @@ impl FaultyProxy {
                         created_us: now_us(),
                         ..Backup::default()
                     };
-                    self.backups.insert(details.backup_arn.clone(), backup);
+                    self.backups_by_arn
+                        .insert(details.backup_arn.clone(), backup);
                 }
             }
             (_, Response::ListBackups(output)) => {
@@ -164,12 +165,12 @@ impl FaultyProxy {
                 summaries.retain_mut(|summary| self.falsify_listed_backup(summary));
             }
             (Request::DescribeBackup(input), Response::DescribeBackup(output)) => {
-                if let Some(backup) = self.backups.get_mut(&input.backup_arn) {
+                if let Some(backup) = self.backups_by_arn.get_mut(&input.backup_arn) {
                     backup.description = Some(DescribeBackupOutput::clone(output));
                 }
             }
             (Request::DeleteTable(input), _) => {
-                for backup in self.backups.values_mut() {
+                for backup in self.backups_by_arn.values_mut() {
                     backup.table_deleted |= backup.table == input.table_name;
                 }
             }
@@ -190,7 +191,7 @@ impl FaultyProxy {
             summary.backup_creation_date_time,
             &mut summary.backup_expiry_date_time,
         ) {
-            self.backups.entry(arn.clone()).or_insert(Backup {
+            self.backups_by_arn.entry(arn.clone()).or_insert(Backup {
                 table: summary.table_name.clone().unwrap_or_default(),
                 created_us: created.0,
                 expires_us: Some(expires.0),
@@ -205,7 +206,7 @@ impl FaultyProxy {
 
     /// The items that a restore of this backup returns instead of the right ones.
     fn wrong_items(&self, arn: &str) -> Option<Vec<Value>> {
-        let backup = self.backups.get(arn)?;
+        let backup = self.backups_by_arn.get(arn)?;
         let shift_s = match (self.bug, backup.expires_us) {
             (Bug::BackupTooOld, None) => -62,
             (Bug::BackupTooNew, None) => 62,
