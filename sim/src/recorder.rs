@@ -1,4 +1,4 @@
-//! Records the clients' calls as a history, timed by the simulation's true clock.
+//! Records the clients' calls as a history, timed by the simulation's unskewed clock.
 
 use std::cell::{Cell, RefCell};
 
@@ -14,7 +14,7 @@ use crate::runtime;
 #[derive(Debug)]
 pub struct Recorder {
     history: RefCell<History>,
-    calls: Cell<u64>,
+    call_count: Cell<u64>,
     /// The number of backups, restores and exports whose content was recorded.
     artefacts: Cell<u64>,
 }
@@ -34,15 +34,15 @@ impl Recorder {
                 header,
                 ..History::default()
             }),
-            calls: Cell::new(0),
+            call_count: Cell::new(0),
             artefacts: Cell::new(0),
         }
     }
 
     /// Records a request and returns its call id.
     pub fn call(&self, client: u32, request: &Request) -> u64 {
-        let id = self.calls.get() + 1;
-        self.calls.set(id);
+        let id = self.call_count.get() + 1;
+        self.call_count.set(id);
         let mut body = Vec::new();
         request.to_json(&mut body);
         self.push(Entry::Call(Call {
@@ -50,7 +50,7 @@ impl Recorder {
             at_us: runtime::now_us(),
             client,
             op: request.operation().name().to_owned(),
-            input: raw(body),
+            input: raw_json(body),
         }));
         id
     }
@@ -69,11 +69,11 @@ impl Recorder {
             Some(Ok(response)) => {
                 let mut body = Vec::new();
                 response.to_json(&mut body);
-                returned.output = Some(raw(body));
+                returned.output = Some(raw_json(body));
             }
             Some(Err(error)) => {
                 returned.error = Some(error.code.name().to_owned());
-                returned.output = Some(raw(error_body(error)));
+                returned.output = Some(raw_json(error_body(error)));
             }
             None => returned.uncertain = Some("no answer in time".to_owned()),
         }
@@ -112,7 +112,7 @@ impl Recorder {
 
     /// The number of calls, and the number of backups, restores and exports whose content was recorded.
     pub fn counts(&self) -> (u64, u64) {
-        (self.calls.get(), self.artefacts.get())
+        (self.call_count.get(), self.artefacts.get())
     }
 
     /// Records any entry.
@@ -122,7 +122,7 @@ impl Recorder {
 }
 
 /// Wraps a JSON body without changing it.
-fn raw(body: Vec<u8>) -> Box<RawValue> {
+fn raw_json(body: Vec<u8>) -> Box<RawValue> {
     let text = String::from_utf8(body).unwrap_or_default();
     RawValue::from_string(text).unwrap_or_else(|_| RawValue::NULL.to_owned())
 }

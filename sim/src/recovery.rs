@@ -1,8 +1,9 @@
 //! Runs a recovery program against a [`System`] for at least 40 virtual days. The program, which `lookback-traffic`
 //! generates, is a random sequence of writes, backups, restores, exports, imports and waits.
 //!
-//! One client executes the program. Others write around each backup, export and deletion, and probe each SYSTEM backup
-//! around its expiry. All of them use an unreliable network. The checker then judges the history.
+//! One client executes the program. Other clients write around the time of each backup, export and deletion, and try to
+//! restore each SYSTEM backup just before and after its expiry. All clients use an unreliable network. The checker then
+//! verifies the recorded history.
 
 mod backups;
 mod client;
@@ -40,7 +41,8 @@ pub fn run(
     let mut report = run_and_judge(system, &plan, options, |context, store| {
         driver::run(context, store, scenario)
     })?;
-    // These runs are small enough to be checked completely, so an unknown verdict must not pass.
+    // These runs are small enough to be checked completely, so a check that the checker could not decide is
+    // reported as a violation (`BrokenPromise`).
     report.broken.extend(
         report
             .verdict

@@ -19,7 +19,7 @@ pub enum Stream {
     Elections,
     /// The fault schedule.
     Faults,
-    /// A client's choice of router.
+    /// A client's random decisions, such as its choice of router.
     Clients,
     /// The TTL workload.
     Expiring,
@@ -34,7 +34,7 @@ pub struct SeededRng(RefCell<Rand64>);
 impl SeededRng {
     /// The sequence of this seed for this purpose.
     pub fn new(seed: u64, stream: Stream) -> Self {
-        // The client workload uses the low stream numbers and the highest one.
+        // The offset avoids the stream numbers of `lookback-traffic`, which uses the low ones and the highest one.
         let stream = (stream as u128) + (1 << 40);
         Self(RefCell::new(Rand64::new((u128::from(seed) << 64) | stream)))
     }

@@ -28,25 +28,26 @@ use crate::sometimes::Sometimes;
 /// How long a router retries one request.
 const REQUEST_TIMEOUT_US: i64 = 6_000_000;
 /// Delay between retries.
-const RETRY_US: i64 = 15_000;
-/// How many times a request runs into a lock before the router resolves the lock's transaction.
+const RETRY_DELAY_US: i64 = 15_000;
+/// How many times a request runs into a lock before the router commits or aborts the transaction that holds it.
 const CONFLICTS_BEFORE_RESOLVING: u32 = 40;
 
 /// A router.
 pub struct Router {
     host: Rc<Host>,
     group_client: GroupClient,
+    /// The cached partition maps, by table name.
     maps: RefCell<BTreeMap<String, Rc<TableMap>>>,
     /// The number of transaction attempts so far.
-    attempts: std::cell::Cell<u64>,
-    /// Keeps transaction ids unique across restarts.
+    transaction_attempts: std::cell::Cell<u64>,
+    /// When the router started. As part of transaction ids, it keeps them unique across restarts.
     started_us: i64,
 }
 
 /// The result of a client request.
 type ApiResult = Result<Response, ServiceError>;
 
-/// A table's partition map and item rules.
+/// A table's partition map, and its validation rules for items.
 struct TableRoute {
     map: Rc<TableMap>,
     rules: ItemRules,
@@ -59,14 +60,14 @@ impl Router {
             host: Rc::clone(host),
             group_client: GroupClient::new(host),
             maps: RefCell::default(),
-            attempts: std::cell::Cell::new(0),
+            transaction_attempts: std::cell::Cell::new(0),
             started_us: runtime::elapsed_us(),
         });
         host.serve(router.clone());
         router
     }
 
-    async fn answer(&self, request: &Request) -> ApiResult {
+    async fn handle_request(&self, request: &Request) -> ApiResult {
         match request {
             Request::GetItem(input) => self.get_item(input).await,
             Request::PutItem(_) | Request::UpdateItem(_) | Request::DeleteItem(_) => {
@@ -108,20 +109,21 @@ impl Router {
         self.maps.borrow_mut().remove(name);
     }
 
-    /// Sends an RPC to a partition, and retries while the map is stale or an item is locked. `find` picks the
-    /// partition; `rpc` builds the RPC and says whether it is idempotent.
+    /// Sends an RPC to a partition, and retries while the map is stale or an item is locked. `find_partition`
+    /// returns the partition and any value that `build_rpc` needs, such as a storage key. `build_rpc` returns the RPC
+    /// and whether it is idempotent.
     async fn call<T>(
         &self,
         table: &str,
-        find: impl Fn(&TableRoute) -> Result<(PartitionMeta, T), ServiceError>,
-        rpc: impl Fn(&PartitionMeta, &T) -> (Rpc, bool),
+        find_partition: impl Fn(&TableRoute) -> Result<(PartitionMeta, T), ServiceError>,
+        build_rpc: impl Fn(&PartitionMeta, &T) -> (Rpc, bool),
     ) -> Result<(Outcome, TableRoute), ServiceError> {
         let mut conflicts = 0;
-        let until_us = runtime::now_us() + REQUEST_TIMEOUT_US;
-        while runtime::now_us() < until_us {
+        let deadline_us = runtime::now_us() + REQUEST_TIMEOUT_US;
+        while runtime::now_us() < deadline_us {
             let route = self.route(table).await?;
-            let (meta, found) = find(&route)?;
-            let (request, idempotent) = rpc(&meta, &found);
+            let (meta, rpc_input) = find_partition(&route)?;
+            let (request, idempotent) = build_rpc(&meta, &rpc_input);
             let outcome = self
                 .group_client
                 .call(meta.group, &meta.replicas, request, idempotent);
@@ -138,7 +140,7 @@ impl Router {
                 }
                 outcome => return Ok((outcome, route)),
             }
-            runtime::sleep_us(RETRY_US).await;
+            runtime::sleep_us(RETRY_DELAY_US).await;
         }
         Err(unknown_outcome())
     }
@@ -148,7 +150,7 @@ impl Role for Router {
     fn call(self: Rc<Self>, _from: NodeId, rpc: Rpc) -> LocalBoxFuture<'static, Answer> {
         Box::pin(async move {
             match rpc {
-                Rpc::Client(request) => Answer::Client(self.answer(&request).await.into()),
+                Rpc::Client(request) => Answer::Client(self.handle_request(&request).await.into()),
                 _ => Answer::NoGroup,
             }
         })
@@ -175,7 +177,7 @@ impl TableRoute {
         Ok((meta.clone(), storage_key))
     }
 
-    /// The partition that holds a storage key.
+    /// The partition that holds a storage key. The key's first eight hexadecimal digits are the hash of the partition key.
     fn partition_of(&self, storage_key: &str) -> Option<&PartitionMeta> {
         let hash = u32::from_str_radix(storage_key.get(..8)?, 16).ok()?;
         let mut partitions = self.map.partitions.iter();
@@ -183,8 +185,8 @@ impl TableRoute {
     }
 }
 
-/// Asks the deciding partition about a lock's transaction, and commits or aborts it here accordingly. An undecided transaction
-/// is aborted.
+/// Releases a lock on the partition `meta`. Asks the partition that records the outcome of the lock's transaction (the
+/// decider), and commits or aborts the transaction on `meta` accordingly. An undecided transaction is aborted.
 pub async fn resolve_lock(
     group_client: &GroupClient,
     meta: &PartitionMeta,

@@ -15,7 +15,7 @@ use crate::specimen::Specimen;
 use crate::system::{RunContext, Store, System};
 use crate::workload::{AdminStats, Workload};
 
-/// Polling interval of the liveness phase.
+/// Polling interval while waiting for operations to finish after the last fault.
 const POLL_INTERVAL_US: i64 = 200_000;
 /// Timeout for creating the initial tables.
 const CREATE_TABLES_TIMEOUT_US: i64 = 30_000_000;
@@ -55,7 +55,7 @@ pub struct Report {
     pub unfinished: Vec<String>,
     /// Violations that the workload detected and that a history cannot express.
     pub broken: Vec<BrokenPromise>,
-    /// Occurrences of each rare situation, by name, including zeros.
+    /// Coverage counts ("sometimes" assertions): how often each rare situation occurred, by name, including zeros.
     pub sometimes: BTreeMap<&'static str, u64>,
     /// The event log's digest, counts and, if requested, text.
     pub logged: LogSummary,
@@ -89,7 +89,7 @@ impl Report {
         self.verdict.violations.is_empty() && self.unfinished.is_empty() && self.broken.is_empty()
     }
 
-    /// The number of planned faults or, in a run that decides them call by call, of recorded ones.
+    /// The number of faults in the plan or, if it has none, in the history: a recovery run picks its faults call by call.
     pub fn fault_count(&self) -> usize {
         match self.plan.faults.len() {
             0 => self
@@ -98,7 +98,7 @@ impl Report {
                 .iter()
                 .filter(|entry| matches!(entry, Entry::Fault(_)))
                 .count(),
-            planned => planned,
+            planned_count => planned_count,
         }
     }
 }
@@ -125,7 +125,7 @@ impl Report {
 pub(crate) struct WorkloadResult {
     pub unfinished: Vec<String>,
     pub admin_stats: AdminStats,
-    /// Occurrences of each rare situation, by name.
+    /// Coverage counts: how often each rare situation occurred, by name.
     pub sometimes: BTreeMap<&'static str, u64>,
     pub steps: Option<StepList>,
 }
@@ -219,43 +219,44 @@ fn report_without_verdict(
     }
 }
 
-/// The safety phase: load and faults.
+/// The safety phase: runs the workload while the plan's faults are injected.
 async fn run_safety_phase(context: &RunContext, store: &Rc<dyn Store>, workload: &Rc<Workload>) {
-    for planned in context.plan.faults.iter().cloned() {
+    for planned_fault in context.plan.faults.iter().cloned() {
         let store = Rc::clone(store);
         runtime::spawn(async move {
-            Sleep::until(runtime::EPOCH_US + planned.at_us).await;
-            store.fault(planned).await;
+            Sleep::until(runtime::EPOCH_US + planned_fault.at_us).await;
+            store.fault(planned_fault).await;
         });
     }
     workload.start();
     Sleep::until(runtime::EPOCH_US + context.plan.profile.load_us).await;
 }
 
-/// The liveness phase. Returns the operations that do not finish after the last fault.
+/// The liveness phase: after the last fault, waits for the running operations and scans the tables. Returns the
+/// operations that do not finish.
 async fn run_liveness_phase(
     context: &RunContext,
     store: &Rc<dyn Store>,
     workload: &Rc<Workload>,
 ) -> Vec<String> {
     let faults = context.plan.faults.iter();
-    let last_us = faults.map(|it| it.at_us + it.lasts_us).max().unwrap_or(0);
-    Sleep::until(runtime::EPOCH_US + last_us + 1).await;
+    let last_fault_end_us = faults.map(|it| it.at_us + it.lasts_us).max().unwrap_or(0);
+    Sleep::until(runtime::EPOCH_US + last_fault_end_us + 1).await;
     store.settle();
     context.log.event("run", "settle", format_args!(""));
-    // A deletion waits for other operations on its table, so each completion restarts the timeout.
+    // A deletion waits for other operations on its table, so the timeout restarts whenever an operation finishes.
     let count_unfinished = || workload.admin_stats().open.len();
     let mut unfinished = count_unfinished();
-    let mut until_us = runtime::now_us() + context.plan.profile.settle_us;
-    while unfinished > 0 && runtime::now_us() < until_us {
+    let mut deadline_us = runtime::now_us() + context.plan.profile.settle_us;
+    while unfinished > 0 && runtime::now_us() < deadline_us {
         runtime::sleep_us(POLL_INTERVAL_US).await;
         if count_unfinished() < unfinished {
             unfinished = count_unfinished();
-            until_us = runtime::now_us() + context.plan.profile.settle_us;
+            deadline_us = runtime::now_us() + context.plan.profile.settle_us;
         }
     }
     // Lets calls in flight return or time out.
     runtime::sleep_us(10_000_000).await;
-    workload.read_all().await;
+    workload.scan_all_tables().await;
     workload.admin_stats().open.into_values().collect()
 }

@@ -1,4 +1,4 @@
-//! The interface to madsim, which no other module uses directly.
+//! The interface to madsim, the deterministic simulator library. No other module uses madsim directly.
 //!
 //! Madsim provides an executor with seeded scheduling and a virtual clock, and intercepts the system's time and entropy.
 //!
@@ -58,7 +58,8 @@ where
     })
 }
 
-/// The true time in microseconds since the Unix epoch. Nodes see only their own skewed clocks.
+/// The *true time*: simulated time without clock skew, in microseconds since the Unix epoch.
+/// Nodes see only their own skewed clocks.
 pub fn now_us() -> i64 {
     EPOCH_US.saturating_add(elapsed_us())
 }
@@ -73,25 +74,25 @@ pub fn elapsed_us() -> i64 {
     i64::try_from(us).unwrap_or(i64::MAX)
 }
 
-/// Sleeps for `us` microseconds of true time.
+/// Sleeps for `us` microseconds of simulated time, unaffected by clock skew.
 pub fn sleep_us(us: i64) -> Sleep {
     Sleep::until(now_us().saturating_add(us.max(0)))
 }
 
-/// A wait for an instant of true time.
+/// A future that completes when [`now_us`] reaches a given time.
 #[derive(Debug)]
 pub struct Sleep {
     until_us: i64,
-    /// Madsim registers a timer at each poll, so its timer is polled only once.
-    armed: bool,
+    /// Whether the timer is registered. Madsim's sleep registers a new timer at each poll, so it is polled only once.
+    is_timer_registered: bool,
 }
 
 impl Sleep {
-    /// Until this instant, in microseconds since the Unix epoch.
+    /// Sleeps until this instant, in microseconds since the Unix epoch.
     pub fn until(until_us: i64) -> Self {
         Self {
             until_us,
-            armed: false,
+            is_timer_registered: false,
         }
     }
 }
@@ -100,16 +101,16 @@ impl Future for Sleep {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        let left_us = self.until_us.saturating_sub(now_us());
-        if left_us <= 0 {
+        let remaining_us = self.until_us.saturating_sub(now_us());
+        if remaining_us <= 0 {
             return Poll::Ready(());
         }
-        if !self.armed {
-            self.armed = true;
-            let left_us = u64::try_from(left_us).unwrap_or(u64::MAX);
+        if !self.is_timer_registered {
+            self.is_timer_registered = true;
+            let remaining_us = u64::try_from(remaining_us).unwrap_or(u64::MAX);
             let wait = match PACE.get() {
-                Pace::Real => Duration::from_micros(left_us),
-                Pace::Exact => Duration::from_millis(left_us),
+                Pace::Real => Duration::from_micros(remaining_us),
+                Pace::Exact => Duration::from_millis(remaining_us),
             };
             let mut timer = madsim::time::sleep(wait);
             let _pending = Pin::new(&mut timer).poll(context);
@@ -123,8 +124,8 @@ pub async fn within_us<T>(us: i64, future: impl Future<Output = T>) -> Option<T>
     let mut future = std::pin::pin!(future);
     let mut sleep = sleep_us(us);
     std::future::poll_fn(move |context| {
-        if let Poll::Ready(done) = future.as_mut().poll(context) {
-            return Poll::Ready(Some(done));
+        if let Poll::Ready(output) = future.as_mut().poll(context) {
+            return Poll::Ready(Some(output));
         }
         Pin::new(&mut sleep).poll(context).map(|()| None)
     })

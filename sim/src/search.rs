@@ -8,10 +8,10 @@ use crate::run::{RunOptions, run_on};
 use crate::shrink::{Budget, ShrinkResult, shrink};
 use crate::system::System;
 
-/// A finding, and the smallest plan that shows it.
+/// A failure that [`search`] found, and the smallest plan that reproduces it.
 #[derive(Clone, Debug)]
 pub struct SearchResult {
-    /// The seed that showed it first.
+    /// The first seed that failed.
     pub seed: u64,
     /// The class of the failure.
     pub finding: Finding,
@@ -24,12 +24,12 @@ pub struct SearchResult {
 /// Returns the first failing seed, shrunk with at most `runs_max` runs; `None` if all seeds pass.
 pub fn search(
     system: &dyn System,
-    plan: impl Fn(u64) -> Plan,
+    plan_for_seed: impl Fn(u64) -> Plan,
     seeds: impl IntoIterator<Item = u64>,
     runs_max: u32,
 ) -> Option<SearchResult> {
     seeds.into_iter().find_map(|seed| {
-        let plan = plan(seed);
+        let plan = plan_for_seed(seed);
         let result = run_on(system, &plan, RunOptions::default());
         let finding = Finding::all(&result).into_iter().next()?;
         let budget = Budget {

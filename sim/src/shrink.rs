@@ -1,8 +1,10 @@
 //! Shrinks a failing plan to fewer steps, fewer faults and shorter gaps with the same finding.
 //!
 //! This is delta debugging. A smaller plan is kept if its run has the same finding: a violation of the same rule with the same
-//! strength of evidence, or a liveness failure of the same kind. The passes truncate the plan, remove whole clients and tables,
-//! remove ever smaller chunks of steps and faults, shorten idle gaps, and simplify the cluster.
+//! strength of evidence (a documented or only an inferred guarantee), or a liveness failure of the same kind.
+//!
+//! The passes truncate the plan, remove whole clients and tables, remove ever smaller chunks of steps and faults, shorten
+//! idle gaps, and simplify the cluster.
 //!
 //! A removal shifts the timing of everything after it, and a finding may depend on timing. So each candidate is also tried with a
 //! few other seeds, which change latencies and elections but not the listed steps.
@@ -102,7 +104,7 @@ pub fn listed(system: &dyn System, plan: &Plan) -> Result<Plan, String> {
     Ok(plan.clone().with_steps(steps))
 }
 
-/// Shrinks with any predicate for the finding. `None` if the original plan does not satisfy it.
+/// Shrinks a plan for as long as `reproduces` accepts it. `None` if `reproduces` rejects the original plan.
 fn shrink_by(
     plan: Plan,
     reproduces: &mut dyn FnMut(&Plan) -> bool,
@@ -127,8 +129,8 @@ fn shrink_by(
     coarse::remove_clients_and_tables(&mut search);
     loop {
         let size = Size::of(&search.plan);
-        reduce::faults(&mut search);
-        reduce::steps(&mut search);
+        reduce::remove_faults(&mut search);
+        reduce::remove_steps(&mut search);
         if search.exhausted || Size::of(&search.plan) == size {
             break;
         }
@@ -195,7 +197,7 @@ impl Search<'_> {
         }
     }
 
-    /// Tries the plan with other steps.
+    /// Like [`Self::try_plan`], for the current plan with its steps replaced.
     fn try_steps(&mut self, steps: StepList) -> bool {
         let plan = Plan {
             steps: Steps::Listed(steps),

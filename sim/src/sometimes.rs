@@ -1,8 +1,10 @@
 //! Coverage counters ("sometimes" assertions) for rare situations that a large *campaign* (a run of many seeds) must reach.
 //!
-//! In the table, a *cut* is the point in time that a backup or a restore captures.
+//! The descriptions in the table below are also data: [`Sometimes::about`] returns them. In them, a *cut* is the point in
+//! time that a backup or a restore captures, a *group* is a Raft group, and a *segment* is an archived piece of a
+//! partition's log. To *seal* a log up to a time is to guarantee that all its future records are later.
 //!
-//! To add one, add a line to the table and count it where it happens. A campaign sums the counts of its runs.
+//! To add a situation, add a line to the table and count it where it happens. A campaign sums the counts of its runs.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -96,7 +98,7 @@ coverage_points! {
 pub enum Activity {
     /// A backup or an export of this table is being built.
     Build(u64),
-    /// A table is being restored.
+    /// This table is being restored.
     Restore(u64),
     /// A partition of this table is being split.
     Split(u64),
@@ -134,15 +136,15 @@ impl Drop for ActivityGuard<'_> {
 }
 
 impl Coverage {
-    /// Starts an activity.
+    /// Marks an activity as running until the guard is dropped, and counts a backup that overlaps a split.
     pub fn begin_activity(&self, activity: Activity) -> ActivityGuard<'_> {
-        let counterpart = match activity {
+        let overlapping_activity = match activity {
             Activity::Build(table) => Some(Activity::Split(table)),
             Activity::Split(table) => Some(Activity::Build(table)),
             _ => None,
         };
         let overlaps =
-            counterpart.is_some_and(|other| self.activities.borrow().contains_key(&other));
+            overlapping_activity.is_some_and(|other| self.activities.borrow().contains_key(&other));
         self.count_if(overlaps, Sometimes::BackupDuringASplit);
         let mut activities = self.activities.borrow_mut();
         *activities.entry(activity.clone()).or_default() += 1;
@@ -173,18 +175,18 @@ impl Coverage {
 
     /// Counts the situations in which a group's leader crashes during a running job.
     pub fn leader_lost(&self) {
-        let (mut builds, mut restores, mut splits) = (false, false, false);
+        let (mut is_building, mut is_restoring, mut is_splitting) = (false, false, false);
         for activity in self.activities.borrow().keys() {
             match activity {
-                Activity::Build(_) => builds = true,
-                Activity::Restore(_) => restores = true,
-                Activity::Split(_) => splits = true,
+                Activity::Build(_) => is_building = true,
+                Activity::Restore(_) => is_restoring = true,
+                Activity::Split(_) => is_splitting = true,
                 Activity::Reading(_) => {}
             }
         }
-        self.count_if(builds, Sometimes::BackupDuringLeaderLoss);
-        self.count_if(restores, Sometimes::RestoreDuringLeaderLoss);
-        self.count_if(splits, Sometimes::SplitDuringLeaderLoss);
+        self.count_if(is_building, Sometimes::BackupDuringLeaderLoss);
+        self.count_if(is_restoring, Sometimes::RestoreDuringLeaderLoss);
+        self.count_if(is_splitting, Sometimes::SplitDuringLeaderLoss);
     }
 
     /// Records the start of a job.

@@ -1,4 +1,4 @@
-//! The built-in distributed store (the specimen), as an implementation of [`System`].
+//! [`Specimen`], the built-in distributed store that the simulation tests, as an implementation of [`System`].
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -60,6 +60,7 @@ impl System for Specimen {
 /// A running cluster and its clients.
 struct Cluster {
     world: Rc<World>,
+    /// The task that delivers the network's messages.
     delivery: Task,
     clients: RefCell<BTreeMap<u32, Client>>,
 }
@@ -73,10 +74,10 @@ struct Client {
 
 impl Cluster {
     /// Returns a client, created on first use, and a random router for its next request.
-    fn client(&self, number: u32) -> (Rc<Host>, Option<u32>) {
+    fn client_and_router(&self, number: u32) -> (Rc<Host>, Option<u32>) {
         let mut clients = self.clients.borrow_mut();
         let client = clients.entry(number).or_insert_with(|| {
-            let host = self.world.client(number);
+            let host = self.world.add_client(number);
             let task_host = Rc::clone(&host);
             Client {
                 task: runtime::spawn(async move { task_host.run_tasks().await }),
@@ -92,7 +93,7 @@ impl Cluster {
 impl Store for Cluster {
     fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, CallResult> {
         Box::pin(async move {
-            let (host, router) = self.client(client);
+            let (host, router) = self.client_and_router(client);
             let rpc = Rpc::Client(Rc::new(request));
             match host.call(router?, rpc, CLIENT_TIMEOUT_US).await {
                 Some(Answer::Client(result)) => Some(Rc::unwrap_or_clone(result)),
@@ -109,8 +110,8 @@ impl Store for Cluster {
         }
     }
 
-    fn fault(self: Rc<Self>, planned: ScheduledFault) -> LocalBoxFuture<'static, ()> {
-        Box::pin(inject(Rc::clone(&self.world), planned))
+    fn fault(self: Rc<Self>, fault: ScheduledFault) -> LocalBoxFuture<'static, ()> {
+        Box::pin(inject(Rc::clone(&self.world), fault))
     }
 
     fn object(self: Rc<Self>, name: String) -> LocalBoxFuture<'static, Option<Rc<[u8]>>> {
@@ -123,14 +124,14 @@ impl Store for Cluster {
 
     fn stop(&self) {
         self.clients.borrow_mut().clear();
-        self.world.end();
+        self.world.stop_all();
         self.delivery.abort();
     }
 
     fn figures(&self) -> StoreStats {
         StoreStats {
             messages: self.world.bus.sent(),
-            groups: self.world.groups_led(),
+            groups: self.world.groups_with_leader_count(),
             sometimes: self.world.coverage_counts(),
         }
     }

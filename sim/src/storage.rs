@@ -1,7 +1,7 @@
 //! A storage node: replicas of many Raft groups over one disk.
 //!
 //! ```text
-//! messages, proposals, alarms ─> Raft ─> disk ─ sync ─> messages out ─> commands applied ─> proposers answered
+//! messages, proposals, timers ─> Raft ─> disk ─ sync ─> messages out ─> commands applied ─> proposers answered
 //! ```
 //!
 //! The node works in rounds. Input that arrives during a sync waits for the next round, so one sync serves many groups. An idle
@@ -40,11 +40,11 @@ use crate::sometimes::Sometimes;
 /// Heartbeat interval.
 const HEARTBEAT_US: i64 = 150_000;
 /// Minimum and maximum election timeout.
-const ELECTION_US: (i64, i64) = (500_000, 1_000_000);
+const ELECTION_TIMEOUT_RANGE_US: (i64, i64) = (500_000, 1_000_000);
 /// How long a group stays awake after its last work, in microseconds.
 const AWAKE_US: i64 = 3_000_000;
-/// Planted bug: how many zero bytes a crash leaves at the end of a file.
-const LOST_BYTES: usize = 4_096;
+/// How many zero bytes a crash leaves at the end of a file under [`Bug::TornRecordAccepted`].
+const ZEROED_TAIL_BYTES: usize = 4_096;
 
 /// A payload for a group's log, and the channel for the answer.
 type Proposal = (GroupId, EntryPayload, oneshot::Sender<Answer>);
@@ -57,10 +57,12 @@ pub struct Storage {
     replicas: RefCell<BTreeMap<GroupId, Replica>>,
     inbox: RefCell<Vec<Rc<RaftMessage>>>,
     proposals: RefCell<Vec<Proposal>>,
+    /// The replicas to create in the next round, each with its initial state and the channel for the answer.
     new_groups: RefCell<Vec<(GroupId, StateMachine, oneshot::Sender<Answer>)>>,
     waker: RefCell<Option<Waker>>,
     /// The groups that have work for the next round.
     dirty_groups: RefCell<BTreeSet<GroupId>>,
+    /// The election and heartbeat timers.
     alarms: RefCell<Alarms>,
     /// The groups whose log this node is archiving.
     archiving: RefCell<BTreeSet<GroupId>>,
@@ -100,8 +102,8 @@ impl Storage {
             if ignores_checksums {
                 // Models a file system that preserves a file's length in a crash, but not its content.
                 match file.last_mut() {
-                    Some(Piece::Bytes(bytes)) => bytes.resize(bytes.len() + LOST_BYTES, 0),
-                    _ => file.push(Piece::Bytes(vec![0; LOST_BYTES])),
+                    Some(Piece::Bytes(bytes)) => bytes.resize(bytes.len() + ZEROED_TAIL_BYTES, 0),
+                    _ => file.push(Piece::Bytes(vec![0; ZEROED_TAIL_BYTES])),
                 }
             }
             if let Some(group) = group
@@ -114,7 +116,7 @@ impl Storage {
                 let mut replica = Replica::recovered(group, host.id, recovered);
                 // Rewrite the file, so that new records do not follow a torn one.
                 replica.needs_rewrite = torn || ignores_checksums;
-                // It sleeps until it gets a request.
+                // The replica sleeps until it gets a request.
                 storage.add_replica(replica, None);
             }
         }
@@ -142,13 +144,13 @@ impl Storage {
         };
         replica.alarm_us = match starts_election {
             Some(true) => now_us,
-            _ => now_us + self.election_us(),
+            _ => now_us + self.random_election_timeout_us(),
         };
-        let ignores_loss = self.host.world.plan.has(Bug::LossForgiven);
+        let ignores_data_loss = self.host.world.plan.has(Bug::LossForgiven);
         let may_have_lost_data = self
             .disk
             .may_be_incomplete(&Replica::file_name(replica.group));
-        replica.untrusted = may_have_lost_data && !ignores_loss;
+        replica.untrusted = may_have_lost_data && !ignores_data_loss;
         self.update_timer(&replica);
         self.mark_dirty(replica.group);
         self.replicas.borrow_mut().insert(replica.group, replica);
@@ -185,12 +187,12 @@ impl Storage {
         }
     }
 
-    /// The name of the node in the log.
+    /// The name of the node in the event log.
     pub(crate) fn node(&self) -> String {
         format!("n{}", self.host.id)
     }
 
-    /// Those of these partitions that this node leads and that have records for the archive.
+    /// The partitions among `groups` that this node leads and that have unarchived records.
     pub(crate) fn led_groups_with_records(&self, groups: &BTreeSet<GroupId>) -> Vec<GroupId> {
         let replicas = self.replicas.borrow();
         let led = groups.iter().filter_map(|group| replicas.get(group));
@@ -212,8 +214,8 @@ impl Storage {
     pub(crate) fn is_first_upload_after_failover(&self, group: GroupId) -> bool {
         let term = self.inspect(group, |replica| replica.raft.current_term().get());
         let term = term.unwrap_or(0);
-        let before = self.archiving_terms.borrow_mut().insert(group, term);
-        before != Some(term) && term > 1
+        let previous_term = self.archiving_terms.borrow_mut().insert(group, term);
+        previous_term != Some(term) && term > 1
     }
 
     /// Marks a log as no longer being archived.
@@ -231,8 +233,8 @@ impl Storage {
     }
 
     /// A random election timeout.
-    fn election_us(&self) -> i64 {
-        let (min, max) = ELECTION_US;
+    fn random_election_timeout_us(&self) -> i64 {
+        let (min, max) = ELECTION_TIMEOUT_RANGE_US;
         self.host.world.election_rng.between(min, max)
     }
 
@@ -245,7 +247,7 @@ impl Storage {
         }
     }
 
-    /// Puts a command into the log of a group that this node leads, and waits until it was applied.
+    /// Puts a command into the log of a group that this node leads, and waits until it is applied.
     pub async fn propose(&self, group: GroupId, command: impl Into<Rc<Command>>) -> Answer {
         let entry = Entry {
             at_us: self.timestamp_us(),
@@ -279,10 +281,10 @@ impl Storage {
     /// Keeps a group awake for a while, because it got a request.
     fn keep_awake(&self, group: GroupId) {
         let now_us = runtime::now_us();
-        let election_us = self.election_us();
+        let election_timeout_us = self.random_election_timeout_us();
         if let Some(replica) = self.replicas.borrow_mut().get_mut(&group) {
             if replica.awake_until_us < now_us {
-                replica.alarm_us = now_us + election_us;
+                replica.alarm_us = now_us + election_timeout_us;
             }
             replica.awake_until_us = now_us + AWAKE_US;
             self.update_timer(replica);
@@ -319,7 +321,7 @@ impl Storage {
         }
     }
 
-    /// Creates the children of split partitions, in case a crash came before they were written.
+    /// Creates the replicas of the partitions that splits produced, in case the node crashed before it wrote them to disk.
     fn create_missing_children(&self) {
         let groups: Vec<GroupId> = self.replicas.borrow().keys().copied().collect();
         for group in groups {

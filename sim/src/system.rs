@@ -2,12 +2,13 @@
 //!
 //! ```text
 //! Plan ──> workload ── call ──> Store <── fault ── schedule
-//!             └── history ──> judge, by the System's contract
+//!             └── history ──> checker, which applies the System's contract
 //! ```
 //!
-//! A [`System`] starts a [`Store`] and declares its contract. The workload acts as an ordinary client: it creates tables,
-//! writes and reads items, takes backups, restores them under other names and scans the results. The plan's profile
-//! selects the operations. A store returns `UnknownOperationException` for those that it lacks.
+//! A [`System`] starts a [`Store`] and declares its contract: the guarantees that it gives. The workload acts as an
+//! ordinary client: it creates tables, writes and reads items, takes backups, restores them under other names and scans
+//! the results. The plan's profile selects the operations. A store returns `UnknownOperationException` for those that it
+//! does not implement.
 //!
 //! For runs to be repeatable, the store must take time and randomness from madsim or [`crate::time`], start no threads,
 //! and never depend on the order of a hashed collection.
@@ -33,10 +34,10 @@ pub type CallResult = Option<Result<Response, ServiceError>>;
 
 /// A kind of store that can be simulated. Concurrent runs share one value.
 pub trait System: Sync {
-    /// The target name in histories.
+    /// The name under which histories record the system under test.
     fn name(&self) -> &str;
 
-    /// The contract that a run of this profile is judged by.
+    /// The guarantees that a run of this profile is checked against.
     fn contract(&self, profile: &Profile) -> Contract;
 
     /// The time scale. A store that calls madsim's timers directly keeps the default.
@@ -58,7 +59,7 @@ pub trait Store {
     fn leave(&self, _client: u32) {}
 
     /// Injects a fault and resolves when it is over. Record it with [`RunContext::fault`]; ignore kinds that do not apply.
-    fn fault(self: Rc<Self>, _planned: ScheduledFault) -> LocalBoxFuture<'static, ()> {
+    fn fault(self: Rc<Self>, _fault: ScheduledFault) -> LocalBoxFuture<'static, ()> {
         Box::pin(async {})
     }
 
@@ -76,7 +77,7 @@ pub trait Store {
     /// Stores an object for an import to read. A store without imports ignores it.
     fn put_object(&self, _name: String, _bytes: Vec<u8>) {}
 
-    /// Describes an internal invariant that does not hold. Called after each step of a recovery program.
+    /// Describes an internal invariant that does not hold. Called after each step of a [`crate::recovery`] run.
     fn violated_invariant(&self) -> Option<String> {
         None
     }
@@ -94,7 +95,7 @@ pub struct StoreStats {
     pub messages: u64,
     /// Groups of replicas that had a leader.
     pub groups: usize,
-    /// Occurrences of each rare situation, by name, including zeros.
+    /// Coverage counts ("sometimes" assertions): how often each rare situation occurred, by name, including zeros.
     pub sometimes: BTreeMap<&'static str, u64>,
 }
 

@@ -6,12 +6,12 @@ use crate::runtime;
 
 pub use crate::runtime::EPOCH_US;
 
-/// The true time, without clock skew, in microseconds since the Unix epoch.
+/// The simulated time, without clock skew, in microseconds since the Unix epoch.
 pub fn now_us() -> i64 {
     runtime::now_us()
 }
 
-/// Sleeps for `us` microseconds of true time.
+/// Sleeps for `us` microseconds of simulated time, unaffected by clock skew.
 pub async fn sleep_us(us: i64) {
     runtime::sleep_us(us).await;
 }

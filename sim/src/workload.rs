@@ -23,7 +23,7 @@ use crate::system::{CallResult, RunContext, Store};
 
 pub use admin::AdminStats;
 
-/// The clients and admin operations of one run.
+/// The clients and the admin operations (backups, restores, exports and table deletions) of one run.
 pub struct Workload {
     context: RunContext,
     store: Rc<dyn Store>,
@@ -36,11 +36,12 @@ pub struct Workload {
     next_restored_number: Cell<u32>,
     /// The number of running admin operations by table. A deletion needs exclusive access.
     running_by_table: RefCell<BTreeMap<String, u32>>,
+    /// The names of the tables that are being deleted.
     deleting: RefCell<BTreeSet<String>>,
     admin_stats: RefCell<AdminStats>,
     /// The executed steps, if they are to be listed.
     executed_steps: Option<RefCell<Vec<Step>>>,
-    /// When PITR was last disabled, by table: the recovery window must not start earlier.
+    /// When point-in-time recovery was last disabled, by table: the recovery window must not start earlier.
     recovery_disabled_us: RefCell<BTreeMap<String, i64>>,
 }
 
@@ -87,7 +88,7 @@ impl Workload {
         }
     }
 
-    /// The admin operations so far.
+    /// Statistics of the admin operations so far.
     pub fn admin_stats(&self) -> AdminStats {
         self.admin_stats.borrow().clone()
     }
@@ -104,7 +105,7 @@ impl Workload {
         Some(StepList {
             tables,
             steps,
-            read_at_end: self.reads_at_end(),
+            read_at_end: self.scans_tables_at_end(),
         })
     }
 
@@ -122,7 +123,7 @@ impl Workload {
         }
     }
 
-    fn reads_at_end(&self) -> bool {
+    fn scans_tables_at_end(&self) -> bool {
         match &self.context.plan.steps {
             Steps::Drawn => true,
             Steps::Listed(step_list) => step_list.read_at_end,
@@ -130,11 +131,11 @@ impl Workload {
     }
 
     /// Records the start of a step.
-    fn record_step(&self, by: Lane, action: &Action) {
+    fn record_step(&self, actor: Lane, action: &Action) {
         if let Some(executed_steps) = &self.executed_steps {
             executed_steps.borrow_mut().push(Step {
                 at_us: runtime::elapsed_us(),
-                by,
+                by: actor,
                 doing: action.clone(),
             });
         }

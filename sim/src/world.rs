@@ -51,7 +51,7 @@ pub struct World {
     /// The latest known term and leader of each group.
     leaders: RefCell<BTreeMap<GroupId, (u64, NodeId)>>,
     /// How many groups ever had a leader.
-    groups_led: Cell<usize>,
+    groups_with_leader_count: Cell<usize>,
 }
 
 /// A machine. Its clock and disk survive a crash of its process.
@@ -59,6 +59,7 @@ pub struct World {
 struct PhysicalMachine {
     clock: Rc<Clock>,
     disk: Rc<Disk>,
+    /// The running process and its main task; `None` while the machine is down. A client has no task here.
     process: Option<(Rc<Host>, Option<Task>)>,
 }
 
@@ -110,7 +111,7 @@ impl World {
             election_rng: new_rng(Stream::Elections),
             machines: RefCell::new(machines),
             leaders: RefCell::default(),
-            groups_led: Cell::new(0),
+            groups_with_leader_count: Cell::new(0),
         })
     }
 
@@ -160,7 +161,7 @@ impl World {
         } else {
             let storage = Storage::start(&host, &disk);
             if self.control_nodes().contains(&id) {
-                storage.bootstrap_control(&self.control_nodes(), self.control_plane());
+                storage.bootstrap_control(&self.control_nodes(), self.initial_control_state());
             }
             let host = Rc::clone(&host);
             runtime::spawn(async move {
@@ -172,7 +173,7 @@ impl World {
         }
     }
 
-    fn control_plane(&self) -> StateMachine {
+    fn initial_control_state(&self) -> StateMachine {
         let partitions = self.plan.profile.partitions;
         let control = Control::new(self.storage_nodes(), partitions);
         StateMachine::Control(Box::new(control))
@@ -209,8 +210,9 @@ impl World {
     }
 
     /// Adds a client. Clients never crash.
-    pub fn client(self: &Rc<Self>, number: u32) -> Rc<Host> {
+    pub fn add_client(self: &Rc<Self>, number: u32) -> Rc<Host> {
         let id = FIRST_CLIENT + number;
+        // A client's clock is exact: no offset and no drift.
         let clock = Rc::new(Clock::new(0, 0, 0));
         let host = Host::new(id, self, Rc::clone(&clock));
         let machine = PhysicalMachine {
@@ -287,18 +289,21 @@ impl World {
         let term = replica.raft.current_term().get();
         let mut leaders = self.leaders.borrow_mut();
         let known = leaders.get(&replica.group).copied();
-        // Raft elects one leader per term, unless a planted bug or a lying disk loses a vote.
+        // Raft elects one leader per term, unless a vote is lost to a planted bug or to a disk that drops synced data.
         debug_assert!(
             self.plan.bug.is_some()
                 || self.any_disk_lost_data()
-                || known.is_none_or(|known| known.0 != term || known.1 == node),
+                || known.is_none_or(
+                    |(known_term, known_leader)| known_term != term || known_leader == node
+                ),
             "group {} has two leaders in term {term}",
             replica.group
         );
         if known.is_none() {
-            self.groups_led.set(self.groups_led.get() + 1);
+            self.groups_with_leader_count
+                .set(self.groups_with_leader_count.get() + 1);
         }
-        if known.is_none_or(|(known, _)| known < term) {
+        if known.is_none_or(|(known_term, _)| known_term < term) {
             leaders.insert(replica.group, (term, node));
             let group = replica.group;
             self.log.event(
@@ -322,8 +327,8 @@ impl World {
     }
 
     /// How many groups ever had a leader.
-    pub fn groups_led(&self) -> usize {
-        self.groups_led.get()
+    pub fn groups_with_leader_count(&self) -> usize {
+        self.groups_with_leader_count.get()
     }
 
     /// Removes a deleted group.
@@ -345,7 +350,7 @@ impl World {
     }
 
     /// Stops all nodes, which breaks their reference cycles.
-    pub fn end(&self) {
+    pub fn stop_all(&self) {
         let machines = self.machines.take();
         for (_, machine) in machines {
             if let Some((host, task)) = machine.process {
@@ -358,7 +363,7 @@ impl World {
     }
 }
 
-/// A node's name in the log.
+/// A node's name in the event log: `c` for a client, `r` for a router or `n` for a storage node, and its number.
 pub fn node_name(id: NodeId) -> String {
     if id >= FIRST_CLIENT {
         format!("c{}", id - FIRST_CLIENT)

@@ -1,5 +1,5 @@
-//! Steps with backups and restores. They only record calls and scans: the checker decides whether a backup had to
-//! exist, and what it had to contain.
+//! The backup and restore steps of a recovery run. They only record calls and scans: the checker decides whether a
+//! backup had to exist, and what it had to contain.
 
 use futures::future::join_all;
 use lookback_protocol::error::ErrorCode::{self, BackupNotFoundException};
@@ -17,7 +17,7 @@ use crate::runtime::{Sleep, now_us, sleep_us};
 const RETENTION_US: i64 = 35 * DAY_US;
 /// A point in time at least this old is restorable, whatever the service's lag (PITR-CFG-014).
 const RESTORABLE_AGE_US: i64 = 601 * SECOND_US;
-/// The number in the names of tables that are restored only to probe a backup. No step uses it.
+/// The number in the names of tables that are restored only to check a backup. No step of a program uses this number.
 const PROBE_TABLE_NUMBER: Id = 9_999;
 
 #[derive(Clone)]
@@ -45,7 +45,7 @@ impl Client {
         self.driver.state.borrow().backups.get(&id).cloned()
     }
 
-    /// Creates a backup while other clients write around its time, and saves it under `id`.
+    /// Creates a backup while other clients write shortly before and after the request, and saves it under `id`.
     pub async fn create_backup(&self, table: Id, id: Id) -> Option<()> {
         let input =
             json!({ "TableName": self.table(table)?.name, "BackupName": format!("backup-{id}") });
@@ -77,17 +77,20 @@ impl Client {
             .map(drop)
     }
 
-    /// Waits until the SYSTEM backup of a deleted table is listed, and schedules probes on both sides of its expiry.
+    /// Waits until the SYSTEM backup of a deleted table is listed, and schedules attempts to restore it just before and
+    /// just after it expires.
     pub async fn find_system_backup(&self, table: Id, table_id: Option<&str>) -> Option<Backup> {
         let input = json!({ "TableName": self.table(table)?.name, "BackupType": "SYSTEM" });
-        let find = |body: &Value| {
+        let find_backup = |body: &Value| {
             let mut summaries = body.get("BackupSummaries")?.as_array()?.iter();
             Backup::new(
                 summaries.find(|it| string_at(it, "/TableId") == table_id)?,
                 table,
             )
         };
-        let backup = self.poll(Operation::ListBackups, &input, &[], find).await?;
+        let backup = self
+            .poll(Operation::ListBackups, &input, &[], find_backup)
+            .await?;
         for sign in [-1, 1] {
             let (client, backup, input) =
                 (Client::new(&self.driver), backup.clone(), input.clone());
@@ -111,7 +114,8 @@ impl Client {
         Some(backup)
     }
 
-    /// Waits until a backup is built, restores it and scans the result. `name_number` is the number in the new table's name.
+    /// Waits until a backup is built, restores it and scans the result. `name_number` is the number in the new
+    /// table's name.
     pub async fn restore_backup(
         &self,
         backup: &Backup,
@@ -120,15 +124,15 @@ impl Client {
     ) -> Option<Table> {
         let input = json!({ "BackupArn": backup.arn });
         let allowed_errors = &[BackupNotFoundException];
-        let ready = |body: &Value| {
+        let if_ready = |body: &Value| {
             (string_at(body, "/BackupDescription/BackupDetails/BackupStatus") != Some("CREATING"))
                 .then_some(())
         };
-        self.poll(Operation::DescribeBackup, &input, allowed_errors, ready)
+        self.poll(Operation::DescribeBackup, &input, allowed_errors, if_ready)
             .await?;
         let source = self.table(backup.table)?;
         let has_same_name = |it: &Table| it.name == source.name && !it.is_deleted;
-        let recreated = source.is_deleted
+        let was_source_recreated = source.is_deleted
             && self
                 .driver
                 .state
@@ -146,7 +150,7 @@ impl Client {
             .await?;
         let restored_table = self.scan_restored_table(&reply, &source).await?;
         self.driver
-            .count_if(recreated, CoveragePoint::RestoreAfterRecreation);
+            .count_if(was_source_recreated, CoveragePoint::RestoreAfterRecreation);
         if !backup.is_system {
             self.driver
                 .count_if(source.is_deleted, CoveragePoint::RestoreAfterDeletion);
@@ -187,7 +191,7 @@ impl Client {
         Some(restored_table)
     }
 
-    /// Each attempt of a restore gets its own target, since an unanswered one may have created its table.
+    /// Each attempt of a restore gets a new table name, since an unanswered attempt may have created its table.
     fn input_with_unique_table_name(
         &self,
         input: &Value,
@@ -268,9 +272,9 @@ impl Client {
         )
     }
 
-    /// Sends more simultaneous calls than the rate allows, and a second later exactly as many as it allows.
+    /// Sends more simultaneous calls than the rate limit allows, and a second later exactly as many as it allows.
     pub async fn burst(&self, table: Id, burst: Burst) -> Option<()> {
-        let (operation, limit) = match burst {
+        let (operation, calls_per_second_max) = match burst {
             Burst::CreateBackup => (Operation::CreateBackup, 50),
             Burst::ListBackups => (Operation::ListBackups, 5),
             Burst::DescribeContinuousBackups => (Operation::DescribeContinuousBackups, 10),
@@ -279,16 +283,17 @@ impl Client {
         let name = &self.table(table)?.name;
         let call = |_| async move {
             let client = Client::new(&self.driver);
-            let backup = (burst == Burst::CreateBackup).then(|| format!("burst-{}", client.number));
+            let backup_name =
+                (burst == Burst::CreateBackup).then(|| format!("burst-{}", client.number));
             let request = client.request(
                 operation,
-                &json!({ "TableName": name, "BackupName": backup }),
+                &json!({ "TableName": name, "BackupName": backup_name }),
             )?;
             client.send(request, None).await.1?.ok()
         };
         join_all((0..burst.calls()).map(call)).await;
         sleep_us(SECOND_US + MILLISECOND_US).await;
-        let responses = join_all((0..limit).map(call)).await;
+        let responses = join_all((0..calls_per_second_max).map(call)).await;
         self.driver.count_if(
             responses.iter().all(Option::is_some),
             CoveragePoint::BurstAtLimit,
@@ -296,7 +301,8 @@ impl Client {
         Some(())
     }
 
-    /// Records what is left at the end, so that the checker sees lost backups and effects of throttled calls.
+    /// Restores and lists the remaining backups and lists the tables, so that the checker sees lost backups and
+    /// the effects of throttled calls.
     pub async fn record_final_state(&self) {
         let backups = self.driver.state.borrow().backups.clone();
         for backup in backups

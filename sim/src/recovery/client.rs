@@ -1,6 +1,6 @@
 //! A client: sends requests over an unreliable network, records them, and retries.
 //!
-//! Methods return `None` to abandon the current step. If the reason is a finding, they have reported it.
+//! Methods return `None` to abandon the current step. If the reason is a violation, they have already reported it.
 
 use std::rc::Rc;
 
@@ -17,13 +17,14 @@ use crate::runtime::{self, now_us, sleep_us};
 use crate::system::CallResult;
 
 const TIMEOUT_US: i64 = 8 * SECOND_US;
-/// Longer than a backup's time tolerance, so that a delayed write can arrive outside it.
+/// The longest delay of a write. It exceeds the minute by which a backup's content may differ from the backup's time.
 const WRITE_DELAY_US_MAX: i64 = 90 * SECOND_US;
-/// The liveness bound: four times the longest export that the contract allows (EXPORT-FULL-018).
+/// How long a client retries or polls before it reports the operation as unfinished: four times the longest export
+/// that the contract allows (EXPORT-FULL-018).
 const DEADLINE_US: i64 = 2 * HOUR_US;
 
 /// Errors that a later retry can resolve.
-const TRANSIENT: [ErrorCode; 3] = [
+const TRANSIENT_ERRORS: [ErrorCode; 3] = [
     ErrorCode::ThrottlingException,
     ErrorCode::BackupInUseException,
     ErrorCode::ContinuousBackupsUnavailableException,
@@ -56,12 +57,14 @@ impl Reply {
 enum NetworkFault {
     RequestLost,
     ResponseLost,
-    Late,
+    Delayed,
     Duplicated,
 }
 
+/// Whether each attempt of this operation gets its own entry in the history.
+///
 /// The history omits status polls. It shows the creation, import or deletion of a table as one entry, retries included:
-/// after an unanswered one, the checker could not tell which table a name refers to.
+/// after an unanswered attempt, the checker could not tell which table a name refers to.
 fn records_each_attempt(operation: Operation) -> bool {
     use Operation::{
         CreateTable, DeleteTable, DescribeExport, DescribeImport, DescribeTable, ImportTable,
@@ -74,7 +77,9 @@ fn records_each_attempt(operation: Operation) -> bool {
 
 impl Client {
     pub fn new(driver: &Rc<Driver>) -> Self {
-        let number = driver.next_client.replace(driver.next_client.get() + 1);
+        let number = driver
+            .next_client_number
+            .replace(driver.next_client_number.get() + 1);
         let rng = SeededRng::numbered(driver.scenario.seed, Stream::Clients, number);
         Self {
             driver: Rc::clone(driver),
@@ -93,7 +98,9 @@ impl Client {
         }
     }
 
-    /// Makes one attempt. `table` is given for item operations, the only requests that may be delivered after their timeout.
+    /// Makes one attempt. Returns its id in the history, if it was recorded, and its result.
+    ///
+    /// `table` is given for item operations, the only requests that may be delivered after their timeout.
     pub async fn send(&self, request: Request, table: Option<&str>) -> (Option<u64>, CallResult) {
         let (driver, operation) = (&self.driver, request.operation());
         let recorder = &driver.context.recorder;
@@ -144,7 +151,7 @@ impl Client {
                 "answer-dropped",
                 scenario.lost_per_mille.div_ceil(2),
             ),
-            (NetworkFault::Late, "delayed", scenario.late_per_mille),
+            (NetworkFault::Delayed, "delayed", scenario.late_per_mille),
             (
                 NetworkFault::Duplicated,
                 "duplicated",
@@ -167,7 +174,7 @@ impl Client {
         Some(fault)
     }
 
-    /// Never resolves if the request or the response is lost.
+    /// Carries a request to the store and its response back. Never resolves if the request or the response is lost.
     async fn transmit(
         &self,
         request: Request,
@@ -188,11 +195,11 @@ impl Client {
                 deliver(request).await;
                 never_respond(CoveragePoint::ResponseLost).await
             }
-            Some(NetworkFault::Late) if may_arrive_late && self.rng.chance(500) => {
+            Some(NetworkFault::Delayed) if may_arrive_late && self.rng.chance(500) => {
                 self.deliver_later(request, TIMEOUT_US);
                 never_respond(CoveragePoint::ArrivesAfterTimeout).await
             }
-            Some(NetworkFault::Late) => {
+            Some(NetworkFault::Delayed) => {
                 sleep_us(self.rng.between(0, TIMEOUT_US - SECOND_US)).await;
                 deliver(request).await
             }
@@ -221,7 +228,7 @@ impl Client {
         });
     }
 
-    /// Retries after timeouts and transient errors. Any other error is a finding unless it is in `allowed_errors`.
+    /// Retries after timeouts and transient errors. Any other error is a violation unless it is in `allowed_errors`.
     pub async fn call(
         &self,
         operation: Operation,
@@ -254,7 +261,7 @@ impl Client {
                         result: Err(error.code),
                     });
                 }
-                (_, Some(Err(error))) if !TRANSIENT.contains(&error.code) => {
+                (_, Some(Err(error))) if !TRANSIENT_ERRORS.contains(&error.code) => {
                     return self.driver.fail(
                         "a valid request is rejected",
                         format!("{} ({error})", operation.name()),
@@ -303,7 +310,7 @@ impl Client {
         }
     }
 
-    /// Pauses before a retry. After the liveness bound, reports the operation as unfinished and returns `None`.
+    /// Pauses before a retry. After [`DEADLINE_US`], reports the operation as unfinished and returns `None`.
     async fn back_off(&self, operation: Operation, started_us: i64) -> Option<()> {
         let elapsed_us = now_us() - started_us;
         if elapsed_us > DEADLINE_US {
@@ -340,9 +347,11 @@ pub(super) fn epoch_seconds(at_us: i64) -> f64 {
 }
 
 /// Merges two JSON objects.
-pub(super) fn merged(mut object: Value, more: impl Into<Value>) -> Value {
-    if let (Value::Object(members), Value::Object(more)) = (&mut object, more.into()) {
-        members.extend(more);
+pub(super) fn merged(mut object: Value, extra_members: impl Into<Value>) -> Value {
+    if let (Value::Object(members), Value::Object(extra_members)) =
+        (&mut object, extra_members.into())
+    {
+        members.extend(extra_members);
     }
     object
 }

@@ -20,7 +20,7 @@ use crate::run::WorkloadResult;
 use crate::runtime::{self, EPOCH_US, Sleep, now_us, sleep_us};
 use crate::{AdminStats, BrokenPromise, RunContext, Store};
 
-/// Longer than every retention period of the contract.
+/// The minimum virtual duration of a run: longer than every retention period of the contract.
 const DURATION_US_MIN: i64 = 40 * DAY_US;
 
 /// The store under test, and the state that all clients of a recovery run share.
@@ -28,7 +28,7 @@ pub(super) struct Driver {
     pub context: RunContext,
     pub store: Rc<dyn Store>,
     pub scenario: Scenario,
-    pub next_client: Cell<u32>,
+    pub next_client_number: Cell<u32>,
     pub state: RefCell<State>,
     admin_stats: RefCell<AdminStats>,
     coverage_counts: RefCell<BTreeMap<&'static str, u64>>,
@@ -46,12 +46,13 @@ pub(super) struct State {
     pub saved_times_us: BTreeMap<Id, i64>,
     /// The names of tables that may exist.
     pub used_names: BTreeSet<String>,
-    /// Names that are never reused, because a write to them may still arrive.
+    /// Table names that are never reused, because a delayed write to such a table may still arrive.
     pub retired_names: BTreeSet<String>,
-    /// The waits that exceeded the liveness bound.
+    /// Descriptions of the operations that did not finish before the clients' deadline.
     pub unfinished: Vec<String>,
 }
 
+/// Executes the scenario's steps in order, waits out the run's minimum duration, and records the final state.
 pub(super) async fn run(
     context: RunContext,
     store: Rc<dyn Store>,
@@ -61,7 +62,7 @@ pub(super) async fn run(
         context,
         store,
         scenario: scenario.clone(),
-        next_client: Cell::new(0),
+        next_client_number: Cell::new(0),
         state: RefCell::default(),
         admin_stats: RefCell::default(),
         coverage_counts: RefCell::new(CoveragePoint::ALL.iter().map(|it| (it.name(), 0)).collect()),
@@ -123,7 +124,7 @@ impl Driver {
         violation_message: &'static str,
         subject: impl Into<String>,
     ) -> Option<T> {
-        let broken = BrokenPromise {
+        let violation = BrokenPromise {
             promise: violation_message,
             subject: subject.into(),
         };
@@ -131,26 +132,27 @@ impl Driver {
             .admin_stats
             .borrow_mut()
             .broken
-            .entry(broken)
+            .entry(violation)
             .or_default() += 1;
         None
     }
 
-    /// Like [`Self::fail`], unless `holds` is true.
+    /// Like [`Self::fail`], unless `condition` is true.
     pub fn ensure(
         &self,
-        holds: bool,
+        condition: bool,
         violation_message: &'static str,
         subject: &str,
     ) -> Option<()> {
-        if holds {
+        if condition {
             Some(())
         } else {
             self.fail(violation_message, subject)
         }
     }
 
-    /// Reports a missing member of a response, which would otherwise skip the step silently.
+    /// Returns `value`, which was read from the field `member` of a response. If it is missing, reports a violation, so
+    /// that the step is not skipped silently.
     pub fn required<T>(&self, value: Option<T>, member: &str) -> Option<T> {
         value.or_else(|| self.fail("a response lacks this member", member))
     }
@@ -244,7 +246,8 @@ impl Client {
         )
     }
 
-    /// Saves the time on the client's skewed clock, and starts writes around it on the newest table with PITR.
+    /// Saves the time on the client's skewed clock, and starts writes just before and after that time on the newest
+    /// table with point-in-time recovery (PITR).
     fn save_current_time(&self, saved_time_id: Id) -> Option<()> {
         let skew_ms = i64::from(self.driver.scenario.clock_skew_ms_max);
         let at_ms = now_us() / MILLISECOND_US + self.rng.between(-skew_ms, skew_ms);

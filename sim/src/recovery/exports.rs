@@ -23,7 +23,7 @@ use super::coverage::CoveragePoint;
 use crate::runtime::{now_us, sleep_us};
 
 pub(super) const BUCKET: &str = "simulation";
-/// An attribute that only the concurrent writers' items have.
+/// The attribute by which filtered exports select items. Only the concurrent writers' items have it.
 const FILTER_ATTRIBUTE: &str = "writer";
 const READ_ATTEMPTS: usize = 100;
 
@@ -32,7 +32,7 @@ const READ_ATTEMPTS: usize = 100;
 pub(super) struct Export {
     pub table: Id,
     pub format: Format,
-    /// The key of its summary manifest.
+    /// The S3 key of its summary manifest.
     pub manifest: String,
     arn: String,
     /// The id, in the history, of the call that started it.
@@ -132,12 +132,12 @@ impl Client {
     async fn export_filtered(&self, table: Id, format: Format) -> Option<Export> {
         let filter = json!({ "FilterExpression": "attribute_exists(#a)", "ExpressionAttributeNames": { "#a": FILTER_ATTRIBUTE } });
         let export = self.run_export(table, format, None, Some(filter)).await?;
-        let matches = export
+        let all_match_filter = export
             .items()
             .iter()
             .all(|item| item.contains_key(FILTER_ATTRIBUTE));
         self.driver.ensure(
-            matches,
+            all_match_filter,
             "an exported item does not match the filter (EXPORT-FULL-023)",
             &export.arn,
         )?;
@@ -170,6 +170,7 @@ impl Client {
         let reply = self
             .call(Operation::ExportTableToPointInTime, &input, &allowed_errors)
             .await?;
+        // A period of 15 minutes to a day may be rejected only if it starts before the recovery window.
         if reply.result.is_err() && (15 * MINUTE_US..=DAY_US).contains(&(to_us - from_us)) {
             let source = self.table(table)?;
             let violation_message = "a valid period is rejected (EXPORT-INCR-006, -007)";
@@ -184,7 +185,7 @@ impl Client {
             ExportRecord::Change(change) => Some(change.clone()),
             ExportRecord::Item(_) => None,
         });
-        // The end is not part of the period (EXPORT-INCR-003).
+        // The end time is exclusive (EXPORT-INCR-003).
         self.record_in_history(
             &export,
             "export-at",
@@ -298,7 +299,8 @@ impl Client {
         None
     }
 
-    /// `None` if a file is unreadable, or does not match the checksums and the count of the manifests.
+    /// Reads all records of an export. `None` if a file is unreadable, or if a checksum or the item count differs from
+    /// the manifests.
     async fn read_records(&self, manifest: &str) -> Option<Vec<ExportRecord>> {
         let summary = Summary::read(&self.read_object(manifest).await?).ok()?;
         let format = lookback_formats::Format::from_name(&summary.output_format)?;
@@ -326,6 +328,7 @@ impl Client {
         )
     }
 
+    /// Checks that ListExports returns every recent export of the table.
     pub async fn list_exports(&self, table: Id) -> Option<()> {
         let input = json!({ "TableArn": self.table(table)?.arn, "MaxResults": 2 });
         let pages = self

@@ -44,8 +44,8 @@ impl Client {
         Some(())
     }
 
-    /// Uploads the items of the first batch of writes in `data`, uncompressed, and imports them. The generator never picks
-    /// CSV for small datasets.
+    /// Uploads the items of the first batch of writes in `data`, uncompressed, and imports them. CSV is not
+    /// supported: the program generator never picks it for the small datasets of these runs.
     pub async fn import_files(
         &self,
         data: &Dataset,
@@ -82,6 +82,8 @@ impl Client {
         .await
     }
 
+    /// Imports the files that `source` describes into a new table with the schema of `data`, and scans the table.
+    /// `items` is the content of the files.
     async fn import(
         &self,
         source: Value,

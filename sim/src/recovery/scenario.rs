@@ -28,7 +28,8 @@ pub struct Scenario {
     pub(super) steps: Vec<Step>,
 }
 
-/// The generator rarely emits bursts of calls, which are slow on a real service. This appends one to a third of the programs.
+/// The generator rarely emits bursts of calls, which are slow on a real service. This appends a burst to a third
+/// of the programs.
 fn with_burst(program: &Program, rng: &SeededRng) -> Vec<Step> {
     let steps = program.steps();
     let bursts = [
@@ -84,14 +85,14 @@ impl Scenario {
         if self.total_wait_us() > 365 * DAY_US {
             return Err("scenario.steps: the waits add up to more than 365 days".to_owned());
         }
-        let valid = self.program();
+        let valid_program = self.program();
         for (index, step) in self.steps.iter().enumerate() {
             if let Step::CreateTable { data, .. } | Step::ImportFiles { data, .. } = step
                 && let Some(problem) = data.problem()
             {
                 return Err(format!("scenario.steps[{index}]: {problem}"));
             }
-            if valid.steps().get(index) != Some(step) {
+            if valid_program.steps().get(index) != Some(step) {
                 return Err(format!(
                     "scenario.steps[{index}] cannot follow the earlier steps: check the ids that it uses"
                 ));
@@ -100,6 +101,7 @@ impl Scenario {
         Ok(())
     }
 
+    /// The steps as a program, without those that cannot follow the earlier steps.
     pub(super) fn program(&self) -> Program {
         Program::new(self.steps.iter().cloned())
     }
@@ -113,7 +115,8 @@ impl Scenario {
         total_s.saturating_mul(SECOND_US)
     }
 
-    /// A plan without faults, because a store's context and a report need one.
+    /// A placeholder plan without faults, with a profile of this name. [`crate::RunContext`] and [`crate::Report`]
+    /// require a plan.
     pub(super) fn plan(&self, name: &str) -> Plan {
         let profile = Profile {
             name: name.to_owned(),

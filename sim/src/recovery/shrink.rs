@@ -39,7 +39,7 @@ pub fn shrink(
     finding: &Finding,
     budget: Budget<'_>,
 ) -> ShrunkScenario {
-    let (before, _) = measure(system, scenario);
+    let (before, _) = run_and_measure(system, scenario);
     let best = ShrunkScenario {
         scenario: scenario.clone(),
         before,
@@ -54,27 +54,28 @@ pub fn shrink(
         best,
     };
     loop {
-        let start = search.best.scenario.clone();
+        let scenario_before_pass = search.best.scenario.clone();
         for simplify in SIMPLIFICATIONS {
-            search.attempt(simplify);
+            search.try_change(simplify);
         }
         // Removing a step also removes those that depend on it, so early steps give the largest reductions.
         let mut index = 0;
         while index < search.best.scenario.steps.len() {
-            let removed = search.attempt(|it| {
+            let removed = search.try_change(|it| {
                 it.steps.remove(index);
                 it.steps = it.program().steps().to_vec();
             });
             index += usize::from(!removed);
         }
         while search.best.finished && search.simplify_program() {}
-        if search.best.scenario == start {
+        if search.best.scenario == scenario_before_pass {
             return search.best;
         }
     }
 }
 
-fn measure(system: &dyn System, scenario: &Scenario) -> (Size, Vec<Finding>) {
+/// Runs a scenario, and returns its size and its findings.
+fn run_and_measure(system: &dyn System, scenario: &Scenario) -> (Size, Vec<Finding>) {
     let result = run(system, scenario, RunOptions::default());
     let size = Size {
         steps: scenario.steps.len(),
@@ -92,8 +93,8 @@ struct Search<'a, 'b> {
 }
 
 impl Search<'_, '_> {
-    /// Keeps a change if the finding remains.
-    fn attempt(&mut self, change: impl FnOnce(&mut Scenario)) -> bool {
+    /// Applies a change to the best scenario and keeps it if the finding remains. Returns whether it was kept.
+    fn try_change(&mut self, change: impl FnOnce(&mut Scenario)) -> bool {
         let best = &mut self.best;
         let mut candidate = best.scenario.clone();
         change(&mut candidate);
@@ -103,19 +104,20 @@ impl Search<'_, '_> {
             return false;
         }
         best.runs += 1;
-        let (size, findings) = measure(self.system, &candidate);
-        let fails = findings.contains(self.finding);
-        if fails {
+        let (size, findings) = run_and_measure(self.system, &candidate);
+        let still_fails = findings.contains(self.finding);
+        if still_fails {
             (best.scenario, best.after) = (candidate, size);
         }
-        fails
+        still_fails
     }
 
+    /// Adopts the first simpler program that still has the finding. Returns whether there was one.
     fn simplify_program(&mut self) -> bool {
         let programs = self.best.scenario.program().simplifications();
         programs
             .iter()
             .map(Program::steps)
-            .any(|steps| self.attempt(|it| it.steps = steps.to_vec()))
+            .any(|steps| self.try_change(|it| it.steps = steps.to_vec()))
     }
 }

@@ -21,6 +21,7 @@ pub(super) struct Table {
     pub arn: String,
     /// Generates the program's next writes.
     pub data: Dataset,
+    /// Whether point-in-time recovery is enabled.
     pub has_recovery: bool,
     pub is_deleted: bool,
     has_ttl: bool,
@@ -28,7 +29,7 @@ pub(super) struct Table {
 }
 
 impl Table {
-    /// The members of CreateTable without name and indexes.
+    /// The fields of a CreateTable request for this table, without its name and indexes.
     pub fn key_definition(&self) -> Map<String, Value> {
         self.data.schema().definition(|_| false)
     }
@@ -47,13 +48,14 @@ impl Client {
         self.driver.state.borrow().tables.get(&id).cloned()
     }
 
-    /// Saves a table's state. Always returns `Some`, so that it can end a step.
+    /// Saves a table's state. Always returns `Some`, so that a step can return the result.
     pub fn set_table(&self, id: Id, table: Table) -> Option<()> {
         self.driver.state.borrow_mut().tables.insert(id, table);
         Some(())
     }
 
-    /// Reserves the name with this number. A suffix avoids tables that unanswered calls may have created.
+    /// Reserves an unused table name, `table-{number}-{suffix}`. The suffix avoids the names of tables that unanswered
+    /// calls may have created.
     pub fn reserve_name(&self, number: Id) -> String {
         let mut state = self.driver.state.borrow_mut();
         let mut names = (0_u32..).map(|suffix| format!("table-{number}-{suffix}"));
@@ -65,7 +67,7 @@ impl Client {
 
     /// Waits until a table and its indexes are ACTIVE, and returns its description.
     async fn wait_until_active(&self, name: &str) -> Option<Value> {
-        let active = |body: &Value| {
+        let if_active = |body: &Value| {
             let table = body.get("Table")?;
             let indexes_ready =
                 global_indexes(table).all(|it| string_at(it, "/IndexStatus") == Some("ACTIVE"));
@@ -75,7 +77,7 @@ impl Client {
             Operation::DescribeTable,
             &json!({ "TableName": name }),
             &[ResourceNotFoundException],
-            active,
+            if_active,
         )
         .await
     }
@@ -97,8 +99,9 @@ impl Client {
         })
     }
 
-    /// Records a call and its retries as one. A retry that fails with one of `already_done_errors` shows that an earlier
-    /// attempt succeeded; `description` then stands in for its lost response.
+    /// Makes a call, and records it and its retries as a single call. A retry that fails with one of
+    /// `already_done_errors` shows that an earlier attempt succeeded; a response with the table's `description` is then
+    /// recorded in place of the lost one.
     async fn call_recorded_once(
         &self,
         operation: Operation,
@@ -112,7 +115,7 @@ impl Client {
             .call(operation, input, already_done_errors)
             .await?
             .result;
-        let substitute = |_| {
+        let substitute_response = |_| {
             Response::parse(
                 operation,
                 json!({ "TableDescription": description })
@@ -120,7 +123,7 @@ impl Client {
                     .as_bytes(),
             )
         };
-        recorder.returned(id, Some(&result.or_else(substitute)));
+        recorder.returned(id, Some(&result.or_else(substitute_response)));
         Some(())
     }
 
@@ -145,6 +148,8 @@ impl Client {
         self.set_table(target.id, self.wait_for_new_table(name, data).await?)
     }
 
+    /// Deletes a table while other clients write to it. If it had point-in-time recovery, waits for its SYSTEM backup
+    /// and saves that under the id `system_backup`.
     pub async fn delete_table(&self, id: Id, system_backup: Option<Id>) -> Option<()> {
         let table = Table {
             is_deleted: true,
@@ -190,7 +195,8 @@ impl Client {
         Some(())
     }
 
-    /// Sends each write once. The checker derives the items from the responses, so lost and rejected writes are fine.
+    /// Sends the dataset's next batch of writes, without retries. The checker derives the items from the responses, so
+    /// lost and rejected writes are fine.
     pub async fn write_next_batch(&self, id: Id, activity: Activity) -> Option<()> {
         let mut table = self.table(id)?;
         let schema = table.data.schema();
@@ -222,6 +228,7 @@ impl Client {
         Some(items.flatten().map(|item| item.0).collect())
     }
 
+    /// Enables point-in-time recovery with this retention period, or disables it (`None`).
     pub async fn set_recovery(&self, id: Id, period_days: Option<u8>) -> Option<()> {
         let table = Table {
             has_recovery: period_days.is_some(),
@@ -259,7 +266,7 @@ impl Client {
             }
             Change::ToggleIndex(position) => (
                 Operation::UpdateTable,
-                toggle_index(&table.data, position, &description)?,
+                toggle_index_fields(&table.data, position, &description)?,
             ),
             _ => return self.unsupported(&change),
         };
@@ -278,7 +285,8 @@ impl Client {
         .await?;
         self.wait_until_active(&table.name).await?;
         if table.has_ttl && std::mem::take(&mut table.has_expiring_items) {
-            // Half of the time that expiry may take (TTL-006), so that later steps can overlap with it.
+            // Wait half of the time that deleting expired items may take (TTL-006), so that later steps can overlap
+            // with the deletions.
             sleep_us(DAY_US).await;
         }
         self.set_table(id, table)
@@ -286,7 +294,7 @@ impl Client {
 }
 
 /// The members of an UpdateTable request that creates the index, or deletes it if it exists.
-fn toggle_index(data: &Dataset, position: usize, description: &Value) -> Option<Value> {
+fn toggle_index_fields(data: &Dataset, position: usize, description: &Value) -> Option<Value> {
     let schema = data.schema();
     let name = schema.indexes.get(position)?.name;
     if global_indexes(description).any(|index| string_at(index, "/IndexName") == Some(name)) {

@@ -13,15 +13,16 @@ use super::coverage::CoveragePoint;
 use super::tables::Table;
 use crate::runtime::{Sleep, now_us};
 
-/// The times of calls relative to a backup or an export.
+/// When the writers make calls, relative to a backup or an export: mostly near the edges of the tolerance window.
 const WINDOW_OFFSETS_MS: &[i64] = &[
     -61_000, -60_010, -59_000, -20_000, 0, 20_000, 59_000, 60_010, 61_000,
 ];
-/// The times of calls relative to a point in time or a deletion.
+/// When the writers make calls, relative to a time that is saved for a later restore or export, or to a table deletion.
 const INSTANT_OFFSETS_MS: &[i64] = &[-1_100, -5, 0, 5, 1_100];
 
 impl Client {
-    /// Starts the writers, and waits until the middle of the window, when the backup or export is to be requested.
+    /// Starts the writers, and waits until the middle of the tolerance window, when the caller is to request the backup
+    /// or export.
     pub async fn start_writers_and_wait_for_snapshot_time(&self, table: Id) {
         if self.driver.scenario.writers > 0 {
             let nominal_us = now_us() + 62 * SECOND_US;
@@ -42,7 +43,9 @@ impl Client {
                 for offset_ms in offsets_ms.iter().filter(|_| writer.rng.chance(600)) {
                     Sleep::until(nominal_us + offset_ms * MILLISECOND_US).await;
                     let table = writer.table(table).filter(|table| !table.is_deleted)?;
-                    if writer.use_shared_item(&table).await? && offsets_ms == WINDOW_OFFSETS_MS {
+                    if writer.write_or_read_shared_item(&table).await?
+                        && offsets_ms == WINDOW_OFFSETS_MS
+                    {
                         match (now_us() - nominal_us).div_euclid(SECOND_US) {
                             -63..-60 => writer
                                 .driver
@@ -62,11 +65,12 @@ impl Client {
         }
     }
 
-    /// Writes or reads one of a few items that all writers share. Returns whether a write was acknowledged.
-    async fn use_shared_item(&self, table: &Table) -> Option<bool> {
+    /// Writes or reads one of a few items that all writers share. Returns whether a write was acknowledged, or
+    /// `None` if the writer must stop.
+    async fn write_or_read_shared_item(&self, table: &Table) -> Option<bool> {
         // Four digits are valid as a string, as a number and as base64.
         let digits = self.rng.between(9_001, 9_006).to_string();
-        let attribute = |it| {
+        let key_attribute = |it| {
             Some((
                 string_at(it, "/AttributeName")?.to_owned(),
                 json!({ string_at(it, "/AttributeType")?: digits }),
@@ -77,7 +81,7 @@ impl Client {
             .get("AttributeDefinitions")?
             .as_array()?
             .iter()
-            .filter_map(attribute)
+            .filter_map(key_attribute)
             .collect();
         let value = json!({ "S": format!("c{}-{}", self.number, now_us()) });
         let (operation, input) = match self.rng.between(0, 9) {

@@ -16,9 +16,9 @@ impl Router {
     pub(super) async fn batch_get(&self, input: &BatchGetItemInput) -> ApiResult {
         let mut reads = Vec::new();
         for (table, table_request) in &input.request_items {
-            let strong = table_request.consistent_read.unwrap_or(false);
+            let is_consistent_read = table_request.consistent_read.unwrap_or(false);
             for key in &table_request.keys {
-                reads.push(async move { (table, self.read(table, key, strong).await) });
+                reads.push(async move { (table, self.read(table, key, is_consistent_read).await) });
             }
         }
         let mut responses: BTreeMap<String, Vec<_>> = BTreeMap::new();
@@ -59,14 +59,15 @@ impl Router {
                 writes.push(self.write(table, write));
             }
         }
-        let mut failed = None;
-        for written in join_all(writes).await {
-            if let Err(error) = written {
-                failed = Some(error);
+        let mut last_error = None;
+        for result in join_all(writes).await {
+            if let Err(error) = result {
+                last_error = Some(error);
             }
         }
+        // A planted bug: acknowledge the batch although some of its writes failed.
         let ignores_failures = self.host.world.plan.has(Bug::BatchTakenForDone);
-        match failed.filter(|_| !ignores_failures) {
+        match last_error.filter(|_| !ignores_failures) {
             // Other writes of the batch may have succeeded, so its outcome is unknown, whatever the error was.
             Some(_) => Err(super::unknown_outcome()),
             None => Ok(BatchWriteItemOutput {

@@ -36,20 +36,22 @@ impl Router {
             let command = Command::Control(ControlCommand::Api(operation, body));
             let nodes = self.host.world.control_nodes();
             let rpc = Rpc::Propose(CONTROL, Rc::new(command));
+            // `false`: the command is not idempotent.
             self.group_client.call(CONTROL, &nodes, rpc, false).await
         };
         let Some(Outcome::Response(answer)) = outcome else {
             return Err(unknown_outcome());
         };
-        let waits = !self.host.world.plan.has(Bug::DeletionAnsweredEarly);
-        if let (true, Request::DeleteTable(input), Ok(_)) = (waits, request, &*answer) {
-            self.wait_until_gone(&input.table_name).await?;
+        let waits_for_deletion = !self.host.world.plan.has(Bug::DeletionAnsweredEarly);
+        if let (true, Request::DeleteTable(input), Ok(_)) = (waits_for_deletion, request, &*answer)
+        {
+            self.wait_until_deleted(&input.table_name).await?;
         }
         (*answer).clone()
     }
 
     /// DeleteTable returns only when all partitions are closed: a write acknowledged later would be in no backup.
-    async fn wait_until_gone(
+    async fn wait_until_deleted(
         &self,
         name: &str,
     ) -> Result<(), lookback_protocol::error::ServiceError> {

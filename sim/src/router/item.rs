@@ -13,8 +13,11 @@ use crate::partition::{PartitionCommand, PartitionRead, WriteRequest};
 
 impl Router {
     pub(super) async fn get_item(&self, input: &GetItemInput) -> ApiResult {
-        let strong = input.consistent_read.unwrap_or(false);
-        let item = self.read(&input.table_name, &input.key, strong).await?.0;
+        let is_consistent_read = input.consistent_read.unwrap_or(false);
+        let item = self
+            .read(&input.table_name, &input.key, is_consistent_read)
+            .await?
+            .0;
         Ok(GetItemOutput {
             item,
             ..GetItemOutput::default()
@@ -27,7 +30,7 @@ impl Router {
         &self,
         table: &str,
         key: &WireItem,
-        strong: bool,
+        is_consistent_read: bool,
     ) -> Result<(Option<AnswerItem>, u64), lookback_protocol::error::ServiceError> {
         let (outcome, _) = self
             .call(
@@ -35,7 +38,11 @@ impl Router {
                 |route| route.locate(key),
                 |meta, storage_key| {
                     let read = PartitionRead::Items(vec![storage_key.clone()]);
-                    (Rpc::Read(meta.group, Rc::new(read), strong), true)
+                    // `true`: a read is idempotent.
+                    (
+                        Rpc::Read(meta.group, Rc::new(read), is_consistent_read),
+                        true,
+                    )
                 },
             )
             .await?;
@@ -71,9 +78,11 @@ impl Router {
                     }
                     _ => Err(unknown_outcome()),
                 },
+                // `false`: a write is not idempotent.
                 |meta, _| (Rpc::Propose(meta.group, Rc::clone(&command)), false),
             )
             .await;
+        // A planted bug: acknowledge a put that got no answer.
         let ignores_timeouts = self.host.world.plan.has(Bug::SilenceTakenForYes);
         let outcome = match result {
             Err(_) if ignores_timeouts && is_put => {

@@ -26,12 +26,13 @@ impl Router {
         }
         let table = input.table_name.as_str();
         let plan = &self.host.world.plan;
-        let strong = input.consistent_read.unwrap_or(false) && !plan.has(Bug::ScanNotStrong);
-        let limit = limit(input.limit);
+        let is_consistent_read =
+            input.consistent_read.unwrap_or(false) && !plan.has(Bug::ScanNotStrong);
+        let limit = page_size(input.limit);
         let route = self.route(table).await?;
         let mut after = start_key(&route, input.exclusive_start_key.as_ref())?;
         let mut items: Vec<AnswerItem> = Vec::new();
-        let mut more = false;
+        let mut has_more = false;
         // The position reached so far, which selects the next partition.
         let mut scan_position = after.clone().unwrap_or_default();
         loop {
@@ -52,7 +53,10 @@ impl Router {
                             limit: remaining,
                             forward: true,
                         };
-                        (Rpc::Read(meta.group, Rc::new(read), strong), true)
+                        (
+                            Rpc::Read(meta.group, Rc::new(read), is_consistent_read),
+                            true,
+                        )
                     },
                 )
                 .await?;
@@ -60,27 +64,30 @@ impl Router {
                 return Err(unknown_outcome());
             };
             let at_partition_start = after.as_ref() == Some(&scan_position);
-            let skipped = usize::from(at_partition_start && plan.has(Bug::ScanSkipsTheFirst));
-            items.extend(page.iter().skip(skipped).map(|(_, item)| item.clone()));
+            let skip_count = usize::from(at_partition_start && plan.has(Bug::ScanSkipsTheFirst));
+            items.extend(page.iter().skip(skip_count).map(|(_, item)| item.clone()));
             let meta = route
                 .partition_after(&scan_position)
                 .ok_or_else(unknown_outcome)?;
             if partition_has_more {
-                more = true;
+                has_more = true;
                 break;
             }
             if meta.high == u32::MAX {
                 break;
             }
-            // Greater than every storage key of the partition.
+            // `g` sorts after every hexadecimal digit, so this is greater than every storage key of the partition.
             scan_position = format!("{:08x}g", meta.high);
             after = Some(scan_position.clone());
             if items.len() >= limit {
-                more = true;
+                has_more = true;
                 break;
             }
         }
-        let (count, last) = (count(&items), last_evaluated_key(&route, &items, more));
+        let (count, last) = (
+            item_count(&items),
+            last_evaluated_key(&route, &items, has_more),
+        );
         Ok(ScanOutput {
             items: Some(items),
             count,
@@ -96,12 +103,12 @@ impl Router {
             return Err(unsupported());
         }
         let table = input.table_name.as_str();
-        let strong = input.consistent_read.unwrap_or(false);
+        let is_consistent_read = input.consistent_read.unwrap_or(false);
         let forward = input.scan_index_forward.unwrap_or(true);
-        let limit = limit(input.limit);
+        let limit = page_size(input.limit);
         let route = self.route(table).await?;
-        let (range, hash) = parse_key_condition(&route, input)?;
-        let prefix = storage_key_prefix(&route, &hash)?;
+        let (range, partition_key) = parse_key_condition(&route, input)?;
+        let prefix = storage_key_prefix(&route, &partition_key)?;
         let after = start_key(&route, input.exclusive_start_key.as_ref())?;
         let (outcome, _) = self
             .call(
@@ -117,7 +124,10 @@ impl Router {
                         limit: usize::MAX,
                         forward,
                     };
-                    (Rpc::Read(meta.group, Rc::new(read), strong), true)
+                    (
+                        Rpc::Read(meta.group, Rc::new(read), is_consistent_read),
+                        true,
+                    )
                 },
             )
             .await?;
@@ -129,9 +139,12 @@ impl Router {
             key.is_ok_and(|key| range.contains(key.as_bytes()))
         });
         let mut items: Vec<AnswerItem> = matching.take(limit + 1).cloned().collect();
-        let more = items.len() > limit;
+        let has_more = items.len() > limit;
         items.truncate(limit);
-        let (count, last) = (count(&items), last_evaluated_key(&route, &items, more));
+        let (count, last) = (
+            item_count(&items),
+            last_evaluated_key(&route, &items, has_more),
+        );
         Ok(QueryOutput {
             items: Some(items),
             count,
@@ -151,15 +164,16 @@ impl TableRoute {
     }
 }
 
-fn limit(limit: Option<i32>) -> usize {
+fn page_size(limit: Option<i32>) -> usize {
     let limit = limit.and_then(|limit| usize::try_from(limit).ok());
     limit.unwrap_or(PAGE_ITEMS_MAX).max(1)
 }
 
-fn count(items: &[AnswerItem]) -> Option<i32> {
+fn item_count(items: &[AnswerItem]) -> Option<i32> {
     i32::try_from(items.len()).ok()
 }
 
+/// The storage key of a request's `ExclusiveStartKey`.
 fn start_key(route: &TableRoute, key: Option<&WireItem>) -> Result<Option<String>, ServiceError> {
     let Some(key) = key else { return Ok(None) };
     let key = item_from_wire(key.clone())?;
@@ -167,8 +181,12 @@ fn start_key(route: &TableRoute, key: Option<&WireItem>) -> Result<Option<String
 }
 
 /// The `LastEvaluatedKey` of a page.
-fn last_evaluated_key(route: &TableRoute, items: &[AnswerItem], more: bool) -> Option<AnswerItem> {
-    let last = items.last().filter(|_| more)?;
+fn last_evaluated_key(
+    route: &TableRoute,
+    items: &[AnswerItem],
+    has_more: bool,
+) -> Option<AnswerItem> {
+    let last = items.last().filter(|_| has_more)?;
     Some(AnswerItem::from(route.rules.key.key_attributes(last)))
 }
 
@@ -194,17 +212,20 @@ fn parse_key_condition(
     let schema = &route.rules.key;
     let condition = terms.for_schema(schema)?;
     let range = schema.key_range(&condition.hash, condition.range.as_ref())?;
-    let mut hash = Item::new();
-    hash.insert(schema.hash.name.clone(), condition.hash.clone());
-    Ok((range, hash))
+    let mut partition_key = Item::new();
+    partition_key.insert(schema.hash.name.clone(), condition.hash.clone());
+    Ok((range, partition_key))
 }
 
 /// The common prefix of all storage keys with this partition key.
-fn storage_key_prefix(route: &TableRoute, hash: &Item) -> Result<String, ServiceError> {
+fn storage_key_prefix(route: &TableRoute, partition_key: &Item) -> Result<String, ServiceError> {
     let schema = &route.rules.key;
-    let value = hash.get(&schema.hash.name).ok_or_else(unsupported)?;
-    let number = crate::partition::hash_of(&route.rules, hash).ok_or_else(unsupported)?;
-    let mut prefix = format!("{number:08x}");
+    let value = partition_key
+        .get(&schema.hash.name)
+        .ok_or_else(unsupported)?;
+    let partition_key_hash =
+        crate::partition::hash_of(&route.rules, partition_key).ok_or_else(unsupported)?;
+    let mut prefix = format!("{partition_key_hash:08x}");
     for byte in schema.hash_prefix(value)? {
         prefix.push_str(&format!("{byte:02x}"));
     }

@@ -14,8 +14,8 @@ use lookback_protocol::wire::transaction::{
 };
 
 use super::{
-    ApiResult, CONFLICTS_BEFORE_RESOLVING, REQUEST_TIMEOUT_US, RETRY_US, Router, resolve_lock,
-    unknown_outcome,
+    ApiResult, CONFLICTS_BEFORE_RESOLVING, REQUEST_TIMEOUT_US, RETRY_DELAY_US, Router,
+    resolve_lock, unknown_outcome,
 };
 use crate::bugs::Bug;
 use crate::machine::Command;
@@ -28,7 +28,7 @@ use crate::sometimes::Sometimes;
 const READS_MAX: usize = 12;
 
 /// The result of one attempt.
-enum Attempt {
+enum AttemptResult {
     Answer(ApiResult),
     /// Nothing took effect; it can be tried again.
     Retry,
@@ -36,24 +36,29 @@ enum Attempt {
 
 impl Router {
     pub(super) async fn transact_write(&self, input: &TransactWriteItemsInput) -> ApiResult {
-        let until_us = runtime::now_us() + REQUEST_TIMEOUT_US;
+        let deadline_us = runtime::now_us() + REQUEST_TIMEOUT_US;
         let mut conflicts = 0;
-        while runtime::now_us() < until_us {
-            match self.attempt(input, &mut conflicts).await {
-                Attempt::Answer(answer) => return answer,
-                Attempt::Retry => runtime::sleep_us(RETRY_US).await,
+        while runtime::now_us() < deadline_us {
+            match self.attempt_transaction(input, &mut conflicts).await {
+                AttemptResult::Answer(answer) => return answer,
+                AttemptResult::Retry => runtime::sleep_us(RETRY_DELAY_US).await,
             }
         }
         Err(unknown_outcome())
     }
 
-    async fn attempt(&self, input: &TransactWriteItemsInput, conflicts: &mut u32) -> Attempt {
+    /// Runs two-phase commit once. `conflicts` counts the locks that the attempts so far have run into.
+    async fn attempt_transaction(
+        &self,
+        input: &TransactWriteItemsInput,
+        conflicts: &mut u32,
+    ) -> AttemptResult {
         let (participants, decider) = match self.group_by_partition(input).await {
             Ok(participants) => participants,
-            Err(error) => return Attempt::Answer(Err(error)),
+            Err(error) => return AttemptResult::Answer(Err(error)),
         };
-        let number = self.attempts.get();
-        self.attempts.set(number + 1);
+        let number = self.transaction_attempts.get();
+        self.transaction_attempts.set(number + 1);
         let id = format!("r{}-{}-{number}", self.host.id, self.started_us);
         let prepare = |meta: &PartitionMeta, actions: &Vec<Action>| {
             let token = input.client_request_token.clone();
@@ -82,16 +87,16 @@ impl Router {
             outcomes.extend(join_all(others).await);
         }
         let plan = &self.host.world.plan;
-        let mut at_us = i64::MIN;
+        let mut commit_us = i64::MIN;
         let (mut reasons, mut locks, mut final_answer) = (Vec::new(), Vec::new(), None);
         for (meta, outcome) in &outcomes {
             match outcome {
-                Some(Outcome::Prepared(us)) => at_us = at_us.max(*us),
-                Some(Outcome::AlreadyCommitted(id, at_us)) => {
+                Some(Outcome::Prepared(earliest_us)) => commit_us = commit_us.max(*earliest_us),
+                Some(Outcome::AlreadyCommitted(id, commit_us)) => {
                     self.host.world.coverage.count(Sometimes::TokenSentAgain);
-                    final_answer = Some(self.finish(id, *at_us, &participants).await);
+                    final_answer = Some(self.finish(id, *commit_us, &participants).await);
                 }
-                Some(Outcome::InProgress) => final_answer = Some(Err(in_progress())),
+                Some(Outcome::InProgress) => final_answer = Some(Err(in_progress_error())),
                 Some(Outcome::Cancelled(more_reasons)) => merge_reasons(&mut reasons, more_reasons),
                 Some(Outcome::Locked(lock)) => locks.push((*meta, lock.clone())),
                 Some(Outcome::Moved | Outcome::Gone) => {
@@ -106,20 +111,23 @@ impl Router {
         let all_prepared = all_contacted
             && outcomes.iter().all(|(_, outcome)| match outcome {
                 Some(Outcome::Prepared(_)) => true,
-                // The others are only contacted after the decider has answered.
+                // A planted bug counts a timeout as prepared. With several outcomes the timeout is not the decider's,
+                // because the other partitions are contacted only after the decider has answered.
                 None => outcomes.len() > 1 && plan.has(Bug::CommittedWithoutAll),
                 Some(_) => false,
             });
         if all_prepared {
-            return Attempt::Answer(self.commit(&id, &decider, &participants, at_us).await);
+            return AttemptResult::Answer(
+                self.commit(&id, &decider, &participants, commit_us).await,
+            );
         }
         self.abort(&id, &decider, &participants).await;
         if let Some(answer) = final_answer {
-            return Attempt::Answer(answer);
+            return AttemptResult::Answer(answer);
         }
         if !reasons.is_empty() {
             reasons.resize(input.transact_items.len(), None);
-            return Attempt::Answer(Err(cancelled(reasons)));
+            return AttemptResult::Answer(Err(cancellation_error(reasons)));
         }
         for (meta, lock) in locks {
             *conflicts += 1;
@@ -127,7 +135,7 @@ impl Router {
                 resolve_lock(&self.group_client, meta, &lock).await;
             }
         }
-        Attempt::Retry
+        AttemptResult::Retry
     }
 
     /// Records the commit at the decider, then applies it on every partition.
@@ -136,18 +144,18 @@ impl Router {
         id: &str,
         decider: &PartitionMeta,
         participants: &BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
-        at_us: i64,
+        commit_us: i64,
     ) -> ApiResult {
-        let decide = PartitionCommand::Decide(id.to_owned(), Some(at_us));
+        let decide = PartitionCommand::Decide(id.to_owned(), Some(commit_us));
         match self.propose(decider, decide).await {
-            Some(Outcome::Decided(Some(at_us))) => {
+            Some(Outcome::Decided(Some(commit_us))) => {
                 let mut participants = participants.clone();
                 if self.host.world.plan.has(Bug::TransactionHalfApplied) {
                     self.abort_others(id, decider, &mut participants).await;
                 }
-                self.finish(id, at_us, &participants).await
+                self.finish(id, commit_us, &participants).await
             }
-            // A request that was blocked by its locks has aborted it.
+            // Another request, blocked by the transaction's locks, has aborted the transaction.
             Some(Outcome::Decided(None)) => {
                 self.abort(id, decider, participants).await;
                 let reason = CancellationReason {
@@ -155,7 +163,7 @@ impl Router {
                     message: None,
                     item: None,
                 };
-                Err(cancelled(vec![Some(reason)]))
+                Err(cancellation_error(vec![Some(reason)]))
             }
             _ => Err(unknown_outcome()),
         }
@@ -165,15 +173,16 @@ impl Router {
     async fn finish(
         &self,
         id: &str,
-        at_us: i64,
+        commit_us: i64,
         participants: &BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
     ) -> ApiResult {
         let finish = participants.values().map(|(meta, _)| {
-            let finish = PartitionCommand::Finish(id.to_owned(), Some(at_us));
+            let finish = PartitionCommand::Finish(id.to_owned(), Some(commit_us));
             self.propose(meta, finish)
         });
         for finished in join_all(finish).await {
-            // It is committed regardless: the next request that runs into its locks completes it.
+            // Even if this step failed, the transaction is committed: the next request that runs into its locks
+            // completes it.
             if !matches!(finished.ok_or_else(unknown_outcome)?, Outcome::Done) {
                 return Err(unknown_outcome());
             }
@@ -252,20 +261,20 @@ impl Router {
 
     /// Reads all items until two consecutive reads return the same versions, which then existed at one instant.
     pub(super) async fn transact_get(&self, input: &TransactGetItemsInput) -> ApiResult {
-        let mut before: Option<Vec<_>> = None;
+        let mut previous_read: Option<Vec<_>> = None;
         for _ in 0..READS_MAX {
             let reads = input.transact_items.iter().map(|transact_item| {
                 self.read(&transact_item.get.table_name, &transact_item.get.key, true)
             });
             let read: Result<Vec<_>, ServiceError> = join_all(reads).await.into_iter().collect();
             let read = read?;
-            let same = before.as_ref().is_some_and(|before| {
-                let versions = before.iter().zip(&read);
+            let versions_unchanged = previous_read.as_ref().is_some_and(|previous_read| {
+                let versions = previous_read.iter().zip(&read);
                 versions
                     .into_iter()
                     .all(|((_, old_version), (_, new_version))| old_version == new_version)
             });
-            if same {
+            if versions_unchanged {
                 let items = read.into_iter().map(|(item, _)| ItemResponse { item });
                 return Ok(TransactGetItemsOutput {
                     responses: Some(items.collect()),
@@ -273,14 +282,14 @@ impl Router {
                 }
                 .into());
             }
-            before = Some(read);
+            previous_read = Some(read);
         }
         let conflict = CancellationReason {
             code: "TransactionConflict".to_owned(),
             message: None,
             item: None,
         };
-        Err(cancelled(vec![Some(conflict)]))
+        Err(cancellation_error(vec![Some(conflict)]))
     }
 }
 
@@ -340,25 +349,25 @@ fn to_write_request(transact_item: &TransactWriteItem) -> Option<WriteRequest> {
 
 fn merge_reasons(
     reasons: &mut Vec<Option<CancellationReason>>,
-    more: &Rc<Vec<Option<CancellationReason>>>,
+    new_reasons: &Rc<Vec<Option<CancellationReason>>>,
 ) {
-    reasons.resize(reasons.len().max(more.len()), None);
-    for (reason, more) in reasons.iter_mut().zip(more.iter()) {
-        if more.is_some() {
-            reason.clone_from(more);
+    reasons.resize(reasons.len().max(new_reasons.len()), None);
+    for (reason, new_reason) in reasons.iter_mut().zip(new_reasons.iter()) {
+        if new_reason.is_some() {
+            reason.clone_from(new_reason);
         }
     }
 }
 
-fn cancelled(reasons: Vec<Option<CancellationReason>>) -> ServiceError {
-    let none = || CancellationReason {
+fn cancellation_error(reasons: Vec<Option<CancellationReason>>) -> ServiceError {
+    let no_failure = || CancellationReason {
         code: "None".to_owned(),
         message: None,
         item: None,
     };
     let reasons: Vec<_> = reasons
         .into_iter()
-        .map(|reason| reason.unwrap_or_else(none))
+        .map(|reason| reason.unwrap_or_else(no_failure))
         .collect();
     let mut error = ServiceError::new(
         ErrorCode::TransactionCanceledException,
@@ -368,7 +377,7 @@ fn cancelled(reasons: Vec<Option<CancellationReason>>) -> ServiceError {
     error
 }
 
-fn in_progress() -> ServiceError {
+fn in_progress_error() -> ServiceError {
     ServiceError::new(
         ErrorCode::TransactionInProgressException,
         "Transaction is still at work",

@@ -12,11 +12,11 @@ const GRACE_US: i64 = 1_000_000;
 pub(super) fn truncate(search: &mut Search<'_>) {
     let times: BTreeSet<i64> = search.step_list().steps.iter().map(|it| it.at_us).collect();
     let times: Vec<i64> = times.into_iter().collect();
-    // Both bounds count distinct step times.
+    // Both bounds are prefix lengths in `times`: the longest prefix known to pass, and the shortest known to fail.
     let (mut too_short, mut long_enough) = (0, times.len());
     while too_short + 1 < long_enough {
         let middle = too_short.midpoint(long_enough);
-        let Some(last_us) = middle.checked_sub(1).and_then(|at| times.get(at)) else {
+        let Some(last_us) = middle.checked_sub(1).and_then(|index| times.get(index)) else {
             break;
         };
         let plan = truncated_plan(&search.plan, search.step_list(), *last_us);
@@ -29,7 +29,9 @@ pub(super) fn truncate(search: &mut Search<'_>) {
             return;
         }
     }
-    let last_us = long_enough.checked_sub(1).and_then(|at| times.get(at));
+    let last_us = long_enough
+        .checked_sub(1)
+        .and_then(|index| times.get(index));
     let plan = truncated_plan(
         &search.plan,
         search.step_list(),
@@ -40,7 +42,7 @@ pub(super) fn truncate(search: &mut Search<'_>) {
     }
 }
 
-/// The plan up to a time.
+/// The plan without the steps after `last_us`, and without the faults that start more than [`GRACE_US`] after it.
 fn truncated_plan(plan: &Plan, mut step_list: StepList, last_us: i64) -> Plan {
     step_list.steps.retain(|step| step.at_us <= last_us);
     let mut plan = plan.clone();
@@ -50,7 +52,7 @@ fn truncated_plan(plan: &Plan, mut step_list: StepList, last_us: i64) -> Plan {
     plan.with_steps(step_list)
 }
 
-/// Tries to remove all faults, the final reads, each client's steps and each table.
+/// Tries to remove all faults, the final table scans, each client's steps and each table.
 pub(super) fn remove_clients_and_tables(search: &mut Search<'_>) {
     if !search.plan.faults.is_empty() {
         let plan = Plan {

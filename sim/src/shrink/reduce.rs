@@ -6,7 +6,7 @@ use super::Search;
 use crate::plan::{Plan, StepList};
 
 /// Removes unnecessary steps.
-pub(super) fn steps(search: &mut Search<'_>) {
+pub(super) fn remove_steps(search: &mut Search<'_>) {
     let step_list = search.step_list();
     remove_chunks(step_list.steps, |steps| {
         let step_list = search.step_list();
@@ -15,7 +15,7 @@ pub(super) fn steps(search: &mut Search<'_>) {
 }
 
 /// Removes unnecessary faults.
-pub(super) fn faults(search: &mut Search<'_>) {
+pub(super) fn remove_faults(search: &mut Search<'_>) {
     let faults = search.plan.faults.clone();
     if faults.is_empty() {
         return;

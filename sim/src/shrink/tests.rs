@@ -45,7 +45,7 @@ fn step_numbers(plan: &Plan) -> Vec<u64> {
     numbers.collect()
 }
 
-/// The finding needs two steps and a fault.
+/// A fake failure that occurs if the plan has steps 10 and 22 and the crash of node 3.
 fn has_finding(plan: &Plan) -> bool {
     let step_numbers = step_numbers(plan);
     let crash = plan.faults.iter().any(|it| it.fault == Fault::Crash(3));
@@ -70,7 +70,7 @@ fn only_necessary_steps_and_faults_remain() {
     assert_eq!(shrunk.plan.faults.len(), 1);
     assert!(shrunk.finished && has_finding(&shrunk.plan));
     let Steps::Listed(step_list) = &shrunk.plan.steps else {
-        panic!("drawn");
+        panic!("the shrunk plan must list its steps");
     };
     assert_eq!(step_list.tables, ["sim-0"]);
     assert!(!step_list.read_at_end);
@@ -87,10 +87,10 @@ fn gap_needed_for_the_finding_is_not_shortened() {
         let Steps::Listed(step_list) = &plan.steps else {
             return false;
         };
-        let time_of = |draw| {
+        let time_of = |step_number| {
             let steps = step_list.steps.iter();
             let mut found = steps.filter(
-                |it| matches!(&it.doing, Action::Deed(admin_step) if admin_step.draw == draw),
+                |it| matches!(&it.doing, Action::Deed(admin_step) if admin_step.draw == step_number),
             );
             found.next().map(|it| it.at_us)
         };
@@ -116,6 +116,7 @@ fn a_plan_without_the_finding_is_rejected() {
 
 #[test]
 fn a_timing_dependent_finding_is_reproduced_with_another_seed() {
+    // Plans of more than 30 steps fail only with odd seeds, shorter plans only with even seeds.
     let shrunk = shrink_test_plan(
         |plan| has_finding(plan) && plan.seed.is_multiple_of(2) != (step_numbers(plan).len() > 30),
         2_000,

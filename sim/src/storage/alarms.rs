@@ -4,40 +4,40 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::message::GroupId;
 
-/// The alarms of a node's groups.
+/// The timers of a node's Raft groups: at most one alarm per group, for its next election timeout or heartbeat.
 #[derive(Debug, Default)]
 pub struct Alarms {
-    due: BTreeSet<(i64, GroupId)>,
+    by_time: BTreeSet<(i64, GroupId)>,
     by_group: BTreeMap<GroupId, i64>,
 }
 
 impl Alarms {
     /// Sets a group's alarm to a time of the simulation's unskewed clock, or cancels it.
     pub fn set(&mut self, group: GroupId, at_us: Option<i64>) {
-        let before = match at_us {
+        let previous = match at_us {
             Some(at_us) => self.by_group.insert(group, at_us),
             None => self.by_group.remove(&group),
         };
-        if before == at_us {
+        if previous == at_us {
             return;
         }
-        if let Some(before_us) = before {
-            self.due.remove(&(before_us, group));
+        if let Some(previous_us) = previous {
+            self.by_time.remove(&(previous_us, group));
         }
         if let Some(at_us) = at_us {
-            self.due.insert((at_us, group));
+            self.by_time.insert((at_us, group));
         }
     }
 
     /// The time of the earliest alarm.
-    pub fn first_us(&self) -> Option<i64> {
-        self.due.first().map(|(at_us, _)| *at_us)
+    pub fn earliest_us(&self) -> Option<i64> {
+        self.by_time.first().map(|(at_us, _)| *at_us)
     }
 
     /// Removes the due alarms and returns their groups.
     pub fn take_due(&mut self, now_us: i64) -> BTreeSet<GroupId> {
-        let later = self.due.split_off(&(now_us.saturating_add(1), 0));
-        let due = std::mem::replace(&mut self.due, later);
+        let later = self.by_time.split_off(&(now_us.saturating_add(1), 0));
+        let due = std::mem::replace(&mut self.by_time, later);
         let groups: BTreeSet<GroupId> = due.into_iter().map(|(_, group)| group).collect();
         for group in &groups {
             self.by_group.remove(group);
@@ -56,10 +56,10 @@ mod tests {
         alarms.set(7, Some(30));
         alarms.set(3, Some(10));
         alarms.set(5, Some(20));
-        assert_eq!(alarms.first_us(), Some(10));
+        assert_eq!(alarms.earliest_us(), Some(10));
         assert_eq!(alarms.take_due(20), BTreeSet::from([3, 5]));
         assert!(alarms.take_due(20).is_empty());
-        assert_eq!(alarms.first_us(), Some(30));
+        assert_eq!(alarms.earliest_us(), Some(30));
     }
 
     #[test]
@@ -69,6 +69,6 @@ mod tests {
         alarms.set(1, Some(40));
         assert!(alarms.take_due(39).is_empty());
         alarms.set(1, None);
-        assert_eq!(alarms.first_us(), None);
+        assert_eq!(alarms.earliest_us(), None);
     }
 }

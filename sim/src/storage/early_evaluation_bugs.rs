@@ -35,8 +35,8 @@ pub(super) fn command_to_propose(
             Ok(Rc::new(Command::Partition(command)))
         }
         Some(Err(error)) => {
-            let refused = Outcome::Response(Err(error).into());
-            Err(Answer::Applied(refused))
+            let rejection = Outcome::Response(Err(error).into());
+            Err(Answer::Applied(rejection))
         }
         None => Ok(command),
     }

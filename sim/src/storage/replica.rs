@@ -29,22 +29,23 @@ pub struct Replica {
     /// The index of the last entry that was applied.
     pub applied: u64,
     /// The proposers that wait for an entry, by index: the entry's term and their reply channels.
-    waiting: BTreeMap<u64, (u64, Vec<oneshot::Sender<Answer>>)>,
+    waiting_proposers: BTreeMap<u64, (u64, Vec<oneshot::Sender<Answer>>)>,
     /// The last entry that was proposed but not sent yet.
     unsent: Option<LogPosition>,
-    /// The true time of the next election timeout or heartbeat.
+    /// The time of the next election timeout or heartbeat, on the simulation's unskewed clock.
     pub alarm_us: i64,
-    /// The true time of the last message from a leader.
+    /// The time of the last message from a leader, on the simulation's unskewed clock.
     pub leader_contact_us: i64,
     /// The time at which the replica goes to sleep unless it gets more work.
     pub awake_until_us: i64,
-    /// Whether the whole file must be rewritten.
+    /// Whether the replica's whole write-ahead log file must be rewritten.
     pub needs_rewrite: bool,
-    /// Its disk lost synced data, so it does not vote until a leader has brought it up to date.
+    /// Whether the disk may have lost synced data. If so, the replica does not vote until
+    /// a leader has brought it up to date.
     pub untrusted: bool,
     /// The last log position that a leader has sent since the node started.
     leader_last_position: Option<LogPosition>,
-    /// The rare situations reached since the last round, for coverage counts.
+    /// The rare situations reached since the last round of the node's main loop, for coverage counts.
     pub coverage_points: Vec<Sometimes>,
 }
 
@@ -81,7 +82,7 @@ impl Replica {
             raft,
             commands: recovered.commands,
             machine: Rc::unwrap_or_clone(recovered.machine),
-            waiting: BTreeMap::new(),
+            waiting_proposers: BTreeMap::new(),
             unsent: None,
             alarm_us: i64::MAX,
             leader_contact_us: i64::MIN,
@@ -104,7 +105,7 @@ impl Replica {
         NodeId::try_from(voted.get()).ok()
     }
 
-    /// The file of this replica.
+    /// The name of the write-ahead log file of a group's replica.
     pub fn file_name(group: GroupId) -> String {
         format!("group-{group}")
     }
@@ -112,19 +113,19 @@ impl Replica {
     /// Appends a payload to the leader's log, and replies when it is applied. A no-op reuses an unsent entry if there is one,
     /// because that entry too is replicated after this call.
     pub fn propose(&mut self, payload: EntryPayload, reply: oneshot::Sender<Answer>) {
-        let shared = self.unsent.filter(|_| payload.is_none());
-        let position = shared.unwrap_or_else(|| self.raft.propose_command());
+        let reused_position = self.unsent.filter(|_| payload.is_none());
+        let position = reused_position.unwrap_or_else(|| self.raft.propose_command());
         if position == LogPosition::INVALID {
             let _receiver_gone = reply.send(Answer::NotLeader(self.leader()));
             return;
         }
         let index = position.index.get();
-        if shared.is_none() {
+        if reused_position.is_none() {
             self.commands.insert(index, payload);
             self.unsent = Some(position);
         }
-        let waiting = self.waiting.entry(index);
-        let (_, replies) = waiting.or_insert_with(|| (position.term.get(), Vec::new()));
+        let proposers = self.waiting_proposers.entry(index);
+        let (_, replies) = proposers.or_insert_with(|| (position.term.get(), Vec::new()));
         replies.push(reply);
     }
 
@@ -141,7 +142,8 @@ impl Replica {
                         self.leader_last_position = Some(sent.last_position());
                     }
                 }
-                // The library's only error would need an operator. The replica stays unchanged and the others continue.
+                // The Raft library's only error is an invalid state that an operator would have to repair. It is ignored:
+                // this replica stays unchanged and the others continue.
                 let _conflict = self.raft.handle_message(message);
                 self.drop_truncated_commands();
             }
@@ -155,7 +157,7 @@ impl Replica {
                 if Term::new(*term) == self.raft.current_term()
                     && position.index.get() > self.applied
                 {
-                    self.install(*position, voters, machine);
+                    self.install_snapshot(*position, voters, machine);
                     self.leader_contact_us = now_us;
                 }
             }
@@ -173,11 +175,11 @@ impl Replica {
             return;
         }
         let first = sent.prev_position().index.get() + 1;
-        let replaced = (first..=sent.last_position().index.get()).any(|index| {
+        let replaces_entries = (first..=sent.last_position().index.get()).any(|index| {
             let (index, local_term) = (LogIndex::new(index), log.get_term(LogIndex::new(index)));
             local_term.is_some() && local_term != sent.get_term(index)
         });
-        if replaced {
+        if replaces_entries {
             self.coverage_points.push(Sometimes::EntriesReplaced);
         }
         for (index, command) in commands {
@@ -194,15 +196,20 @@ impl Replica {
         let last = self.raft.log().last_position().index.get();
         self.commands.split_off(&(last + 1));
         if !self.is_leader() {
-            let lost = std::mem::take(&mut self.waiting).into_values();
-            for reply in lost.flat_map(|(_, replies)| replies) {
+            let abandoned_proposals = std::mem::take(&mut self.waiting_proposers).into_values();
+            for reply in abandoned_proposals.flat_map(|(_, replies)| replies) {
                 let _receiver_gone = reply.send(Answer::Unknown);
             }
         }
     }
 
     /// Replaces the state with a snapshot from the leader.
-    fn install(&mut self, position: LogPosition, voters: &[NodeId], machine: &StateMachine) {
+    fn install_snapshot(
+        &mut self,
+        position: LogPosition,
+        voters: &[NodeId],
+        machine: &StateMachine,
+    ) {
         if !self
             .raft
             .handle_snapshot_installed(position, config(voters))
@@ -240,7 +247,7 @@ impl Replica {
         let is_caught_up = |peer| self.raft.follower_match_index(peer) == Some(last);
         let role = self.raft.role();
         self.raft.commit_index() == last
-            && self.waiting.is_empty()
+            && self.waiting_proposers.is_empty()
             && (role.is_follower() || role.is_leader() && self.raft.peers().all(is_caught_up))
     }
 
@@ -248,16 +255,16 @@ impl Replica {
     pub fn take_unsaved_records(&mut self) -> Option<Records> {
         let mut records = Records::default();
         let actions = self.raft.actions_mut();
-        let term = std::mem::take(&mut actions.save_current_term);
-        let vote = std::mem::take(&mut actions.save_voted_for);
+        let saves_term = std::mem::take(&mut actions.save_current_term);
+        let saves_vote = std::mem::take(&mut actions.save_voted_for);
         let append = actions.append_log_entries.take();
-        if !term && !vote && append.is_none() {
+        if !saves_term && !saves_vote && append.is_none() {
             return None;
         }
-        if term {
+        if saves_term {
             records.term(self.raft.current_term());
         }
-        if term || vote {
+        if saves_term || saves_vote {
             records.vote(self.raft.voted_for());
         }
         if let Some(entries) = append {
@@ -266,12 +273,13 @@ impl Replica {
         Some(records)
     }
 
-    /// The whole file: the state at the last entry that was applied, and the log after it.
+    /// Compacts the log and returns the new content of the whole file: a snapshot at the last applied entry, and the
+    /// log after it.
     pub fn checkpoint(&mut self) -> Records {
         self.needs_rewrite = false;
         let mut records = Records::default();
-        let at = LogIndex::new(self.applied);
-        let applied_position = self.raft.log().get_position_and_config(at);
+        let applied_index = LogIndex::new(self.applied);
+        let applied_position = self.raft.log().get_position_and_config(applied_index);
         if let Some((position, config)) =
             applied_position.map(|(position, config)| (position, config.clone()))
         {
@@ -299,23 +307,23 @@ impl Replica {
     }
 
     /// Takes the messages that are ready to be sent.
-    pub fn outbound(&mut self) -> Vec<Outbound> {
+    pub fn take_outbound(&mut self) -> Vec<Outbound> {
         self.unsent = None;
         let mut outbound = Vec::new();
         if let Some(message) = self.raft.actions_mut().broadcast_message.take() {
             let peers: Vec<_> = self.raft.peers().collect();
             for peer in peers {
-                outbound.extend(self.address_to(peer, message.clone()));
+                outbound.extend(self.message_for_peer(peer, message.clone()));
             }
         }
         let direct = std::mem::take(&mut self.raft.actions_mut().send_messages);
         for (peer, message) in direct {
-            outbound.extend(self.address_to(peer, message));
+            outbound.extend(self.message_for_peer(peer, message));
         }
-        let behind = std::mem::take(&mut self.raft.actions_mut().install_snapshots);
-        for peer in behind {
-            let at = LogIndex::new(self.applied);
-            let applied_position = self.raft.log().get_position_and_config(at);
+        let lagging_peers = std::mem::take(&mut self.raft.actions_mut().install_snapshots);
+        for peer in lagging_peers {
+            let applied_index = LogIndex::new(self.applied);
+            let applied_position = self.raft.log().get_position_and_config(applied_index);
             if let (Some((position, config)), Ok(to)) =
                 (applied_position, NodeId::try_from(peer.get()))
             {
@@ -333,7 +341,7 @@ impl Replica {
     }
 
     /// Wraps a Raft message for a peer, and attaches the payloads of its entries.
-    fn address_to(&self, peer: noraft::NodeId, message: noraft::Message) -> Option<Outbound> {
+    fn message_for_peer(&self, peer: noraft::NodeId, message: noraft::Message) -> Option<Outbound> {
         let mut commands = Vec::new();
         if let noraft::Message::AppendEntriesCall { entries, .. } = &message {
             let first = entries.prev_position().index.get() + 1;
@@ -355,7 +363,7 @@ impl Replica {
         while self.applied < self.raft.commit_index().get() {
             let index = self.applied + 1;
             let entry_kind = self.raft.log().entries().get_entry(LogIndex::new(index));
-            // After a log was replaced, a stale payload may remain at the index of an entry that is no command.
+            // After a log was replaced, a stale payload may remain at the index of an entry that is not a command.
             let is_command = entry_kind == Some(noraft::LogEntry::Command);
             debug_assert!(
                 bug.is_some() || !is_command || self.commands.contains_key(&index),
@@ -367,7 +375,7 @@ impl Replica {
                 Some(Some(entry)) => self.machine.apply(entry, bug),
                 _ => Outcome::Done.into(),
             };
-            if let Some((term, replies)) = self.waiting.remove(&index) {
+            if let Some((term, replies)) = self.waiting_proposers.remove(&index) {
                 let applied_term = self.raft.log().entries().get_term(LogIndex::new(index));
                 for reply in replies {
                     let answer = if applied_term == Some(Term::new(term)) {

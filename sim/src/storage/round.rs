@@ -8,7 +8,7 @@ use std::task::Poll;
 
 use futures::channel::oneshot;
 
-use super::{AWAKE_US, ELECTION_US, HEARTBEAT_US, Replica, Storage};
+use super::{AWAKE_US, ELECTION_TIMEOUT_RANGE_US, HEARTBEAT_US, Replica, Storage};
 use crate::bugs::Bug;
 use crate::machine::StateMachine;
 use crate::message::{Answer, Body, CONTROL, GroupId, RaftMessage};
@@ -19,12 +19,12 @@ impl Storage {
     /// Runs the loop. Never returns.
     pub async fn run(self: Rc<Self>) {
         loop {
-            self.wait().await;
+            self.wait_for_work().await;
             let (groups, mut replies) = self.process_input();
-            if self.write(&groups) && !self.host.world.plan.has(Bug::NoSync) {
+            if self.write_to_disk(&groups) && !self.host.world.plan.has(Bug::NoSync) {
                 self.disk.sync(&self.host.world.disk_rng).await;
             }
-            self.send_out(&groups);
+            self.send_messages(&groups);
             self.apply(&groups);
             self.finish_round(&groups);
             for reply in replies.drain(..) {
@@ -33,8 +33,8 @@ impl Storage {
         }
     }
 
-    /// Waits for a message, a proposal, an alarm or work that is left.
-    async fn wait(&self) {
+    /// Waits for a message, a proposal, a timer, or work left over from the last round.
+    async fn wait_for_work(&self) {
         let mut alarm: Option<(i64, Sleep)> = None;
         poll_fn(|context| {
             *self.waker.borrow_mut() = Some(context.waker().clone());
@@ -45,10 +45,13 @@ impl Storage {
             if has_input {
                 return Poll::Ready(());
             }
-            let Some(due_us) = self.alarms.borrow().first_us() else {
+            let Some(due_us) = self.alarms.borrow().earliest_us() else {
                 return Poll::Pending;
             };
-            if alarm.as_ref().is_none_or(|(armed, _)| *armed != due_us) {
+            if alarm
+                .as_ref()
+                .is_none_or(|(armed_us, _)| *armed_us != due_us)
+            {
                 alarm = Some((due_us, Sleep::until(due_us)));
             }
             match alarm.as_mut() {
@@ -59,7 +62,8 @@ impl Storage {
         .await;
     }
 
-    /// Feeds the pending input to Raft. Returns the affected groups, and the channels to acknowledge at the end of the round.
+    /// Feeds the pending input to Raft. Returns the affected groups, and the reply channels of the requests to create
+    /// a group, which are answered at the end of the round.
     fn process_input(&self) -> (BTreeSet<GroupId>, Vec<oneshot::Sender<Answer>>) {
         let now_us = runtime::now_us();
         let mut replies = Vec::new();
@@ -76,8 +80,8 @@ impl Storage {
             replies.push(reply);
         }
         let mut groups = self.dirty_groups.take();
-        let due = self.alarms.borrow_mut().take_due(now_us);
-        groups.extend(due.iter().copied());
+        let due_groups = self.alarms.borrow_mut().take_due(now_us);
+        groups.extend(due_groups.iter().copied());
         let mut replicas = self.replicas.borrow_mut();
         for message in self.inbox.take() {
             if let Some(replica) = replicas.get_mut(&message.group()) {
@@ -102,10 +106,11 @@ impl Storage {
             let Some(replica) = replicas.get_mut(group) else {
                 continue;
             };
-            if due.contains(group) && replica.alarm_us <= now_us {
+            // `i64::MAX` marks a timer that has fired and is not set again yet.
+            if due_groups.contains(group) && replica.alarm_us <= now_us {
                 replica.alarm_us = i64::MAX;
             }
-            if due.contains(group) && replica.alarm_us == i64::MAX && !replica.untrusted {
+            if due_groups.contains(group) && replica.alarm_us == i64::MAX && !replica.untrusted {
                 replica.raft.handle_election_timeout();
             }
             if std::mem::take(&mut replica.raft.actions_mut().set_election_timeout) {
@@ -113,7 +118,7 @@ impl Storage {
                     + if replica.is_leader() {
                         HEARTBEAT_US
                     } else {
-                        self.election_us()
+                        self.random_election_timeout_us()
                     };
             }
         }
@@ -121,7 +126,7 @@ impl Storage {
     }
 
     /// Writes the state that must be durable before messages are sent. Returns whether anything was written.
-    fn write(&self, groups: &BTreeSet<GroupId>) -> bool {
+    fn write_to_disk(&self, groups: &BTreeSet<GroupId>) -> bool {
         let mut wrote = false;
         let mut replicas = self.replicas.borrow_mut();
         for group in groups {
@@ -141,14 +146,14 @@ impl Storage {
     }
 
     /// Sends the groups' pending Raft messages.
-    fn send_out(&self, groups: &BTreeSet<GroupId>) {
+    fn send_messages(&self, groups: &BTreeSet<GroupId>) {
         let mut replicas = self.replicas.borrow_mut();
         for group in groups {
             let Some(replica) = replicas.get_mut(group) else {
                 continue;
             };
             let is_leader = replica.is_leader();
-            for (to, message) in replica.outbound() {
+            for (to, message) in replica.take_outbound() {
                 self.host.send(to, Body::Raft(Rc::new(message)));
             }
             if is_leader {
@@ -172,12 +177,13 @@ impl Storage {
                 for point in replica.coverage_points.drain(..) {
                     world.coverage.count(point);
                 }
-                let before = replica.applied;
+                let applied_before = replica.applied;
                 for applied in replica.apply(world.plan.bug) {
                     children.extend(applied.children);
                 }
-                may_have_jobs |=
-                    replica.group == CONTROL && replica.applied > before && replica.is_leader();
+                may_have_jobs |= replica.group == CONTROL
+                    && replica.applied > applied_before
+                    && replica.is_leader();
             }
         }
         for child in children {
@@ -187,7 +193,7 @@ impl Storage {
             crate::jobs::start_pending(self);
         }
         self.archive_soon(groups);
-        self.expire_soon(groups);
+        self.spawn_expiry_tasks(groups);
     }
 
     /// Lets replicas that have recovered from data loss vote again, updates the timers, and puts idle groups to sleep.
@@ -216,11 +222,14 @@ impl Storage {
     }
 }
 
-/// Whether to ignore a vote request because the current leader was heard recently.
+/// Whether to ignore a vote request because a message from the current leader arrived recently.
 fn is_disruptive_vote_request(replica: &Replica, message: &RaftMessage, now_us: i64) -> bool {
     is_vote_request(message)
         && !replica.is_leader()
-        && now_us < replica.leader_contact_us.saturating_add(ELECTION_US.0 / 2)
+        && now_us
+            < replica
+                .leader_contact_us
+                .saturating_add(ELECTION_TIMEOUT_RANGE_US.0 / 2)
 }
 
 /// Whether a message asks for a vote.

@@ -22,9 +22,9 @@ pub(super) async fn handle(storage: Rc<Storage>, rpc: Rpc) -> Answer {
             let answer = storage.propose(group, command).await;
             storage.commit_wait(group, answer).await
         }
-        Rpc::Read(group, read, strong) => {
+        Rpc::Read(group, read, is_consistent_read) => {
             let plan = &storage.host.world.plan;
-            if strong && !plan.has(Bug::StaleStrongRead) {
+            if is_consistent_read && !plan.has(Bug::StaleStrongRead) {
                 let barrier = storage.read_barrier(group).await;
                 if !matches!(barrier, Answer::Applied(_)) {
                     // A failed read can safely be retried on another node.
@@ -35,7 +35,7 @@ pub(super) async fn handle(storage: Rc<Storage>, rpc: Rpc) -> Answer {
                     };
                 }
             }
-            let respects_locks = strong && !plan.has(Bug::ReadThroughALock);
+            let respects_locks = is_consistent_read && !plan.has(Bug::ReadThroughALock);
             let rejects_if_closed_or_split = !plan.has(Bug::OldMapServes);
             let outcome = storage.inspect_partition(group, |it| {
                 it.read(&read, respects_locks, rejects_if_closed_or_split)
@@ -93,14 +93,14 @@ async fn seal(storage: &Rc<Storage>, group: GroupId, until_us: i64) -> Answer {
 }
 
 impl Storage {
-    /// With hybrid logical clocks, delays an answer until every clock has passed the state's timestamp. Anything caused
-    /// by the answer then gets a later timestamp on every node.
+    /// With hybrid logical clocks, delays an answer until every clock has passed the group's latest timestamp.
+    /// Anything caused by the answer then gets a later timestamp on every node.
     async fn commit_wait(&self, group: GroupId, answer: Answer) -> Answer {
         let world = &self.host.world;
         if world.uses_hybrid_clocks() && matches!(answer, Answer::Applied(_)) {
             let timestamp_us = self.inspect(group, |replica| replica.machine.timestamp_us());
-            let safe_us = timestamp_us.unwrap_or(0) + 2 * world.plan.skew_us();
-            let at_us = self.host.clock.true_us_of(safe_us);
+            let passed_on_all_clocks_us = timestamp_us.unwrap_or(0) + 2 * world.plan.skew_us();
+            let at_us = self.host.clock.true_us_of(passed_on_all_clocks_us);
             if at_us > runtime::now_us() {
                 runtime::Sleep::until(at_us).await;
             }

@@ -5,8 +5,8 @@
 //! payload = 'T' term | 'V' vote | 'A' previous position, entries | 'S' position, voters, state
 //! ```
 //!
-//! Recovery stops at the first incomplete record, because a crash only damages the end. Records are encoded only when a crash
-//! tears them: see [`crate::disk`].
+//! Recovery stops at the first incomplete record, because a crash only damages the end. The simulated disk keeps records as
+//! values, and encodes them to bytes only when a crash cuts a write short: see [`crate::disk`].
 
 mod read;
 
@@ -20,11 +20,11 @@ pub use read::{Recovered, recover};
 use crate::disk::Encode;
 use crate::machine::{EntryPayload, StateMachine};
 
-/// Records of one write.
+/// The records of one disk write.
 #[derive(Debug, Default)]
 pub struct Records(Vec<Record>);
 
-/// A record.
+/// One change of Raft's durable state.
 #[derive(Debug)]
 enum Record {
     /// The current term.
@@ -38,17 +38,17 @@ enum Record {
 }
 
 impl Records {
-    /// The current term.
+    /// Adds a record of the current term.
     pub fn term(&mut self, term: Term) {
         self.0.push(Record::Term(term));
     }
 
-    /// The vote in the current term.
+    /// Adds a record of the vote in the current term.
     pub fn vote(&mut self, vote: Option<noraft::NodeId>) {
         self.0.push(Record::Vote(vote));
     }
 
-    /// Entries that replace everything after the position before them.
+    /// Adds a record of log entries. On replay, they replace everything after `entries.prev_position()`.
     pub fn append(&mut self, entries: LogEntries, commands: &BTreeMap<u64, EntryPayload>) {
         let first = entries.prev_position().index.get() + 1;
         let commands = commands.range(first..);
@@ -57,7 +57,7 @@ impl Records {
         self.0.push(Record::Append(entries, commands));
     }
 
-    /// The state at a position, which supersedes all earlier entries.
+    /// Adds a snapshot of the state at a log position, which supersedes all earlier entries.
     pub fn snapshot(&mut self, at: LogPosition, config: ClusterConfig, machine: StateMachine) {
         self.0.push(Record::Snapshot(at, config, Rc::new(machine)));
     }
@@ -157,23 +157,23 @@ mod tests {
     use crate::machine::{Command, Entry};
     use crate::partition::PartitionCommand;
 
-    /// A state, a term, a vote; then two entries.
+    /// A file of two writes: a snapshot, a term and a vote; then two log entries.
     fn file() -> [Records; 2] {
         let mut config = ClusterConfig::new();
         config.voters.insert(noraft::NodeId::new(1));
         let state = StateMachine::Control(Box::new(Control::new(vec![1, 2, 3], 2)));
-        let mut before = Records::default();
-        before.snapshot(LogPosition::ZERO, config, state);
-        before.term(Term::new(3));
-        before.vote(Some(noraft::NodeId::new(1)));
+        let mut first_write = Records::default();
+        first_write.snapshot(LogPosition::ZERO, config, state);
+        first_write.term(Term::new(3));
+        first_write.vote(Some(noraft::NodeId::new(1)));
         let entries = [LogEntry::Term(Term::new(3)), LogEntry::Command];
         let entries = LogEntries::from_iter(LogPosition::ZERO, entries);
-        let mut after = Records::default();
-        after.append(entries, &BTreeMap::from([(2, seal_payload())]));
-        [before, after]
+        let mut second_write = Records::default();
+        second_write.append(entries, &BTreeMap::from([(2, sample_payload())]));
+        [first_write, second_write]
     }
 
-    fn seal_payload() -> EntryPayload {
+    fn sample_payload() -> EntryPayload {
         let command = Command::Partition(PartitionCommand::Seal(17));
         Some(Rc::new(Entry {
             at_us: 5,
@@ -207,7 +207,7 @@ mod tests {
         let text = |command: &EntryPayload| format!("{command:?}");
         assert_eq!(
             recovered.commands.get(&2).map(text),
-            Some(text(&seal_payload()))
+            Some(text(&sample_payload()))
         );
     }
 
@@ -216,9 +216,9 @@ mod tests {
         let expected = format!("{:?}", recover(&intact_pieces(file()), false).unwrap());
         let bytes = bytes_of(&file());
         assert_eq!(format!("{:?}", read(&bytes).unwrap()), expected);
-        let [before, after] = file();
-        let after = Piece::Bytes(bytes_of(&[after]));
-        let mixed = [Piece::Intact(Rc::new(before)), after];
+        let [first_write, second_write] = file();
+        let second_write = Piece::Bytes(bytes_of(&[second_write]));
+        let mixed = [Piece::Intact(Rc::new(first_write)), second_write];
         assert_eq!(format!("{:?}", recover(&mixed, false).unwrap()), expected);
     }
 

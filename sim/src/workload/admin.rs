@@ -15,8 +15,8 @@ use crate::runtime;
 /// Polling interval while a table is locked.
 const POLL_INTERVAL_US: i64 = 50_000;
 
-/// Every n-th restore is replaced by an export, on average.
-const EXPORT_EVERY: u64 = 3;
+/// On average, one in this many restores to a chosen time is replaced by an export.
+const EXPORT_ONE_IN: u64 = 3;
 
 /// Why an admin operation ended early.
 #[derive(Debug, thiserror::Error)]
@@ -63,8 +63,8 @@ impl Workload {
             if let Action::Deed(admin_step) = action {
                 let description = format!("{:?} of table {}", admin_step.kind, admin_step.table);
                 runtime::spawn(
-                    self.track_until_finished(&description, move |it| async move {
-                        it.run_admin(&admin_step).await
+                    self.track_until_finished(&description, move |workload| async move {
+                        workload.run_admin(&admin_step).await
                     }),
                 );
             }
@@ -72,7 +72,8 @@ impl Workload {
         runtime::Sleep::until(self.stop_us).await;
     }
 
-    /// Registers work that must finish in the liveness phase.
+    /// Lists `work` as a running operation until it finishes. Work that is still listed at the end of the run is a
+    /// liveness violation.
     pub fn track_until_finished<W, F>(
         self: &Rc<Self>,
         description: &str,
@@ -110,7 +111,7 @@ impl Workload {
             AdminOperationKind::RecoveryOn => caller.set_recovery(name, true).await,
             AdminOperationKind::RecoveryOff => caller.set_recovery(name, false).await,
             AdminOperationKind::RestoreToSecond | AdminOperationKind::RestoreToMillisecond
-                if admin_step.draw.is_multiple_of(EXPORT_EVERY) =>
+                if admin_step.draw.is_multiple_of(EXPORT_ONE_IN) =>
             {
                 caller.export(admin_step).await
             }
@@ -134,7 +135,7 @@ impl Workload {
 
     /// Records a violation that the workload itself detected on this table.
     pub(super) fn report_violation(&self, table: &str, violation_message: &'static str) {
-        let broken = BrokenPromise {
+        let violation = BrokenPromise {
             promise: violation_message,
             subject: table.to_owned(),
         };
@@ -142,7 +143,7 @@ impl Workload {
             .admin_stats
             .borrow_mut()
             .broken
-            .entry(broken)
+            .entry(violation)
             .or_default() += 1;
     }
 

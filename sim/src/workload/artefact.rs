@@ -86,7 +86,7 @@ impl Admin for Caller {
 
     /// Scans a restored table, records its items as the content of a backup or restore, and deletes it.
     async fn read(&self, restored: &str, artefact: Artefact) -> Result<(), AdminError> {
-        self.until_active(restored).await;
+        self.wait_until_active(restored).await;
         let items = raw(&self.scan_all(restored).await);
         self.show(Artefact { items, ..artefact });
         let table_name = restored.to_owned();
@@ -120,7 +120,8 @@ impl Admin for Caller {
         recorder.artefact(Artefact { name, ..artefact });
     }
 
-    /// Checks an incremental export. Returns the items that its old images imply, if they differ from `before`.
+    /// Cross-checks an incremental export against `before`, the items of the preceding full export. If the old images
+    /// of `changes` disagree with `before`, returns the items that they imply.
     fn doubted(
         &self,
         table: &str,
@@ -131,8 +132,8 @@ impl Admin for Caller {
             let violation_message = "an incremental export contains a key twice (EXPORT-INCR-011)";
             self.workload.report_violation(table, violation_message);
         }
-        let old = with_old_images(before, changes);
-        (old != before).then_some(old)
+        let implied_items = with_old_images(before, changes);
+        (implied_items != before).then_some(implied_items)
     }
 }
 
@@ -169,7 +170,8 @@ impl Caller {
         artefact::restore_to_point_in_time(self, &admin_step.table, at_us).await
     }
 
-    /// The window that a table can be restored in.
+    /// A table's earliest and latest restorable times; `None` if point-in-time recovery is off. Reports a violation if
+    /// the window starts before recovery was last disabled.
     pub(super) async fn recovery_window_us(
         &self,
         name: &str,
@@ -208,20 +210,20 @@ impl Caller {
 
     /// Deletes a table, restores its SYSTEM backup if there is one, and creates the table again.
     pub(super) async fn delete_and_recreate_table(&self, name: &str) -> Result<(), AdminError> {
-        let recoverable = self.recovery_window_us(name).await?.is_some();
+        let has_recovery = self.recovery_window_us(name).await?.is_some();
         let table_name = name.to_owned();
         let request = DeleteTableInput { table_name }.into();
         let recorder = &self.workload.context.recorder;
         let call = recorder.call(self.number, &request);
         let result = self.call_unrecorded(request).await;
-        // No other client deletes this table, so its absence confirms the call.
+        // No other client deletes this table, so if it is gone, the call succeeded.
         let is_gone = result.is_some_and(|it| it.is_ok()) || self.wait_until_deleted(name).await;
         let deleted: Response = DeleteTableOutput::default().into();
         recorder.returned(call, is_gone.then_some(&Ok(deleted)));
         if !is_gone {
             return Err("DeleteTable: the table still exists".to_owned().into());
         }
-        if recoverable {
+        if has_recovery {
             self.workload
                 .count_error(self.read_system_backup(name, call).await);
         }
@@ -241,6 +243,8 @@ impl Caller {
         false
     }
 
+    /// Restores the newest SYSTEM backup of a deleted table and records its items. `call` is the id of the DeleteTable
+    /// call in the history.
     async fn read_system_backup(&self, name: &str, call: u64) -> Result<(), AdminError> {
         let request = ListBackupsInput {
             table_name: Some(name.to_owned()),
@@ -251,8 +255,8 @@ impl Caller {
             return Ok(());
         };
         let summaries = output.backup_summaries.into_iter().flatten();
-        let system = summaries.filter(|it| it.backup_type.as_deref() == Some("SYSTEM"));
-        let newest = system.max_by_key(|it| it.backup_creation_date_time);
+        let system_backups = summaries.filter(|it| it.backup_type.as_deref() == Some("SYSTEM"));
+        let newest = system_backups.max_by_key(|it| it.backup_creation_date_time);
         let newest = newest.ok_or_else(|| "ListBackups: no SYSTEM backup".to_owned())?;
         let arn = newest.backup_arn.unwrap_or_default();
         artefact::until_available(self, &arn).await?;

@@ -10,11 +10,11 @@ use crate::plan::{Action, Call, Lane};
 use crate::runtime;
 use crate::system::CallResult;
 
-/// The most pages of one scan.
+/// The maximum number of pages fetched for one query or scan.
 const PAGES_MAX: usize = 20;
 
 impl Caller {
-    /// Executes the steps of one actor until the load ends.
+    /// Executes the steps of one actor (a client with its own sequence of steps) until the load ends.
     pub(super) async fn run_actor(self, actor: Lane) {
         let workload = &self.workload;
         for (delay, action) in workload.steps_of_actor(actor) {
@@ -34,7 +34,7 @@ impl Caller {
             // With a store that responds instantly, virtual time would otherwise never advance.
             runtime::sleep_us(1).await;
         }
-        // An actor that replays listed steps must live as long as it did when they were generated.
+        // Stay until the load ends, so that a replay of listed steps keeps this client as long as the original run did.
         runtime::Sleep::until(workload.stop_us).await;
     }
 
@@ -45,10 +45,11 @@ impl Caller {
             let Some(call) = request.take().filter(|_| !self.workload.load_has_ended()) else {
                 break;
             };
-            let paged = matches!(call, Request::Query(_) | Request::Scan(_));
-            let first = paged.then(|| call.clone());
+            let is_paginated = matches!(call, Request::Query(_) | Request::Scan(_));
+            let paginated_request = is_paginated.then(|| call.clone());
             let (_, result) = self.call(call).await;
-            request = first.and_then(|first| next_page_request(&first, &result));
+            request = paginated_request
+                .and_then(|paginated_request| next_page_request(&paginated_request, &result));
         }
     }
 }
@@ -72,7 +73,7 @@ impl Workload {
 }
 
 impl Call {
-    /// The request with its relative TTL resolved.
+    /// The request, with `expires_in_s` converted to an absolute expiry time in the item.
     fn into_request(self, now_us: i64) -> Request {
         let mut request = self.request;
         if let (Request::PutItem(put), Some(in_s)) = (&mut request, self.expires_in_s) {
@@ -88,11 +89,11 @@ fn to_signed_us(us: u64) -> i64 {
 
 /// The request for the next page, if there is one.
 pub(super) fn next_page_request(request: &Request, result: &CallResult) -> Option<Request> {
-    let last = match result {
+    let last_evaluated_key = match result {
         Some(Ok(Response::Scan(output))) => output.last_evaluated_key.as_ref()?,
         Some(Ok(Response::Query(output))) => output.last_evaluated_key.as_ref()?,
         _ => return None,
     };
-    let text = serde_json::to_vec(last).ok()?;
+    let text = serde_json::to_vec(last_evaluated_key).ok()?;
     next_page(request, serde_json::from_slice(&text).ok()?)
 }

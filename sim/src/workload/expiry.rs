@@ -10,16 +10,16 @@ use super::script::Delay;
 use crate::plan::{Action, AdminStep, Call, Lane};
 use crate::rng::{SeededRng, Stream};
 
-/// The table.
+/// The name of the table whose items expire.
 pub(super) const TABLE: &str = "sim-expiring";
 /// The TTL attribute.
-const ATTRIBUTE: &str = "expires";
+const TTL_ATTRIBUTE: &str = "expires";
 /// How many keys there are.
-const KEYS: i64 = 6;
+const KEY_COUNT: i64 = 6;
 /// The longest pause between two calls, in microseconds.
 const PAUSE_US_MAX: i64 = 900_000;
-/// Every n-th step is a backup or a restore, on average.
-const ADMIN_STEP_EVERY: i64 = 12;
+/// On average, one in this many steps is a backup or a restore.
+const ADMIN_STEP_ONE_IN: i64 = 12;
 
 impl Caller {
     /// Creates the table and uses it until the load ends.
@@ -30,7 +30,7 @@ impl Caller {
             table_name: TABLE.to_owned(),
             time_to_live_specification: TimeToLiveSpecification {
                 enabled: true,
-                attribute_name: ATTRIBUTE.to_owned(),
+                attribute_name: TTL_ATTRIBUTE.to_owned(),
             },
         };
         self.call(request.into()).await;
@@ -40,7 +40,7 @@ impl Caller {
 
 /// Sets an item's TTL, in seconds since the Unix epoch.
 pub(super) fn set_ttl(item: &mut WireItem, at_s: i64) {
-    item.insert(ATTRIBUTE.to_owned(), WireValue::N(at_s.to_string()));
+    item.insert(TTL_ATTRIBUTE.to_owned(), WireValue::N(at_s.to_string()));
 }
 
 /// Generates the steps. The first enables PITR, which the restores need.
@@ -50,7 +50,7 @@ pub(super) fn generate_steps(seed: u64) -> impl Iterator<Item = (Delay, Action)>
     let steps = (1..).map(move |number: u64| {
         let us = u64::try_from(rng.between(1_000, PAUSE_US_MAX)).unwrap_or(0);
         let delay = Delay::Pause(Pause::For { us });
-        if rng.between(1, ADMIN_STEP_EVERY) > 1 {
+        if rng.between(1, ADMIN_STEP_ONE_IN) > 1 {
             return (delay, Action::Call(random_call(&rng, number)));
         }
         let random_bits = u64::try_from(rng.between(0, i64::MAX - 1)).unwrap_or(0);
@@ -59,6 +59,7 @@ pub(super) fn generate_steps(seed: u64) -> impl Iterator<Item = (Delay, Action)>
         } else {
             AdminOperationKind::RestoreToMillisecond
         };
+        // Doubling spreads the 63 random bits over the range of a `u64`.
         (delay, admin_step(kind, random_bits.saturating_mul(2)))
     });
     std::iter::once(enable_recovery).chain(steps)
@@ -73,8 +74,9 @@ fn admin_step(kind: AdminOperationKind, random_bits: u64) -> Action {
     })
 }
 
+/// A put (50%), a delete (10%) or a consistent read (40%) of a random key. `number` makes the written value unique.
 fn random_call(rng: &SeededRng, number: u64) -> Call {
-    let key = WireValue::S(format!("k{}", rng.between(1, KEYS)));
+    let key = WireValue::S(format!("k{}", rng.between(1, KEY_COUNT)));
     let key = WireItem::from([("pk".to_owned(), key)]);
     let mut expires_in_s = None;
     let request: Request = match rng.between(0, 9) {

@@ -17,7 +17,7 @@ use crate::plan::AdminStep;
 const MILLISECOND_US: i64 = 1_000;
 
 impl Caller {
-    /// Runs a full export, of the present or a past time, sometimes followed by an incremental one.
+    /// Runs a full export, of the current or a past time, sometimes followed by an incremental one.
     pub(super) async fn export(&self, admin_step: &AdminStep) -> Result<(), AdminError> {
         let Some((earliest_us, latest_us)) = self.recovery_window_us(&admin_step.table).await?
         else {
@@ -29,8 +29,8 @@ impl Caller {
             let at_us = (from_us + offset_us) / MILLISECOND_US * MILLISECOND_US;
             at_us.min(latest_us).max(from_us)
         };
-        // The random number `draw` selects the kind: of five exports, one is of the present, one of a past time, and three
-        // are followed by an incremental export.
+        // The random number `draw` selects the kind: of five exports, one is of the current time and four are of a past
+        // time. Three of those four are followed by an incremental export.
         let from_us = (!admin_step.draw.is_multiple_of(5))
             .then(|| pick_time_us(admin_step.draw, earliest_us));
         let to_us =
@@ -59,14 +59,15 @@ impl Caller {
         let mut records = Vec::new();
         for file in manifest.files {
             let bytes = object(&file.name).await?;
-            let before = records.len();
+            let count_before = records.len();
             for line in bytes.split(|byte| *byte == b'\n') {
                 if !line.is_empty() {
                     let line: archive::Change = serde_json::from_slice(line).ok()?;
                     records.push(line.record()?);
                 }
             }
-            if checksum(&bytes) != file.checksum || records.len() - before != file.item_count {
+            if checksum(&bytes) != file.checksum || records.len() - count_before != file.item_count
+            {
                 let violation_message =
                     "a data file is not as its export lists it (EXPORT-FORMAT-017)";
                 self.workload.report_violation(table, violation_message);
@@ -76,7 +77,8 @@ impl Caller {
     }
 }
 
-/// Replaces items with the old images of the changes, keeping their order.
+/// The items as the changes' old images describe them: each changed item is replaced by its old image, or removed if
+/// the change has none. The order of the items is kept.
 pub(super) fn with_old_images(items: &[Arc<Item>], changes: &[Change]) -> Vec<Arc<Item>> {
     let mut items = items.to_vec();
     // If a key occurs twice, the old image of its first change wins.

@@ -10,7 +10,7 @@ use crate::plan::{Action, AdminStep, Call, Lane, Steps};
 pub(super) enum Delay {
     /// No delay.
     None,
-    /// A pause.
+    /// A pause that the traffic generator chose.
     Pause(Pause),
     /// Until this many microseconds after the start of the run.
     At(i64),

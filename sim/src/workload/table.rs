@@ -34,17 +34,17 @@ impl Workload {
         self.traffic.tables().into_iter().nth(index)
     }
 
-    /// Scans every table after the liveness phase.
-    pub async fn read_all(self: &Rc<Self>) {
-        if !self.reads_at_end() {
+    /// Scans every table at the end of the run, unless the plan disables these scans.
+    pub async fn scan_all_tables(self: &Rc<Self>) {
+        if !self.scans_tables_at_end() {
             return;
         }
         let caller = self.caller();
         for name in self.tables() {
-            let mut page = Some(scan_request(&name));
-            while let Some(request) = page {
+            let mut next_request = Some(scan_request(&name));
+            while let Some(request) = next_request {
                 let (_, result) = caller.call(request.clone()).await;
-                page = next_page_request(&request, &result);
+                next_request = next_page_request(&request, &result);
             }
         }
     }
@@ -57,7 +57,7 @@ impl Caller {
             return;
         };
         let name = input.table_name.clone();
-        // No other client creates this table, so its existence confirms the call.
+        // The attempts are recorded as one call. No other client creates this table, so if it exists, one succeeded.
         let recorder = &self.workload.context.recorder;
         let id = recorder.call(self.number, &request);
         loop {
@@ -71,7 +71,7 @@ impl Caller {
         }
         let created: Response = CreateTableOutput::default().into();
         recorder.returned(id, Some(&Ok(created)));
-        self.until_active(&name).await;
+        self.wait_until_active(&name).await;
     }
 
     /// Whether the table exists; `None` if the call fails.
@@ -83,13 +83,13 @@ impl Caller {
         }
     }
 
-    pub(super) async fn until_active(&self, name: &str) {
+    pub(super) async fn wait_until_active(&self, name: &str) {
         let is_active = |summary: &AdminResponse| summary.status.as_deref() == Some("ACTIVE");
         // `until` has no timeout, so it cannot fail.
         let _active = self.until(describe_table_request(name), is_active).await;
     }
 
-    /// Scans a table without writers, retrying until the scan succeeds.
+    /// Scans a table that no client writes to, retrying until the scan succeeds.
     pub(super) async fn scan_all(&self, name: &str) -> Vec<Arc<Item>> {
         loop {
             if let Some(items) = self.try_scan_all(name).await {
@@ -100,11 +100,11 @@ impl Caller {
     }
 
     async fn try_scan_all(&self, name: &str) -> Option<Vec<Arc<Item>>> {
-        let mut page = Some(scan_request(name));
+        let mut next_request = Some(scan_request(name));
         let mut items = Vec::new();
-        while let Some(request) = page {
+        while let Some(request) = next_request {
             let result = self.call_unrecorded(request.clone()).await;
-            page = next_page_request(&request, &result);
+            next_request = next_page_request(&request, &result);
             let Ok(Response::Scan(output)) = result? else {
                 return None;
             };

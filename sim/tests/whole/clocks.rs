@@ -1,11 +1,12 @@
-//! The simulated store's backups are accurate to one minute exactly as long as its clock skew is below a minute.
+//! A backup's content may be off by up to a minute. The simulated store meets this tolerance if its clock skew is below
+//! a minute, and violates it otherwise.
 
 use lookback_checker::verdict::Rule;
 use lookback_sim::{Plan, Profile, run};
 
-fn skewed(seed: u64, skew_us: i64) -> Plan {
+fn plan_with_skew(seed: u64, skew_us: i64) -> Plan {
     let mut profile = Profile::quick(seed).skewed(skew_us);
-    // Long enough for writes to fall outside that tolerance.
+    // Long enough for writes to fall outside the one-minute tolerance.
     profile.load_us = 20_000_000;
     profile.rates = lookback_sim::Rates::default();
     Plan::new(seed, profile)
@@ -14,7 +15,7 @@ fn skewed(seed: u64, skew_us: i64) -> Plan {
 #[test]
 fn clock_skew_below_a_minute_causes_no_violation() {
     for seed in 1..=4 {
-        let report = run(&skewed(seed, 20_000_000)).unwrap();
+        let report = run(&plan_with_skew(seed, 20_000_000)).unwrap();
         assert!(report.is_good(), "seed {seed}: {:?}", report.verdict);
     }
 }
@@ -22,7 +23,7 @@ fn clock_skew_below_a_minute_causes_no_violation() {
 #[test]
 fn clock_skew_above_a_minute_is_detected() {
     let is_detected = (1..=6).any(|seed| {
-        let report = run(&skewed(seed, 300_000_000)).unwrap();
+        let report = run(&plan_with_skew(seed, 300_000_000)).unwrap();
         let violations = &report.verdict.violations;
         violations.iter().any(|it| it.rule == Rule::ItemOrder)
     });

@@ -1,4 +1,5 @@
-//! The same seed gives the same run. The command's tests compare two processes with `--meta`.
+//! The same seed gives the same run. This test compares runs within one process; the tests of the `simulate` command
+//! compare runs in two processes (its `--meta` option).
 
 use lookback_sim::{Plan, Profile, run};
 

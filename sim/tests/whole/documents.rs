@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use lookback_sim::{Bug, Fault, Profile, Rates, Sometimes, schedule};
 
-/// The cells of the table whose first column has this heading.
-fn rows(heading: &str) -> Vec<Vec<String>> {
+/// The rows, split into cells, of the Markdown table whose first column has this heading.
+fn documented_rows(heading: &str) -> Vec<Vec<String>> {
     let path = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../docs/simulation-reference.md"
@@ -30,7 +30,7 @@ fn every_planted_bug_is_listed() {
         let row = [bug.name(), bug.about(), bug.shown_by()];
         row.map(str::to_owned).to_vec()
     });
-    assert_eq!(rows("planted bug"), expected.collect::<Vec<_>>());
+    assert_eq!(documented_rows("planted bug"), expected.collect::<Vec<_>>());
 }
 
 #[test]
@@ -39,7 +39,7 @@ fn every_profile_is_listed() {
         let row = [it.name, it.about];
         row.map(str::to_owned).to_vec()
     });
-    assert_eq!(rows("profile"), expected.collect::<Vec<_>>());
+    assert_eq!(documented_rows("profile"), expected.collect::<Vec<_>>());
 }
 
 #[test]
@@ -48,38 +48,41 @@ fn every_rare_situation_is_listed() {
         let row = [it.name(), it.about()];
         row.map(str::to_owned).to_vec()
     });
-    assert_eq!(rows("situation"), expected.collect::<Vec<_>>());
+    assert_eq!(documented_rows("situation"), expected.collect::<Vec<_>>());
 }
 
 #[test]
 fn every_fault_is_listed() {
-    let often = Some(20_000);
+    // Every kind of fault is so frequent that the schedule contains all of them.
+    let short_interval_us = Some(20_000);
     let profile = Profile::quick(1).with_rates(|rates| {
         *rates = Rates {
-            crash_us: often,
-            leader_loss_us: often,
-            cut_us: often,
-            slow_disk_us: often,
-            objects_us: often,
-            clock_jump_us: often,
-            drift_us: often,
-            delay_us: often,
-            full_disk_us: often,
-            lying_disk_us: often,
-            torn_uploads_us: often,
-            outage_us: often,
-            moment_us: often,
+            crash_us: short_interval_us,
+            leader_loss_us: short_interval_us,
+            cut_us: short_interval_us,
+            slow_disk_us: short_interval_us,
+            objects_us: short_interval_us,
+            clock_jump_us: short_interval_us,
+            drift_us: short_interval_us,
+            delay_us: short_interval_us,
+            full_disk_us: short_interval_us,
+            lying_disk_us: short_interval_us,
+            torn_uploads_us: short_interval_us,
+            outage_us: short_interval_us,
+            moment_us: short_interval_us,
         };
     });
     let scheduled = schedule(1, &profile).into_iter();
-    let scheduled: BTreeSet<String> = scheduled.map(|planned| name(&planned.fault)).collect();
-    let listed = rows("in a plan").into_iter();
+    let scheduled: BTreeSet<String> = scheduled
+        .map(|planned| fault_name(&planned.fault))
+        .collect();
+    let listed = documented_rows("in a plan").into_iter();
     let listed: BTreeSet<String> = listed.filter_map(|row| row.into_iter().next()).collect();
     assert_eq!(listed, scheduled);
 }
 
 /// The name of a fault in plan files.
-fn name(fault: &Fault) -> String {
+fn fault_name(fault: &Fault) -> String {
     let text = serde_json::to_string(fault).unwrap();
     text.split('"').nth(1).unwrap().to_owned()
 }

@@ -52,12 +52,12 @@ fn plans_and_results_of_commit_5d9ecff_round_trip() {
 fn replaying_the_listed_steps_reproduces_a_run() {
     for seed in 1..=4 {
         let generated = plan(seed);
-        let first = run_listing_steps(&generated);
-        let steps = first.steps.clone().unwrap();
+        let original_run = run_listing_steps(&generated);
+        let steps = original_run.steps.clone().unwrap();
         assert!(steps.steps.len() > 20, "seed {seed}: {}", steps.steps.len());
         let replayed_run = run_listing_steps(&generated.with_steps(steps.clone()));
         assert_eq!(
-            replayed_run.logged.digest, first.logged.digest,
+            replayed_run.logged.digest, original_run.logged.digest,
             "seed {seed}"
         );
         assert_eq!(replayed_run.steps.unwrap(), steps);
@@ -68,18 +68,18 @@ fn replaying_the_listed_steps_reproduces_a_run() {
 fn only_listed_steps_run() {
     let generated = plan(1);
     let steps = run_listing_steps(&generated).steps.unwrap();
-    let few = StepList {
+    let first_five_steps = StepList {
         steps: steps.steps.into_iter().take(5).collect(),
         read_at_end: false,
         ..steps
     };
     let report = run(&Plan {
         faults: Vec::new(),
-        ..generated.with_steps(few)
+        ..generated.with_steps(first_five_steps)
     })
     .unwrap();
     assert!(report.is_good());
-    // Creating the tables and admin operations take several calls each.
+    // There are more calls than steps: each table creation and each admin operation takes several calls.
     assert!(report.stats.calls < 30, "{}", report.stats.calls);
 }
 

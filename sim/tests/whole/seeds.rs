@@ -1,4 +1,4 @@
-//! Runs without a planted bug have no findings.
+//! Without a deliberately planted bug, runs have no violations and all their operations finish.
 
 use lookback_sim::{Plan, Profile, Report, RunOptions, Specimen, run, run_on};
 
@@ -9,11 +9,14 @@ fn assert_pass(
 ) -> Vec<Report> {
     let reports = seeds.map(|seed| {
         let report = run(&Plan::new(seed, profile(seed))).unwrap();
-        let found = &report.verdict.violations;
-        let found: Vec<&str> = found.iter().map(|it| it.witness.summary.as_str()).collect();
+        let violations = &report.verdict.violations;
+        let summaries: Vec<&str> = violations
+            .iter()
+            .map(|it| it.witness.summary.as_str())
+            .collect();
         assert!(
             report.is_good(),
-            "seed {seed}: {found:?} {:?} {:?}",
+            "seed {seed}: {summaries:?} {:?} {:?}",
             report.verdict.unknowns,
             report.unfinished
         );
@@ -27,23 +30,24 @@ fn count_backups_restores_and_exports(reports: &[Report]) -> u64 {
     reports.iter().map(|report| report.stats.artefacts).sum()
 }
 
-fn faults(reports: &[Report]) -> usize {
+fn count_faults(reports: &[Report]) -> usize {
     reports.iter().map(|report| report.plan.faults.len()).sum()
 }
 
 #[test]
 fn twenty_quick_seeds_with_crashes_pass() {
     let reports = assert_pass(1..=20, Profile::quick);
-    assert!(count_backups_restores_and_exports(&reports) >= 100 && faults(&reports) >= 50);
+    assert!(count_backups_restores_and_exports(&reports) >= 100 && count_faults(&reports) >= 50);
 }
 
+/// Swarm testing: each seed enables a different subset of the kinds of fault.
 #[test]
 fn swarm_seeds_pass() {
     let reports = assert_pass(100..=107, Profile::swarm);
     assert!(count_backups_restores_and_exports(&reports) >= 20);
 }
 
-/// In this seed a leader's disk loses synced data, and the node restarts without acknowledged writes.
+/// In this seed a leader's disk loses synced data, so writes that the node had acknowledged are missing after its restart.
 #[test]
 fn a_leader_that_lost_synced_data_recovers() {
     assert_pass(14..=14, |seed| Profile::exporting(seed).hybrid());
@@ -52,7 +56,7 @@ fn a_leader_that_lost_synced_data_recovers() {
 #[test]
 fn with_hybrid_time_backups_are_consistent_snapshots() {
     let reports = assert_pass(1..=10, |seed| Profile::quick(seed).hybrid());
-    let rules = |report: &Report| {
+    let rule_names = |report: &Report| {
         report
             .verdict
             .rules
@@ -60,7 +64,7 @@ fn with_hybrid_time_backups_are_consistent_snapshots() {
             .map(|it| it.rule.name())
             .collect()
     };
-    let rules: Vec<Vec<&str>> = reports.iter().map(rules).collect();
+    let rules: Vec<Vec<&str>> = reports.iter().map(rule_names).collect();
     // The rule `common-cut` checks that all items of a backup come from one instant.
     assert!(rules.iter().all(|rules| rules.contains(&"common-cut")));
     assert!(count_backups_restores_and_exports(&reports) >= 50);

@@ -17,6 +17,7 @@ fn busy_runs_reach_rare_situations() {
     assert_eq!(counts.len(), Sometimes::ALL.len());
     let required = [
         Sometimes::SnapshotThenLog,
+        // Of two writes very close to the time of a backup or restore, one is included and the other is not.
         Sometimes::OneInOneOut,
         Sometimes::RestoreDuringLeaderLoss,
         Sometimes::TornUploadSentAgain,

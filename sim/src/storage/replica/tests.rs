@@ -26,9 +26,9 @@ fn position(term: u64, index: u64) -> LogPosition {
     }
 }
 
-/// The first AppendEntries message of the leader of term 5, following `before`.
-fn append_entries(before: LogPosition) -> RaftMessage {
-    let entries = LogEntries::from_iter(before, [LogEntry::Term(Term::new(5))]);
+/// The first AppendEntries message of the leader of term 5, whose entry follows `prev_position`.
+fn append_entries(prev_position: LogPosition) -> RaftMessage {
+    let entries = LogEntries::from_iter(prev_position, [LogEntry::Term(Term::new(5))]);
     RaftMessage::Protocol {
         group: 7,
         message: Message::AppendEntriesCall {

@@ -49,7 +49,7 @@ pub fn recover(file: &[Piece<Records>], ignores_checksums: bool) -> Option<Recov
             }
         }
     }
-    recovery.end()
+    recovery.finish()
 }
 
 /// The state recovered so far.
@@ -94,7 +94,7 @@ impl Recovery {
         Some(())
     }
 
-    fn end(self) -> Option<Recovered> {
+    fn finish(self) -> Option<Recovered> {
         Some(Recovered {
             term: self.term,
             vote: self.vote,
@@ -115,9 +115,9 @@ impl Record {
                 Self::Vote((node > 0).then(|| noraft::NodeId::new(node)))
             }
             b'A' => {
-                let before = take_position(payload)?;
-                let mut index = before.index.get();
-                let (mut entries, mut commands) = (LogEntries::new(before), BTreeMap::new());
+                let prev_position = take_position(payload)?;
+                let mut index = prev_position.index.get();
+                let (mut entries, mut commands) = (LogEntries::new(prev_position), BTreeMap::new());
                 while let Some(kind) = payload.split_off_first() {
                     index += 1;
                     entries.push(match kind {
@@ -144,11 +144,13 @@ impl Record {
     }
 }
 
+/// Takes the next record's payload off the front of `file`. `None` if it is incomplete or its checksum is wrong.
 fn next_record<'f>(file: &mut &'f [u8], ignores_checksums: bool) -> Option<&'f [u8]> {
     let (length, rest) = file.split_first_chunk::<4>()?;
     let (checksum, rest) = rest.split_first_chunk::<4>()?;
     let length = usize::try_from(u32::from_le_bytes(*length)).ok()?;
     let (payload, rest) = rest.split_at_checked(length)?;
+    // Even with the planted bug, a zeroed payload (kind 0) is checked.
     let skips_checksum = ignores_checksums && payload.first().is_some_and(|kind| *kind != 0);
     if !skips_checksum && crc32fast::hash(payload) != u32::from_le_bytes(*checksum) {
         return None;
