@@ -31,7 +31,7 @@ fn round_trip<T: Serialize + DeserializeOwned + Debug>(
     newest_version: u32,
 ) -> Option<T> {
     let parsed: T = lookback_files::read(text, newest_version).ok()?;
-    let written = serde_json::to_string(&read).unwrap();
+    let written = serde_json::to_string(&parsed).unwrap();
     let reparsed: T = lookback_files::read(&written, newest_version).unwrap();
     assert_eq!(format!("{reparsed:?}"), format!("{parsed:?}"), "{written}");
     Some(parsed)

@@ -145,10 +145,12 @@ impl CreatedResources {
                 self.backups
                     .extend(arn.map(|arn| (request.caller, arn.to_owned())));
             }
-            "DeleteBackup" => {
-                drop(resource_in("BackupArn").map(|backup| self.backups.remove(&backup)))
+            "DeleteBackup" if let Some(backup) = resource_in("BackupArn") => {
+                self.backups.remove(&backup);
             }
-            "DeleteTable" => drop(resource_in("TableName").map(|table| self.tables.remove(&table))),
+            "DeleteTable" if let Some(table) = resource_in("TableName") => {
+                self.tables.remove(&table);
+            }
             _ => {}
         }
     }

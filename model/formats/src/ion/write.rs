@@ -80,7 +80,7 @@ fn write_value(value: &AttributeValue, out: &mut Vec<u8>) {
     }
 }
 
-fn list<'v, T: 'v>(
+fn write_list<'v, T: 'v>(
     annotation: Option<&str>,
     values: impl IntoIterator<Item = &'v T>,
     write: impl Fn(&'v T, &mut Vec<u8>),
