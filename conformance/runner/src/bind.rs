@@ -62,7 +62,7 @@ impl Bindings {
             let count = count
                 .parse::<usize>()
                 .ok()
-                .filter(|count| count * text.len() <= REPEAT_BYTES_MAX)?;
+                .filter(|count| count.saturating_mul(text.len()) <= REPEAT_BYTES_MAX)?;
             return Some(Value::String(text.repeat(count)));
         }
         if let Some(text) = name.strip_prefix("base64:") {
@@ -204,6 +204,12 @@ mod tests {
             json!("axyxyxy")
         );
         assert_eq!(bindings().text("${repeat:::2}").unwrap(), json!("::"));
+    }
+
+    #[test]
+    fn repeat_placeholder_rejects_a_length_that_overflows() {
+        let placeholder = format!("${{repeat:xy:{}}}", usize::MAX / 2 + 1);
+        bindings().text(&placeholder).unwrap_err();
     }
 
     #[test]
