@@ -56,10 +56,13 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 pub use answer::Answer;
 #[cfg(feature = "embedded")]
 pub(crate) use attempt::run_on_tape;
+pub(crate) use call::CALL_WITHIN_S;
 pub use case::run_case;
+pub(crate) use export::EXPORT_WITHIN_S;
 pub use lacks::UnsupportedCapabilities;
 pub use many::{TargetLost, run_many};
 pub use rerun::RerunPolicy;
+pub(crate) use table::TABLE_WITHIN_S;
 pub use verdict::{CaseRun, Failure, Observed, Verdict};
 
 pub use suspend::{format_timestamp, is_gone};

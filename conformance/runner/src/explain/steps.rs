@@ -14,6 +14,7 @@ use crate::case::{
     CallStep, EachStep, Expectation, ExportStep, ItemsStep, LetStep, PagesStep, PutStep, Quantity,
     Raw, Step, TableStep,
 };
+use crate::run;
 
 /// A script under construction.
 pub(super) struct Script {
@@ -96,16 +97,6 @@ impl Script {
                 if let Some(always) = &step.always {
                     self.comment_expectation("always before that", Some(always));
                 }
-                let interval_s = step
-                    .every_s
-                    .as_ref()
-                    .map_or_else(|| "1".to_owned(), quantity_word);
-                let tries_max = step
-                    .within_s
-                    .as_ref()
-                    .map_or_else(|| "60".to_owned(), quantity_word);
-                self.line(&format!("for try in $(seq {tries_max}); do"));
-                self.line(&format!("  answer=$({command} 2>&1)"));
                 let exit_condition = match (condition::for_expectation(until), &until.error) {
                     (Some(condition), _) => {
                         format!("jq -e {} <<<\"$answer\" >/dev/null 2>&1", quote(&condition))
@@ -118,9 +109,14 @@ impl Script {
                     }
                     (None, None) => "jq -e . <<<\"$answer\" >/dev/null 2>&1".to_owned(),
                 };
-                self.line(&format!("  {exit_condition} && break"));
-                self.line(&format!("  let_pass {interval_s}"));
-                self.line("done");
+                self.poll(
+                    &seconds_word(step.within_s.as_ref(), run::CALL_WITHIN_S),
+                    step.every_s.as_ref(),
+                    [
+                        &format!("answer=$({command} 2>&1)"),
+                        &format!("{exit_condition} && break"),
+                    ],
+                );
             }
             None if step.observe => {
                 self.comment("recorded, not judged");
@@ -133,6 +129,19 @@ impl Script {
         }
         self.line("echo \"$answer\"");
         self.bind(&step.bind, numeric_bindings);
+    }
+
+    /// Emits a loop that runs `body` at once and then at each interval (default: one second) until `within_s` has passed.
+    fn poll(&mut self, within_s: &str, interval_s: Option<&Quantity>, body: [&str; 2]) {
+        let interval_s = seconds_word(interval_s, 1.0);
+        self.line(&format!(
+            "for elapsed in $(seq 0 {interval_s} {within_s}); do"
+        ));
+        for line in body {
+            self.line(&format!("  {line}"));
+        }
+        self.line(&format!("  let_pass {interval_s}"));
+        self.line("done");
     }
 
     /// Emits the assignments that extract values from the last answer.
@@ -155,23 +164,20 @@ impl Script {
 
     fn table(&mut self, step: &TableStep) {
         let name = text_word(&step.table);
-        let tries_max = step
-            .within_s
-            .as_ref()
-            .map_or_else(|| "60".to_owned(), quantity_word);
         self.comment(&format!("until the table is {}", step.becomes));
-        self.line(&format!("for try in $(seq {tries_max}); do"));
-        self.line(&format!("  status=$(call describe-table --table-name {name} --query Table.TableStatus --output text 2>&1)"));
         let stop_text = if step.becomes == "GONE" {
             "ResourceNotFoundException"
         } else {
             &step.becomes
         };
-        self.line(&format!(
-            "  case \"$status\" in *{stop_text}*) break ;; esac"
-        ));
-        self.line("  let_pass 1");
-        self.line("done");
+        self.poll(
+            &seconds_word(step.within_s.as_ref(), run::TABLE_WITHIN_S),
+            None,
+            [
+                &format!("status=$(call describe-table --table-name {name} --query Table.TableStatus --output text 2>&1)"),
+                &format!("case \"$status\" in *{stop_text}*) break ;; esac"),
+            ],
+        );
         self.line("echo \"$status\"");
     }
 
@@ -228,15 +234,14 @@ impl Script {
         self.comment_expectation("expect of the whole export", step.expect.as_ref());
         let arn = text_word(&step.export);
         self.comment("until it is COMPLETED");
-        let tries_max = step
-            .within_s
-            .as_ref()
-            .map_or_else(|| "1800".to_owned(), quantity_word);
-        self.line(&format!("for try in $(seq {tries_max}); do"));
-        self.line(&format!("  status=$(call describe-export --export-arn {arn} --query ExportDescription.ExportStatus --output text)"));
-        self.line("  [ \"$status\" = IN_PROGRESS ] || break");
-        self.line("  let_pass 1");
-        self.line("done");
+        self.poll(
+            &seconds_word(step.within_s.as_ref(), run::EXPORT_WITHIN_S),
+            None,
+            [
+                &format!("status=$(call describe-export --export-arn {arn} --query ExportDescription.ExportStatus --output text)"),
+                "[ \"$status\" = IN_PROGRESS ] || break",
+            ],
+        );
         self.line(&format!(
             "call describe-export --export-arn {arn} --query ExportDescription | tee export.json"
         ));
@@ -410,6 +415,11 @@ fn quantity_word(quantity: &Quantity) -> String {
         Quantity::Number(number) => number.to_string(),
         Quantity::Binding(text) => text_word(text),
     }
+}
+
+/// An optional number of seconds as one shell word.
+fn seconds_word(quantity: Option<&Quantity>, default_s: f64) -> String {
+    quantity.map_or_else(|| default_s.to_string(), quantity_word)
 }
 
 /// `CreateBackup` as the AWS CLI spells it: `create-backup`.

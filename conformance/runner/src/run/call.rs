@@ -14,7 +14,7 @@ use crate::pattern::Difference;
 use crate::target::{Caller, Request};
 
 /// The default time limit of a polling step (`within_s`), in seconds.
-const WITHIN_S: f64 = 60.0;
+pub(crate) const CALL_WITHIN_S: f64 = 60.0;
 
 impl Session<'_> {
     pub(super) async fn run_call(&mut self, step: &CallStep) -> Result<(), Stop> {
@@ -164,7 +164,7 @@ impl Session<'_> {
             Some(always) => Some(self.expectation(always).await?),
             None => None,
         };
-        let within_s = self.quantity(step.within_s.as_ref(), WITHIN_S).await?;
+        let within_s = self.quantity(step.within_s.as_ref(), CALL_WITHIN_S).await?;
         let every_s = match &step.every_s {
             Some(every) => Some(self.quantity(Some(every), 0.0).await?),
             None => None,

@@ -19,12 +19,14 @@ use crate::target::Request;
 use crate::target::buckets::{FetchedObject, ListedObject, S3Error};
 
 /// The default time limit for the export to complete (`within_s`), in seconds.
-const WITHIN_S: f64 = 1800.0;
+pub(crate) const EXPORT_WITHIN_S: f64 = 1800.0;
 
 impl Session<'_> {
     pub(super) async fn run_export(&mut self, step: &ExportStep) -> Result<(), Stop> {
         let arn = self.text(&step.export).await?;
-        let within_s = self.quantity(step.within_s.as_ref(), WITHIN_S).await?;
+        let within_s = self
+            .quantity(step.within_s.as_ref(), EXPORT_WITHIN_S)
+            .await?;
         let description = self.wait_until_completed(&arn, within_s).await?;
         let mut content = ExportContent {
             check: self.export_check(step).await?,

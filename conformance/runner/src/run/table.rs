@@ -10,13 +10,13 @@ use crate::pattern::Difference;
 use crate::target::Request;
 
 /// The default time limit of the step (`within_s`), in seconds.
-const DEFAULT_WITHIN_S: f64 = 60.0;
+pub(crate) const TABLE_WITHIN_S: f64 = 60.0;
 
 impl Session<'_> {
     pub(super) async fn run_table(&mut self, step: &TableStep) -> Result<(), Stop> {
         let name = self.text(&step.table).await?;
         let within_s = self
-            .quantity(step.within_s.as_ref(), DEFAULT_WITHIN_S)
+            .quantity(step.within_s.as_ref(), TABLE_WITHIN_S)
             .await?;
         self.table_becomes(&name, &step.becomes, within_s)
             .await
