@@ -136,13 +136,13 @@ impl Connection {
         let mut stream = self.stream.take().ok_or(ErrorKind::NotConnected)?;
         stream.write_all(request).await?;
         let head = loop {
-            if read(&mut stream, &mut self.buffer).await? == 0 {
-                return Err(ErrorKind::UnexpectedEof.into());
-            }
             match parse_head(&self.buffer)? {
-                // An interim answer (100 Continue) comes before the real one.
+                // The final response may already be buffered behind an interim one (100 Continue).
                 Some(head) if head.status < 200 => drop(self.buffer.drain(..head.bytes)),
                 Some(head) => break head,
+                None if read(&mut stream, &mut self.buffer).await? == 0 => {
+                    return Err(ErrorKind::UnexpectedEof.into());
+                }
                 None => {}
             }
         };

@@ -42,6 +42,7 @@ async fn all_body_framings_are_read() {
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhe\r\n3|\r\nllo\r\n0\r|\n\r\n",
         "HTTP/1.0 200 OK\r\n\r\nhe|llo",
         "HTTP/1.1 100 Continue\r\n\r\n|HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello",
+        "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello",
     ] {
         assert_eq!(
             receive_status_and_body(answer).await,
