@@ -207,6 +207,7 @@ impl Objects {
         }
         let mut deleted = Vec::new();
         for object in delete.objects {
+            let _guard = self.write_lock.lock().await;
             self.store
                 .delete(&bucket, &object.key)
                 .await
