@@ -42,22 +42,59 @@ pub fn repeat_command(args: &SoakArgs, load: &LoadSettings, contract: &Contract)
         "contract",
         requested_contract.or_else(|| unless_default(&contract.name, DEFAULT_CONTRACT)),
     );
-    let default_steps = lookback_checker::Options::default().steps_max.to_string();
-    option(
-        "search-steps",
-        unless_default(&args.search_steps.to_string(), &default_steps),
-    );
+    option("search-steps", custom_search_steps(args));
     option(
         "lacks",
         (!args.lacks.is_empty()).then(|| args.lacks.join(",")),
     );
-    option(
-        "max-wait",
-        unless_default(&args.max_wait.to_string(), DEFAULT_MAX_WAIT_S),
-    );
+    let max_wait_s = args.max_wait.to_string();
+    // `--aws` has another default.
+    let is_default_wait = !args.aws.aws && max_wait_s == DEFAULT_MAX_WAIT_S;
+    option("max-wait", (!is_default_wait).then_some(max_wait_s));
     option("restart-cmd", args.restart_cmd.clone());
     if load.faults {
         arguments.push("--faults".to_owned());
     }
     arguments.join(" ") + &args.aws.repeat_options()
+}
+
+/// The value of `--search-steps`, unless it is the default.
+pub(super) fn custom_search_steps(args: &SoakArgs) -> Option<String> {
+    let default_steps = lookback_checker::Options::default().steps_max;
+    (args.search_steps != default_steps).then(|| args.search_steps.to_string())
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::cli::soak::profile;
+
+    #[derive(Parser)]
+    struct SoakCommand {
+        #[command(flatten)]
+        args: SoakArgs,
+    }
+
+    pub fn parse(options: &str) -> SoakArgs {
+        SoakCommand::parse_from(["soak"].into_iter().chain(options.split(' '))).args
+    }
+
+    #[test]
+    fn the_repeat_command_keeps_a_wait_that_is_the_default_only_without_aws() {
+        let args = parse("--aws --max-wait 120");
+        let load = LoadSettings {
+            seed: 7,
+            clients: args.clients,
+            seconds: args.seconds,
+            faults: false,
+            choices: args.choices,
+            profile: profile("steady", 7).unwrap(),
+            profile_name: "steady".to_owned(),
+        };
+        let contract = Contract::builtin(DEFAULT_CONTRACT).unwrap();
+        let command = repeat_command(&args, &load, &contract);
+        assert!(command.contains(" --max-wait 120 "), "{command}");
+    }
 }

@@ -6,6 +6,7 @@ use lookback_checker::history::{Header, Stats, VERSION};
 use serde_json::json;
 
 use super::args::SoakArgs;
+use super::command::custom_search_steps;
 use super::{until_interrupted, with_progress_bar, write_reports};
 use crate::aws::names::now_ms;
 use crate::cli::history::check::contract;
@@ -118,5 +119,18 @@ fn repeat_command(args: &SoakArgs, profile_name: &str, seed: u64) -> String {
         "--seed {seed} --clients {} --seconds {} --max-wait {}",
         args.clients, args.seconds, args.max_wait
     ));
+    arguments.extend(custom_search_steps(args).map(|steps| format!("--search-steps {steps}")));
     arguments.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::repeat_command;
+    use crate::cli::soak::command::tests::parse;
+
+    #[test]
+    fn the_repeat_command_keeps_the_search_budget() {
+        let command = repeat_command(&parse("--sql postgres --search-steps 9"), "postgres", 7);
+        assert!(command.ends_with(" --search-steps 9"), "{command}");
+    }
 }
