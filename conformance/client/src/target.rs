@@ -202,8 +202,8 @@ pub enum Unreachable {
     /// No connection was established, so the request was not sent.
     #[error("cannot connect: {0}")]
     Refused(String),
-    /// The connection broke, or the response is not HTTP or too large.
-    #[error("the connection broke: {0}")]
+    /// The connection broke, the response is not HTTP or too large, or the credentials are missing, expired or not authorised.
+    #[error("the request failed: {0}")]
     Broken(String),
     /// Reading or advancing the target's virtual clock failed; the text says how.
     #[error("{0}")]
