@@ -33,6 +33,7 @@ pub fn run(args: &SimulateArgs, config: Kind) -> Result<u8, CommandError> {
     pool::run_in_order(
         jobs(args),
         &seeds,
+        "seeds",
         &interrupt,
         work,
         |bar, seed, seed_result| {

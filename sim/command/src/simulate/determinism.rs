@@ -50,20 +50,27 @@ pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8,
         let difference = first_difference(&ours, &theirs);
         Ok::<_, CommandError>((ours.lines().count(), ours.len(), difference))
     };
-    pool::run_in_order(jobs(args), seeds, &interrupt, work, |bar, seed, result| {
-        let (more_lines, more_bytes, difference) = result?;
-        compared += 1;
-        lines += more_lines;
-        bytes += more_bytes;
-        if let Some(Difference { line, ours, theirs }) = difference {
-            differing_seeds += 1;
-            let text = format!(
-                "seed {seed}: the logs of two processes differ in line {line}\n  {ours}\n  {theirs}\n"
-            );
-            bar.suspend(|| print(&text));
-        }
-        Ok(true)
-    })?;
+    pool::run_in_order(
+        jobs(args),
+        seeds,
+        "seeds",
+        &interrupt,
+        work,
+        |bar, seed, result| {
+            let (more_lines, more_bytes, difference) = result?;
+            compared += 1;
+            lines += more_lines;
+            bytes += more_bytes;
+            if let Some(Difference { line, ours, theirs }) = difference {
+                differing_seeds += 1;
+                let text = format!(
+                    "seed {seed}: the logs of two processes differ in line {line}\n  {ours}\n  {theirs}\n"
+                );
+                bar.suspend(|| print(&text));
+            }
+            Ok(true)
+        },
+    )?;
     let heading = match replay {
         Replay::Seeds(config) => format!("{compared} seeds of {}", config.profile),
         Replay::Plan(path, _) => path.display().to_string(),

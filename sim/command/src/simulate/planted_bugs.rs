@@ -61,6 +61,7 @@ pub fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     pool::run_in_order(
         jobs(args),
         &bugs,
+        "bugs",
         &interrupt,
         work,
         |bar, bug, bug_result| {

@@ -18,11 +18,12 @@ use super::interrupt::Interrupt;
 pub fn run_in_order<W: Sync, T: Send>(
     jobs: usize,
     inputs: &[W],
+    progress_unit: &str,
     interrupt: &Interrupt,
     work: impl Fn(&W) -> T + Sync,
     mut consume: impl FnMut(&ProgressBar, &W, T) -> Result<bool, CommandError>,
 ) -> Result<(), CommandError> {
-    let bar = progress_bar(inputs.len(), "seeds");
+    let bar = progress_bar(inputs.len(), progress_unit);
     let next = AtomicUsize::new(0);
     let stopped = AtomicBool::new(false);
     let (sender, receiver) = mpsc::channel();
@@ -90,7 +91,15 @@ mod tests {
             results.push(twice);
             Ok(*number < last)
         };
-        run_in_order(jobs, &inputs, &Interrupt::default(), |it| it * 2, consume).unwrap();
+        run_in_order(
+            jobs,
+            &inputs,
+            "numbers",
+            &Interrupt::default(),
+            |it| it * 2,
+            consume,
+        )
+        .unwrap();
         results
     }
 
