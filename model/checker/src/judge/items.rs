@@ -303,11 +303,11 @@ impl ItemProblem {
             ) else {
                 continue;
             };
-            trial_ops.push(*read);
-            let windows = Windows::new(item.initial, &trial_ops, changes);
             let Effect::Sees(value) = read.effect else {
                 continue;
             };
+            trial_ops.push(*read);
+            let windows = Windows::new(item.initial, &trial_ops, changes);
             results.member_instants.push(MemberInstants {
                 group,
                 item: item_index,
