@@ -8,7 +8,7 @@ use std::time::Instant;
 use indicatif::ProgressBar;
 use lookback_command::{CommandError, Shard};
 use lookback_formats::manifest::ManifestTime;
-use lookback_verify_export::band::Band;
+use lookback_verify_export::band::RestoreWindow;
 use lookback_verify_export::lookup::Difference;
 use lookback_verify_export::table::TableScan;
 use lookback_verify_export::{self as verify, Extras, Verified};
@@ -246,19 +246,21 @@ async fn classify_differences(
         ]
         .map(ManifestTime),
     );
-    let mut window_samples = Band {
+    let mut restore_window = RestoreWindow {
         instants_us: periods.tolerance_window_us,
         base_us: periods.base_us,
-        cuts: Vec::new(),
+        samples: Vec::new(),
     };
     for (sample_us, arn) in started_exports {
-        window_samples.cuts.push((
+        restore_window.samples.push((
             sample_us,
             exports::wait_for_location(&plan.service, bucket, &arn).await?,
         ));
     }
-    let classified =
-        blocking(move |runtime| verified.judge(window_samples, &options, &extras, runtime)).await?;
+    let classified = blocking(move |runtime| {
+        verified.classify_differences(restore_window, &options, &extras, runtime)
+    })
+    .await?;
     if classified.unrecorded > 0 {
         not_proved.push(format!(
             "For {} with no recorded write, that no write was made and exactly undone within {} s. Exports may omit such a \

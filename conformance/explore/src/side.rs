@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_traffic::program::{FIRST_TABLE, Program, ProgramStep, Reading, SECOND_TABLE};
-use lookback_traffic::{Cursors, Endless};
+use lookback_traffic::{Cursors, EndlessPaginationError};
 use serde_json::{Map, Value, json};
 
 use lookback_runner::run::Answer;
@@ -295,7 +295,7 @@ struct JoinedPages {
     count: i64,
     scanned: i64,
     /// Why pagination was abandoned before the last page, if it was.
-    pagination_error: Option<Endless>,
+    pagination_error: Option<EndlessPaginationError>,
 }
 
 impl JoinedPages {

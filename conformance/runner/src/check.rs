@@ -3,12 +3,12 @@
 
 mod expectation_file;
 #[cfg(feature = "embedded")]
-mod lanes;
+mod parallel;
 mod selection;
 
 pub use expectation_file::{ExpectationFile, ExpectationFileError, ensure_writable};
 #[cfg(feature = "embedded")]
-pub use lanes::run_in_two_lanes;
+pub use parallel::run_on_two_servers;
 pub use selection::{
     Selection, SelectionError, add_case_file, case_file_id, filter_matches, find_case,
 };

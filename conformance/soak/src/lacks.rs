@@ -66,7 +66,7 @@ impl MissingCapabilities {
         let needed = self
             .0
             .iter()
-            .find(|(_, matcher)| matcher.of_request(request).is_some());
+            .find(|(_, matcher)| matcher.reason_not_to_send(request).is_some());
         needed.map(|(name, _)| name.as_str())
     }
 

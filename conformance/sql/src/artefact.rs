@@ -228,7 +228,7 @@ impl Driver {
             .read_restored(&output.url.into_vec(), !skips_isolation_check)
             .await;
         let contents = contents.map_err(|failure| {
-            failure.within(&format!("reading the result of {}", commands.kind))
+            failure.prefixed_with_step(&format!("reading the result of {}", commands.kind))
         })?;
         // `tied` is the set of rows that must all be restored to the same instant.
         let spans_all_databases =
@@ -277,7 +277,7 @@ impl Driver {
             Err(error) => {
                 self.recorder
                     .returned(call, CallOutcome::Uncertain(error.to_string()));
-                Err(error.within(&step))
+                Err(error.prefixed_with_step(&step))
             }
         }
     }

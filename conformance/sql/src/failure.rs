@@ -19,7 +19,7 @@ pub enum Failure {
 
 impl Failure {
     /// Prefixes the message with the step that failed.
-    pub fn within(mut self, step: &str) -> Self {
+    pub fn prefixed_with_step(mut self, step: &str) -> Self {
         let (Self::Violation(why) | Self::Inconclusive(why) | Self::HarmsSource(why)) = &mut self;
         *why = format!("{step}: {why}");
         self

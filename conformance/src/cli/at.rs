@@ -70,7 +70,7 @@ pub struct At {
     pub session_token: Option<String>,
     /// Whether the keys are those of the environment.
     #[arg(skip)]
-    pub is_prepared: bool,
+    pub has_environment_keys: bool,
 }
 
 impl At {
@@ -117,8 +117,8 @@ impl At {
 
     /// The `--access-key` to print in a command that reruns this one; `None` for the default key. A key from the environment
     /// is left out too: given as an option, it would be paired with the dummy secret.
-    pub(crate) fn repeated_access_key(&self) -> Option<&String> {
-        Some(&self.access_key).filter(|key| *key != ACCESS_KEY && !self.is_prepared)
+    pub(crate) fn access_key_for_rerun(&self) -> Option<&String> {
+        Some(&self.access_key).filter(|key| *key != ACCESS_KEY && !self.has_environment_keys)
     }
 
     fn use_environment_keys(&mut self, environment: &Environment) {
@@ -126,7 +126,7 @@ impl At {
             return;
         };
         // Records that the keys come from the environment.
-        self.is_prepared = true;
+        self.has_environment_keys = true;
         keys.access_key_id().clone_into(&mut self.access_key);
         keys.secret_access_key().clone_into(&mut self.secret_key);
         self.session_token = keys.session_token().map(str::to_owned);
@@ -158,7 +158,7 @@ impl At {
             clock_url: self.clock_url.clone(),
             s3_endpoint: self.s3_endpoint.clone(),
             // With the environment's keys, the service may verify them and offer no second account or region.
-            probe_identities: self.is_prepared,
+            probe_identities: self.has_environment_keys,
         }
     }
 
@@ -213,11 +213,11 @@ mod tests {
         ] {
             let at = At {
                 access_key: key.to_owned(),
-                is_prepared: is_from_environment,
+                has_environment_keys: is_from_environment,
                 ..At::default()
             };
             assert_eq!(
-                at.repeated_access_key().is_some(),
+                at.access_key_for_rerun().is_some(),
                 is_in_rerun_command,
                 "{key}"
             );

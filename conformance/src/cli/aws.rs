@@ -198,7 +198,7 @@ pub async fn run_cases(
 ) -> Result<(Vec<CaseRun>, Completion), CommandError> {
     print_cleanup_hint(&options.prefix, sweep);
     let mut progress = Progress::new(cases.len(), options);
-    let on_case_done = |run: &CaseRun| progress.done(run);
+    let on_case_done = |run: &CaseRun| progress.record_finished_case(run);
     let (mut runs, run_end) = guard::run(target, cases, jobs, options, signals, on_case_done).await;
     progress.finish();
     let interrupted = run_end == RunEnd::Interrupted;

@@ -224,12 +224,12 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
     });
     // Combines the exit statuses of the cases, the load test, the recorded histories, and an interruption or failed clean-up.
     let outcome = Outcome::of(&report)
-        .and_soak(*soak_status.as_ref().unwrap_or(&EXIT_ERROR))
+        .and_soak_status(*soak_status.as_ref().unwrap_or(&EXIT_ERROR))
         .and(
             replay_status,
             "recorded histories do not have their known verdicts",
         )
-        .and_ending(completion.status(0));
+        .and_shutdown_status(completion.status(0));
     let outcome = match recorder.and_then(|it| it.problem()) {
         Some(problem) => outcome.and(EXIT_ERROR, &problem),
         None => outcome,

@@ -215,7 +215,7 @@ fn sweep_command(args: &DrillArgs, name_prefix: &str) -> String {
         ("s3-endpoint", endpoint.as_ref().and(s3_endpoint.as_ref())),
         ("region", Some(region)),
         ("profile-name", args.profile_name.as_ref()),
-        ("access-key", args.connection.repeated_access_key()),
+        ("access-key", args.connection.access_key_for_rerun()),
     ];
     let options: String = options
         .iter()

@@ -35,7 +35,7 @@ impl Progress {
     }
 
     /// Counts a finished case.
-    pub fn done(&mut self, run: &CaseRun) {
+    pub fn record_finished_case(&mut self, run: &CaseRun) {
         self.failed += usize::from(run.verdict == Verdict::Fail);
         self.bar
             .advance(1, format!("{} fail, last {}", self.failed, run.id));

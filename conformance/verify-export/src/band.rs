@@ -30,19 +30,19 @@ const FIRST_INCREMENTAL: u16 = 2;
 /// The time window in which a restore may read items, and the incremental exports that sample the table around it. Instants are
 /// microseconds since the Unix epoch.
 #[derive(Clone, Debug)]
-pub struct Band {
-    /// The instants at which the restore may have read an item. Both ends must be among the sample instants in `cuts`.
+pub struct RestoreWindow {
+    /// The instants at which the restore may have read an item. Both ends must be among the sample instants in `samples`.
     pub instants_us: RangeInclusive<i64>,
     /// The start or end time that all export periods share.
     pub base_us: i64,
     /// The sample instants, each with the location of the incremental export between it and `base_us`.
-    pub cuts: Vec<(i64, String)>,
+    pub samples: Vec<(i64, String)>,
 }
 
 /// The differing keys, counted by classification.
 #[derive(Debug, Default)]
 #[non_exhaustive]
-pub struct Judgement {
+pub struct DifferenceClassification {
     /// Keys whose restored state is one that the table had within the allowed time window.
     pub explained: u64,
     /// Keys that may have had the restored state between two sample instants.
@@ -84,7 +84,7 @@ struct Tallies {
 }
 
 struct Classifier<'j> {
-    band: &'j Band,
+    window: &'j RestoreWindow,
     /// The indexes of the exports whose sample instants are within the allowed window, shortest period first.
     exports_in_window: Vec<u16>,
     examples_max: usize,
@@ -96,13 +96,13 @@ impl Verified {
     ///
     /// # Errors
     /// An incremental export cannot be read, is damaged, or is of another period.
-    pub fn judge(
+    pub fn classify_differences(
         self,
-        mut band: Band,
+        mut window: RestoreWindow,
         options: &Options,
         extras: &Extras,
         runtime: &Handle,
-    ) -> Result<Judgement, CommandError> {
+    ) -> Result<DifferenceClassification, CommandError> {
         let (Some(differing), Some(table), [_]) = (
             &self.differing,
             &self.sides.last_table,
@@ -112,8 +112,9 @@ impl Verified {
                 "only the differences between one export and a table can be judged".to_owned(),
             ));
         };
-        band.cuts
-            .sort_by_key(|(sample_us, _)| sample_us.abs_diff(band.base_us));
+        window
+            .samples
+            .sort_by_key(|(sample_us, _)| sample_us.abs_diff(window.base_us));
         let (findings, bar, key) = (
             Findings::new(1),
             ProgressBar::hidden(),
@@ -126,8 +127,11 @@ impl Verified {
             findings: &findings,
         };
         let mut exports = Vec::new();
-        for (sample_us, location) in &band.cuts {
-            let period = (band.base_us.min(*sample_us), band.base_us.max(*sample_us));
+        for (sample_us, location) in &window.samples {
+            let period = (
+                window.base_us.min(*sample_us),
+                window.base_us.max(*sample_us),
+            );
             let export = loader.load_single(location)?.filter(|export| {
                 matches!(export.kind, ExportKind::Incremental { from, to, view: View::NewAndOldImages } if (from.0, to.0) == period)
             });
@@ -149,10 +153,10 @@ impl Verified {
             )));
         }
         let exports_in_window = (FIRST_INCREMENTAL..)
-            .zip(&band.cuts)
-            .filter(|(_, (sample_us, _))| band.instants_us.contains(sample_us));
+            .zip(&window.samples)
+            .filter(|(_, (sample_us, _))| window.instants_us.contains(sample_us));
         let mut classifier = Classifier {
-            band: &band,
+            window: &window,
             exports_in_window: exports_in_window.map(|(number, _)| number).collect(),
             examples_max: options.differences_max,
             tallies: Tallies::default(),
@@ -161,20 +165,20 @@ impl Verified {
             classifier.classify_key(records);
             Ok(())
         })?;
-        let (mut judgement, examples) = classifier.tallies.finish();
-        judgement.examples = lookup::describe(
+        let (mut classification, examples) = classifier.tallies.finish();
+        classification.examples = lookup::describe(
             &self.sides,
             key,
             &examples.into_iter().take(options.differences_max).collect(),
         )?;
-        Ok(judgement)
+        Ok(classification)
     }
 }
 
 impl Classifier<'_> {
     /// The item's state at the shared end of the periods, and at the sample instant of this record's export.
     fn base_and_sample_states(&self, change: &RecordDigests) -> (Option<Digest>, Option<Digest>) {
-        if self.band.base_us < *self.band.instants_us.start() {
+        if self.window.base_us < *self.window.instants_us.start() {
             (change.old, change.new)
         } else {
             (change.new, change.old)
@@ -210,9 +214,9 @@ impl Classifier<'_> {
             .iter()
             .filter_map(|input_index| Some(record(*input_index)?.spot.line.cast_signed()));
         let is_written_in_window = window_states.len() > 1
-            || last_writes_us.any(|at_us| at_us >= *self.band.instants_us.start());
+            || last_writes_us.any(|at_us| at_us >= *self.window.instants_us.start());
         // A longer period covers every write of a shorter one.
-        let end = FIRST_INCREMENTAL + self.band.cuts.len() as u16;
+        let end = FIRST_INCREMENTAL + self.window.samples.len() as u16;
         let has_lost_record = first_record.is_some_and(|first_record| {
             (first_record.spot.export..end).any(|input_index| record(input_index).is_none())
         });
@@ -260,7 +264,7 @@ impl Classifier<'_> {
 
 impl Tallies {
     /// Classifies the keys without a change record. Returns the counts, and the differences to show as examples.
-    fn finish(mut self) -> (Judgement, BTreeSet<KeyDifference>) {
+    fn finish(mut self) -> (DifferenceClassification, BTreeSet<KeyDifference>) {
         let recorded_violations = self.violations.count;
         for (tally, is_doubtful) in [
             (self.unrecorded_absent, self.may_hide_items),
@@ -275,7 +279,7 @@ impl Tallies {
             total.count += tally.count;
             total.examples.extend(tally.examples);
         }
-        let judgement = Judgement {
+        let classification = DifferenceClassification {
             explained: self.explained.count,
             undecided: self.undecided.count,
             violations: self.violations.count,
@@ -283,7 +287,7 @@ impl Tallies {
             examples: Vec::new(),
         };
         (
-            judgement,
+            classification,
             if self.violations.count > 0 {
                 self.violations.examples
             } else {

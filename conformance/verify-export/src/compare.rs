@@ -17,7 +17,7 @@ use super::overlap::{self, Continuity};
 use super::spill::{
     IMAGES_BYTES, PARTS, PartitionContent, RecordDigests, RecordPosition, Spill, SpillError,
 };
-use crate::sides::Sides;
+use crate::sides::ComparedInputs;
 
 #[allow(deprecated)]
 pub use crate::compat::{Found, Law, Stands};
@@ -126,7 +126,7 @@ impl Relation {
                 let has_new_image_only = |export: &Export| {
                     matches!(export.kind, ExportKind::Incremental { view: View::NewImage, .. })
                 };
-                Ok(Self::Composed(if exports.iter().any(has_new_image_only) || overlap::classify_periods(&Sides::of(exports).kinds()).contains(&Continuity::Overlapping) {
+                Ok(Self::Composed(if exports.iter().any(has_new_image_only) || overlap::classify_periods(&ComparedInputs::of(exports).kinds()).contains(&Continuity::Overlapping) {
                     View::NewImage
                 } else {
                     View::NewAndOldImages
@@ -159,7 +159,7 @@ pub fn compare<const N: usize>(
     findings: &Findings,
 ) -> Result<Differences, SpillError> {
     let input = ComparisonInput {
-        sides: &Sides::of(exports),
+        sides: &ComparedInputs::of(exports),
         has_key: true,
         relation,
         differing: None,
@@ -169,7 +169,7 @@ pub fn compare<const N: usize>(
 
 /// The exports and tables to compare, and how to compare them.
 pub(crate) struct ComparisonInput<'s> {
-    pub sides: &'s Sides,
+    pub sides: &'s ComparedInputs,
     /// Whether the key attributes are known. If not, full exports are compared as multisets of items, since a projection can
     /// make items equal.
     pub has_key: bool,
@@ -236,7 +236,7 @@ struct Comparison<'c> {
     has_key: bool,
     /// For each input, how its period relates to those before it.
     continuities: Vec<Continuity>,
-    sides: &'c Sides,
+    sides: &'c ComparedInputs,
     /// The export type of each input.
     kinds: Vec<ExportKind>,
     /// Receives the expected and the actual image of every key whose final state differs.

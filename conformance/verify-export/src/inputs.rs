@@ -8,7 +8,7 @@ use crate::finding::Findings;
 use crate::manifests::{self, Export, STARTED, SUMMARY, join_path};
 use crate::objects::Objects;
 use crate::place::ExportLocation;
-use crate::sides::{Sides, TableSide};
+use crate::sides::{ComparedInputs, LiveTable};
 use crate::{Extras, Options, locate, reformatted};
 
 /// Resolves locations to exports and live tables, and reads the exports' manifests.
@@ -33,17 +33,17 @@ enum Selection {
 impl Loader<'_> {
     /// Loads all inputs that the options name. If any export's manifests are unusable, the inner error lists the locations of
     /// all exports.
-    pub fn load_all(&self) -> Result<Result<Sides, Vec<String>>, CommandError> {
+    pub fn load_all(&self) -> Result<Result<ComparedInputs, Vec<String>>, CommandError> {
         let Options {
             export,
             incrementals,
             against,
             ..
         } = self.options;
-        let mut sides = Sides {
+        let mut sides = ComparedInputs {
             first_table: self.live_table(export),
             last_table: against.as_ref().and_then(|name| self.live_table(name)),
-            ..Sides::default()
+            ..ComparedInputs::default()
         };
         if sides.first_table.is_some() && (against.is_none() || !incrementals.is_empty()) {
             return Err(CommandError(format!(
@@ -69,7 +69,7 @@ impl Loader<'_> {
             .chain(last)
         {
             for objects in self.find_exports(name, selection)? {
-                let input_index = usize::from(sides.offset()) + locations.len();
+                let input_index = usize::from(sides.first_export_index()) + locations.len();
                 locations.push(objects.shown(&objects.place.folder));
                 sides
                     .exports
@@ -93,13 +93,13 @@ impl Loader<'_> {
     }
 
     /// The live table that a location names, if it names one.
-    fn live_table(&self, name: &str) -> Option<TableSide> {
+    fn live_table(&self, name: &str) -> Option<LiveTable> {
         let scan = self
             .extras
             .tables
             .iter()
             .find(|table| table.location() == name)?;
-        Some(TableSide::new(scan.clone(), self.runtime))
+        Some(LiveTable::new(scan.clone(), self.runtime))
     }
 
     /// The exports at a location, each narrowed to its own folder.

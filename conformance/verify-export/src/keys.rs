@@ -7,12 +7,12 @@ use lookback_protocol::export::ExportRecord;
 
 use crate::inflate::{Inflater, Step};
 use crate::manifests::Export;
-use crate::sides::Sides;
+use crate::sides::ComparedInputs;
 
 /// Determines the key attribute names. The names given by `--key` and those of any live tables must agree. Without either,
 /// the names are inferred from the exports.
 pub fn resolve(
-    sides: &Sides,
+    sides: &ComparedInputs,
     user_key: Option<&KeyNames>,
 ) -> Result<Option<KeyNames>, CommandError> {
     let mut keys = user_key

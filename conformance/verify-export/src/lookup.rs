@@ -12,7 +12,7 @@ use super::compare::{DifferenceKind, ImagePosition, KeyDifference, Side};
 use super::inflate::{Inflater, Step};
 use super::manifests::Export;
 use super::spill::RecordPosition;
-use crate::sides::Sides;
+use crate::sides::ComparedInputs;
 use lookback_command::CommandError;
 
 #[allow(deprecated)]
@@ -67,12 +67,12 @@ pub fn describe_differences(
     key: Option<&KeyNames>,
     differences: &BTreeSet<KeyDifference>,
 ) -> Result<Vec<Difference>, CommandError> {
-    describe(&Sides::of(exports), key, differences)
+    describe(&ComparedInputs::of(exports), key, differences)
 }
 
 /// Like [`describe_differences`], but the inputs may include live tables.
 pub(crate) fn describe(
-    sides: &Sides,
+    sides: &ComparedInputs,
     key: Option<&KeyNames>,
     differences: &BTreeSet<KeyDifference>,
 ) -> Result<Vec<Difference>, CommandError> {
@@ -118,7 +118,7 @@ pub(crate) fn describe(
 
 /// Visits the records on some lines of a data file, given in ascending order.
 pub(crate) fn read_lines(
-    sides: &Sides,
+    sides: &ComparedInputs,
     input_index: u16,
     file: u32,
     lines: impl Iterator<Item = u64>,
@@ -166,7 +166,7 @@ pub(crate) fn read_lines(
 }
 
 struct Lookup<'l> {
-    sides: &'l Sides,
+    sides: &'l ComparedInputs,
     key: Option<&'l KeyNames>,
     records: BTreeMap<RecordPosition, ExportRecord>,
 }

@@ -15,7 +15,7 @@ use lookback_formats::manifest::ManifestTime;
 use serde::{Deserialize, Serialize};
 
 use crate::report::ExportReport;
-use crate::sides::Sides;
+use crate::sides::ComparedInputs;
 use crate::spill::{PARTS, Spill, Writer};
 
 /// The format version. Increase it when the digests or their encoding change.
@@ -46,7 +46,7 @@ struct ShardMetadata {
 /// Saves and loads the shards' results in the shared folder. `N` is the size of an entry in bytes.
 pub struct ShardResults<'p, const N: usize> {
     pub folder: &'p Path,
-    pub sides: &'p Sides,
+    pub sides: &'p ComparedInputs,
     pub key: Option<&'p KeyNames>,
     pub spill: &'p Spill<N>,
 }

@@ -7,7 +7,7 @@ use crate::compare::Relation;
 use crate::finding::{Check, Finding, Findings};
 use crate::manifests::Export;
 use crate::overlap::{self, Continuity};
-use crate::sides::Sides;
+use crate::sides::ComparedInputs;
 
 /// The allowed mismatch between the ends of periods: users give whole seconds, whereas manifests have fractions.
 const TOLERANCE_US: i64 = lookback_protocol::time::SECOND_US;
@@ -15,7 +15,7 @@ const TOLERANCE_US: i64 = lookback_protocol::time::SECOND_US;
 /// Sorts the incremental exports, and returns the relation to check, if any, with notes for the report. `has_against` says
 /// whether `--against` names an export or table to compare with.
 pub fn sort_and_choose_comparison(
-    sides: &mut Sides,
+    sides: &mut ComparedInputs,
     has_against: bool,
     findings: &Findings,
 ) -> Result<(Option<Relation>, Vec<String>), CommandError> {
@@ -61,7 +61,7 @@ pub fn sort_and_choose_comparison(
 
 /// Checks a chain of a full export and incremental ones that is compared with a live table, or with nothing.
 fn check_chain_without_final_export(
-    sides: &Sides,
+    sides: &ComparedInputs,
     findings: &Findings,
 ) -> Result<(Option<Relation>, Vec<String>), CommandError> {
     let Some(first) = sides.exports.first() else {
@@ -139,7 +139,7 @@ struct Coverage<'s> {
 
 impl<'s> Coverage<'s> {
     /// Computes the coverage of `sides.exports[..end]`, of which `first` is the first.
-    fn of(sides: &'s Sides, first: &Export, end: usize) -> Self {
+    fn of(sides: &'s ComparedInputs, first: &Export, end: usize) -> Self {
         let (mut covered_until, mut gaps, mut notes) = (first.kind.ends(), Vec::new(), Vec::new());
         for (export, continuity) in sides
             .exports
@@ -173,7 +173,7 @@ impl<'s> Coverage<'s> {
 }
 
 /// Checks that the periods cover the time from the first export to the last without a gap. Returns notes for the report.
-fn check_periods(sides: &Sides, relation: Relation) -> Result<Vec<String>, CommandError> {
+fn check_periods(sides: &ComparedInputs, relation: Relation) -> Result<Vec<String>, CommandError> {
     let exports = &sides.exports;
     let mut notes = Vec::new();
     let (Some(first), Some(last)) = (exports.first(), exports.last()) else {

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
 use crate::lookup;
-use crate::sides::Sides;
+use crate::sides::ComparedInputs;
 use crate::spill::{IMAGES_BYTES, Spill};
 
 /// The output file of `--repair`. It is written as a temporary file and renamed when complete. It holds table data, so only
@@ -57,7 +57,7 @@ impl<'p> RepairFile<'p> {
     /// note for the report.
     pub fn write(
         mut self,
-        sides: &Sides,
+        sides: &ComparedInputs,
         key: &KeyNames,
         differing: &Spill<IMAGES_BYTES>,
     ) -> Result<String, CommandError> {

@@ -22,17 +22,17 @@ use crate::table::TableScan;
 
 /// The exports and live tables of a comparison. Each has an index, counted from 0 in the order of these fields.
 #[derive(Default)]
-pub struct Sides {
+pub struct ComparedInputs {
     /// The live table, if one is given in place of the first export.
-    pub first_table: Option<TableSide>,
+    pub first_table: Option<LiveTable>,
     pub exports: Vec<Export>,
     /// The live table, if one is given as `--against`.
-    pub last_table: Option<TableSide>,
+    pub last_table: Option<LiveTable>,
     /// Whether no full export or table follows the incremental exports, so that only their old images can be checked.
     pub ends_with_incremental_export: bool,
 }
 
-impl Sides {
+impl ComparedInputs {
     /// Inputs that consist of these exports and no live table.
     pub fn of(exports: &[Export]) -> Self {
         Self {
@@ -42,7 +42,7 @@ impl Sides {
     }
 
     /// The index of the first export: 1 if a table precedes it, otherwise 0.
-    pub fn offset(&self) -> u16 {
+    pub fn first_export_index(&self) -> u16 {
         u16::from(self.first_table.is_some())
     }
 
@@ -62,14 +62,14 @@ impl Sides {
     }
 
     /// The live tables, each with its index among the inputs.
-    pub fn tables(&self) -> impl Iterator<Item = (u16, &TableSide)> {
-        let last = self.offset() + self.exports.len() as u16;
+    pub fn tables(&self) -> impl Iterator<Item = (u16, &LiveTable)> {
+        let last = self.first_export_index() + self.exports.len() as u16;
         let first = self.first_table.iter().map(|table| (0, table));
         first.chain(self.last_table.iter().map(move |table| (last, table)))
     }
 
     /// The input with this index, if it is a live table.
-    pub fn table(&self, input_index: u16) -> Option<&TableSide> {
+    pub fn table(&self, input_index: u16) -> Option<&LiveTable> {
         self.tables()
             .find(|(index, _)| *index == input_index)
             .map(|(_, table)| table)
@@ -77,8 +77,9 @@ impl Sides {
 
     /// The input with this index, if it is an export.
     pub fn export(&self, input_index: u16) -> Option<&Export> {
-        self.exports
-            .get(usize::from(input_index.checked_sub(self.offset())?))
+        self.exports.get(usize::from(
+            input_index.checked_sub(self.first_export_index())?,
+        ))
     }
 
     /// The location, for messages, of the data file or table that a record is in.
@@ -99,13 +100,13 @@ impl Sides {
 /// A live table in a comparison. Its keys go to one temporary file for each segment, so that differing items can be fetched
 /// without a second Scan. In the [`RecordPosition`] of an item, `file` is the segment and `line` is the key's byte offset in
 /// that segment's file.
-pub struct TableSide {
+pub struct LiveTable {
     pub scan: TableScan,
     runtime: Handle,
     key_files: Mutex<BTreeMap<u32, File>>,
 }
 
-impl TableSide {
+impl LiveTable {
     pub fn new(scan: TableScan, runtime: &Handle) -> Self {
         Self {
             scan,

@@ -16,7 +16,7 @@ use crate::inputs::Loader;
 use crate::place::S3;
 use crate::repair::RepairFile;
 use crate::report::{ExportReport, Report};
-use crate::sides::Sides;
+use crate::sides::ComparedInputs;
 use crate::spill::{IMAGES_BYTES, PLAIN_BYTES, Spill};
 use crate::table::TableScan;
 use crate::{Cancel, keys, parts, periods};
@@ -60,7 +60,7 @@ pub struct Extras {
     pub parts: Option<PathBuf>,
     /// The file for the put and delete requests that would bring [`Options::against`] to the expected state.
     pub repair: Option<PathBuf>,
-    /// Whether to keep the digests of all differing items, which [`Verified::judge`] needs. Ignored if `repair` is set.
+    /// Whether to keep the digests of all differing items, which [`Verified::classify_differences`] needs. Ignored if `repair` is set.
     pub keeps_differences: bool,
     /// Ends the verification early.
     pub cancel: Cancel,
@@ -91,7 +91,7 @@ pub struct Verified {
     /// The findings and the result of the comparison.
     pub report: Report,
     /// The exports and live tables that were read.
-    pub(crate) sides: Sides,
+    pub(crate) sides: ComparedInputs,
     /// The digests of the items that differ, if [`Extras::keeps_differences`] is set.
     pub(crate) differing: Option<Spill<IMAGES_BYTES>>,
 }
@@ -151,7 +151,7 @@ pub fn verify_with(
         Err(locations) => {
             return Ok(Verified {
                 report: unreadable_report(locations, findings),
-                sides: Sides::default(),
+                sides: ComparedInputs::default(),
                 differing: None,
             });
         }

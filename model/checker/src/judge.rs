@@ -20,7 +20,7 @@ mod shared_instants;
 
 use std::collections::BTreeMap;
 
-pub(crate) use bands::Band;
+pub(crate) use bands::ReadInterval;
 
 use crate::contract::Contract;
 use crate::differences::Differences;
@@ -84,7 +84,7 @@ pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Ver
 struct CheckContext<'a> {
     trace: &'a Trace,
     /// The permitted read interval of each backup, restore or export; `None` if it is not checked by time.
-    read_intervals: &'a [Option<Band<'a>>],
+    read_intervals: &'a [Option<ReadInterval<'a>>],
     options: &'a Options,
 }
 
@@ -148,7 +148,7 @@ impl Findings {
     /// Drops the violations that an unknown write may explain, applies the rules that need no search, and builds the verdict.
     fn into_verdict(mut self, trace: &Trace, contract: &Contract) -> Verdict {
         self.violations
-            .retain(|violation| !trace.may_explain(violation));
+            .retain(|violation| !trace.unknown_write_may_explain(violation));
         self.violations.extend(availability::judge(trace, contract));
         self.violations.extend(duplicates::judge(trace));
         self.violations

@@ -1,7 +1,7 @@
 //! Builds and describes witnesses (counterexamples): minimal sets of operations that are not linearizable.
 //!
 //! In names, an *artefact* is a backup, restore or export, `anchor_us` is the point in time that it represents, and its
-//! [`Band`] is the interval in which it may read its items.
+//! [`ReadInterval`] is the interval in which it may read its items.
 
 mod altered;
 mod core;
@@ -11,7 +11,7 @@ use lookback_protocol::value::Item;
 
 pub(crate) use self::core::{Candidate, Core, minimise};
 pub(crate) use self::summary::build_witness;
-use crate::judge::Band;
+use crate::judge::ReadInterval;
 use crate::picture::wording::{TimeFormat, duration};
 use crate::register::{Changes, Effect, OPEN as UNBOUNDED_US, Op, ValueId};
 use crate::trace::{
@@ -137,7 +137,7 @@ fn to_json(item: &Item) -> String {
 /// or export.
 pub(crate) fn fact(
     trace: &Trace,
-    read_intervals: &[Option<Band<'_>>],
+    read_intervals: &[Option<ReadInterval<'_>>],
     item: &TracedItem,
     traced: &TracedOp,
 ) -> Fact {

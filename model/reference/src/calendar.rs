@@ -27,12 +27,12 @@ pub(crate) fn iso_8601_shortest_ns(instant_ns: i128) -> String {
 }
 
 /// Truncates to milliseconds, the precision of timestamps in responses.
-pub(crate) fn whole_milliseconds(instant_us: i64) -> i64 {
+pub(crate) fn truncate_to_milliseconds(instant_us: i64) -> i64 {
     instant_us - instant_us.rem_euclid(MILLISECOND_US)
 }
 
 /// Truncates to seconds, the precision of the start of a recovery window.
-pub(crate) fn whole_seconds(instant_us: i64) -> i64 {
+pub(crate) fn truncate_to_seconds(instant_us: i64) -> i64 {
     instant_us - instant_us.rem_euclid(SECOND_US)
 }
 

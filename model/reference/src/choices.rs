@@ -12,7 +12,7 @@ mod kinds;
 
 use lookback_protocol::time::{DAY_US, MILLISECOND_US, SECOND_US};
 
-use crate::draw::{seeded_hash, seeded_in_range};
+use crate::seeded_random::{seeded_hash, seeded_in_range};
 use crate::storage::{Lag, RefreshSchedule};
 pub use kinds::{ChoiceKind, ChoiceKinds};
 

@@ -1,6 +1,6 @@
 //! Identifiers: unique, deterministic, and in the same formats as DynamoDB's.
 
-use crate::draw::seeded_hash;
+use crate::seeded_random::seeded_hash;
 
 /// A table's id: a lower-case UUID (TABLE-018), derived from the seed and the table's unique serial number.
 pub(crate) fn table_id(seed: u64, serial: u64) -> String {

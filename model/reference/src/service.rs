@@ -76,7 +76,7 @@ pub struct Service {
     /// The times of future status changes, for [`Service::next_due`].
     pub(crate) status_changes_us: BTreeSet<i64>,
     /// The ARNs of exports whose `_started` marker object has yet to be written to S3.
-    pub(crate) exports_begun: VecDeque<String>,
+    pub(crate) exports_awaiting_start_marker: VecDeque<String>,
     /// The ids of exports that the buckets hold from earlier runs. New exports must not reuse them.
     pub(crate) reserved_export_ids: BTreeSet<String>,
     /// Running exports, by due time and ARN.
@@ -195,7 +195,8 @@ impl Service {
             .into_iter()
             .flatten()
             .any(|(due_us, _)| *due_us <= now_us);
-        (has_due_transfer || !self.exports_begun.is_empty()) && self.buckets == Buckets::Served
+        (has_due_transfer || !self.exports_awaiting_start_marker.is_empty())
+            && self.buckets == Buckets::Served
     }
 
     /// The first instant after `now_us` at which some status changes by itself; `None` when nothing is pending.

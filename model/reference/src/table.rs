@@ -112,7 +112,7 @@ pub(crate) struct Table {
     /// When backups become possible (BACKUP-CREATE-011).
     pub backups_ready_us: i64,
     /// The table is UPDATING until this time.
-    pub updated_us: i64,
+    pub updating_until_us: i64,
     /// The source of the restore that created the table, if any.
     pub restored: Option<RestoreOrigin>,
     /// Whether an import created it. No response reveals this (IMPORT-049).
@@ -220,7 +220,7 @@ impl Table {
             visible_us: init.visible_us,
             active_us: init.active_us,
             backups_ready_us: init.backups_ready_us,
-            updated_us: init.active_us,
+            updating_until_us: init.active_us,
             restored: init.restored,
             imported: false,
             deletion: None,
@@ -254,7 +254,7 @@ impl Table {
             Status::Deleting
         } else if now_us < self.active_us {
             Status::Creating
-        } else if now_us < self.updated_us {
+        } else if now_us < self.updating_until_us {
             Status::Updating
         } else {
             Status::Active
@@ -265,14 +265,14 @@ impl Table {
     pub fn hold_for_import(&mut self) {
         self.imported = true;
         self.active_us = i64::MAX;
-        self.updated_us = i64::MAX;
+        self.updating_until_us = i64::MAX;
         self.backups_ready_us = i64::MAX;
     }
 
     /// Lets the table become ACTIVE after its import.
     pub fn release_after_import(&mut self, active_us: i64, backups_ready_us: i64) {
         self.active_us = active_us;
-        self.updated_us = active_us;
+        self.updating_until_us = active_us;
         self.backups_ready_us = backups_ready_us;
     }
 

@@ -34,18 +34,18 @@ pub struct Cursors {
 /// Why a paginated read is considered endless.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Endless {
+pub enum EndlessPaginationError {
     /// A cursor was repeated.
-    Repeated,
+    RepeatedCursor,
     /// The read has more pages than this limit.
-    Beyond(usize),
+    TooManyPages(usize),
 }
 
-impl fmt::Display for Endless {
+impl fmt::Display for EndlessPaginationError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Repeated => write!(out, "repeats a cursor"),
-            Self::Beyond(pages) => write!(out, "has more than {pages} pages"),
+            Self::RepeatedCursor => write!(out, "repeats a cursor"),
+            Self::TooManyPages(pages) => write!(out, "has more than {pages} pages"),
         }
     }
 }
@@ -64,14 +64,17 @@ impl Cursors {
     ///
     /// # Errors
     /// The cursor repeats an earlier one, or the page limit is reached.
-    pub fn follow(&mut self, cursor: Option<&Value>) -> Result<Option<Value>, Endless> {
+    pub fn follow(
+        &mut self,
+        cursor: Option<&Value>,
+    ) -> Result<Option<Value>, EndlessPaginationError> {
         let Some(cursor) = cursor.filter(|cursor| !cursor.is_null()) else {
             return Ok(None);
         };
         if !self.seen_cursors.insert(cursor.to_string()) {
-            Err(Endless::Repeated)
+            Err(EndlessPaginationError::RepeatedCursor)
         } else if self.seen_cursors.len() >= self.pages_max {
-            Err(Endless::Beyond(self.pages_max))
+            Err(EndlessPaginationError::TooManyPages(self.pages_max))
         } else {
             Ok(Some(cursor.clone()))
         }

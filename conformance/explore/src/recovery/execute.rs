@@ -143,7 +143,7 @@ impl Execution {
             // A failure in a step that recovers items has the highest severity (`Tier::Data`). The exception is a read that
             // follows a Scan with the right items: it keeps the severity that the runner assigned.
             let is_follow_up_read = origin.compares_items && difference.is_about_items;
-            let tier = if origin.returns_items && !is_follow_up_read {
+            let tier = if origin.is_needed_for_recovery && !is_follow_up_read {
                 Tier::Data
             } else {
                 difference.tier

@@ -5,7 +5,7 @@ use lookback_protocol::export::apply_changes;
 use serde_json::{Map, Value, json};
 
 use crate::pattern::difference::shown;
-use crate::pattern::item::same;
+use crate::pattern::item::items_equal;
 use crate::pattern::{Difference, item};
 
 /// Applies records to items: a new image is put, and a record without one deletes the item (EXPORT-INCR-024).
@@ -36,7 +36,7 @@ pub fn compose(first: &[Value], second: &[Value]) -> Value {
     for record in first {
         let later = second
             .iter()
-            .find(|later| same(&keys(record), &keys(later)));
+            .find(|later| items_equal(&keys(record), &keys(later)));
         let Some(later) = later else {
             composed.push(record.clone());
             continue;
@@ -57,7 +57,7 @@ pub fn compose(first: &[Value], second: &[Value]) -> Value {
     let is_only_in_second = |record: &&Value| {
         !first
             .iter()
-            .any(|earlier| same(&keys(earlier), &keys(record)))
+            .any(|earlier| items_equal(&keys(earlier), &keys(record)))
     };
     composed.extend(second.iter().filter(is_only_in_second).cloned());
     Value::Array(composed)
@@ -99,7 +99,7 @@ pub(crate) fn extra_record(record: &Value) -> Difference {
 fn effective_records(records: Option<&Value>) -> Vec<Value> {
     let images = |record: &Value| (record.get("old").cloned(), record.get("new").cloned());
     let changes_item = |record: &&Value| match images(record) {
-        (Some(old), Some(new)) => !same(&old, &new),
+        (Some(old), Some(new)) => !items_equal(&old, &new),
         _ => true,
     };
     let list = records.and_then(Value::as_array).into_iter().flatten();
@@ -110,7 +110,7 @@ fn records_equal(left: &Value, right: &Value) -> bool {
     let member = |record: &Value, name: &str| record.get(name).cloned().unwrap_or(json!(false));
     ["keys", "old", "new"]
         .iter()
-        .all(|name| same(&member(left, name), &member(right, name)))
+        .all(|name| items_equal(&member(left, name), &member(right, name)))
 }
 
 #[cfg(test)]

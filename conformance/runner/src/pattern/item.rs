@@ -44,7 +44,7 @@ pub fn differs(expected: &Value, actual: &Value) -> Option<String> {
 }
 
 /// Whether two items are equal.
-pub(crate) fn same(left: &Value, right: &Value) -> bool {
+pub(crate) fn items_equal(left: &Value, right: &Value) -> bool {
     differs(left, right).is_none()
 }
 

@@ -198,7 +198,7 @@ impl Tape {
     }
 
     /// Appends an event while recording. A replay ignores every event except the start of the clean-up.
-    pub fn mark(&self, event: impl FnOnce() -> Event) {
+    pub fn record_event(&self, event: impl FnOnce() -> Event) {
         match self.mode {
             Mode::Off => {}
             Mode::Record => self.state().events.push_back(event()),
@@ -210,7 +210,7 @@ impl Tape {
     /// the value that was recorded under `name` between the same two requests.
     pub fn input<T: Serialize + DeserializeOwned>(&self, name: &str, live: T) -> T {
         if !self.is_replay() {
-            self.mark(|| Event::Input(name.to_owned(), json!(live)));
+            self.record_event(|| Event::Input(name.to_owned(), json!(live)));
             return live;
         }
         let mut state = self.state();
@@ -230,7 +230,7 @@ impl Tape {
     }
 
     /// Like [`Self::input`], for a time in seconds. It is stored as text, because parsing a JSON number may change its last bit.
-    pub fn seconds(&self, name: &str, live: f64) -> f64 {
+    pub fn input_seconds(&self, name: &str, live: f64) -> f64 {
         self.input(name, live.to_string())
             .parse()
             .ok()
@@ -240,7 +240,7 @@ impl Tape {
 
     /// Records a duration that the answers depend on, such as a wait. A replay with a different duration is abandoned.
     pub fn require_same_seconds(&self, name: &str, seconds: f64) {
-        if self.seconds(name, seconds) != seconds {
+        if self.input_seconds(name, seconds) != seconds {
             self.state().diverge(format!("{name} {seconds}"));
         }
     }
@@ -277,7 +277,7 @@ impl Tape {
     ) -> Result<Received, S3Error> {
         if !self.is_replay() {
             let answer = live.await;
-            self.mark(|| Event::Exchange {
+            self.record_event(|| Event::Exchange {
                 request,
                 answer: answer.clone(),
             });

@@ -148,7 +148,7 @@ impl Target for TapedTarget<'_> {
                 Some(live) => live.now().await?,
                 None => 0.0,
             };
-            Ok(self.tape.seconds("now_s", now_s))
+            Ok(self.tape.input_seconds("now_s", now_s))
         })
     }
 

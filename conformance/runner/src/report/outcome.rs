@@ -131,7 +131,7 @@ impl Outcome {
 
     /// Adds the exit status of the soak test that a conformance level requires.
     #[must_use]
-    pub fn and_soak(self, status: u8) -> Self {
+    pub fn and_soak_status(self, status: u8) -> Self {
         match status {
             FAILED => self.and(status, "the soak found a violation"),
             _ => self.and(status, "the soak has no verdict"),
@@ -140,7 +140,7 @@ impl Outcome {
 
     /// Adds the exit status of an interruption or of the final clean-up.
     #[must_use]
-    pub fn and_ending(self, status: u8) -> Self {
+    pub fn and_shutdown_status(self, status: u8) -> Self {
         match status {
             INTERRUPTED => self.and(status, "the run was interrupted"),
             EXIT_ERROR => self.and(status, "the credentials have expired"),

@@ -87,7 +87,7 @@ pub(super) async fn run(
     let mut attempts = 0;
     loop {
         let next_plan = OnceLock::new();
-        tape.mark(|| Event::Attempt);
+        tape.record_event(|| Event::Attempt);
         let attempt = Attempt {
             plan: tape.input("plan", plan),
             tape,

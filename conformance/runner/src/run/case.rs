@@ -88,7 +88,7 @@ pub(super) async fn run_attempt(
         observed: std::mem::take(&mut session.observed),
         ..case_result(case, verdict, reason, failure, started)
     };
-    session.attempt.tape.mark(|| Event::CleanUp);
+    session.attempt.tape.record_event(|| Event::CleanUp);
     let run = session.conclude(run).await;
     if session.attempt.tape.is_replay() {
         return Ok(run);

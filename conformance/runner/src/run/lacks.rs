@@ -185,7 +185,7 @@ impl UnsupportedCapabilities {
     }
 
     /// The reason not to send a request, if it uses a capability that is declared missing.
-    pub fn of_request(&self, request: &Request) -> Option<String> {
+    pub fn reason_not_to_send(&self, request: &Request) -> Option<String> {
         let members = self.declared.iter().map(String::as_str).filter(|name| {
             name.split_once('.').is_some_and(|(operation, member)| {
                 operation == request.operation && body_contains(request, &format!("\"{member}\":"))

@@ -51,7 +51,8 @@ impl ListedItems {
         };
         let mut discrepancies = Vec::new();
         if let Some(exact_items) = self.are.as_array() {
-            let (missing, extra) = item::unmatched(exact_items.clone(), items.to_vec(), item::same);
+            let (missing, extra) =
+                item::unmatched(exact_items.clone(), items.to_vec(), item::items_equal);
             let missing = missing.into_iter().map(|value| Unmatched {
                 key: key(&value),
                 canonical_form: Difference::words(
@@ -75,7 +76,10 @@ impl ListedItems {
             let expected = format!("an item with {}", shown(partial_item));
             let canonical_forms = vec![Difference::words("", &expected, all_items())];
             let partial_key = key(partial_item);
-            let (kind, texts) = match items.iter().find(|it| item::same(&partial_key, &key(it))) {
+            let (kind, texts) = match items
+                .iter()
+                .find(|it| item::items_equal(&partial_key, &key(it)))
+            {
                 Some(found) => {
                     let found = project(found, |name| partial_item.get(name).is_some());
                     (
@@ -149,7 +153,7 @@ fn pair_by_key(
         let item_label = format!("the {noun} {}", format_brief(&expected.key));
         let position = extra
             .iter()
-            .position(|it| item::same(&expected.key, &it.key));
+            .position(|it| item::items_equal(&expected.key, &it.key));
         discrepancies.push(match position.map(|index| extra.remove(index)) {
             Some(found) => Discrepancy {
                 kind: Mismatch::Changed,
@@ -200,7 +204,7 @@ fn record_change(expected: &Value, found: &Value, item_label: &str) -> (String, 
     let change = |member: &str, image: &str| {
         let item_label = format!("the {image} of {item_label}");
         match (expected.get(member), found.get(member)) {
-            (Some(expected), Some(found)) if !item::same(expected, found) => {
+            (Some(expected), Some(found)) if !item::items_equal(expected, found) => {
                 Some(item_change(expected, found, &item_label))
             }
             (Some(_), None) => Some((item_label, "nothing".to_owned())),

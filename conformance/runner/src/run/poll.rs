@@ -251,7 +251,10 @@ impl Poll {
             .await
             .map_err(|error| Stop::Indeterminate(error.to_string()))?;
         self.elapsed_at_request_s += pause_s;
-        self.elapsed_at_request_s = session.attempt.tape.seconds("polled_s", self.elapsed_s());
+        self.elapsed_at_request_s = session
+            .attempt
+            .tape
+            .input_seconds("polled_s", self.elapsed_s());
         if self.elapsed_at_request_s > LEND_SLOT_AFTER.as_secs_f64() {
             session.slot.lend();
         }

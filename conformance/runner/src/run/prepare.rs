@@ -34,7 +34,7 @@ impl Session<'_> {
             self.label = format!("preparation of table {name}");
             let table_name = format!("{}-{name}", self.prefix);
             let answer = self
-                .table_becomes(&table_name, "ACTIVE", ACTIVE_WITHIN_S)
+                .wait_for_table_status(&table_name, "ACTIVE", ACTIVE_WITHIN_S)
                 .await?;
             for (member, pointer) in [
                 ("arn", "/Table/TableArn"),
@@ -111,7 +111,13 @@ impl Session<'_> {
     async fn wait_for_backups(&mut self, name: &str) -> Result<(), Stop> {
         let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": name }));
         // Do not wait if the target is declared not to offer this request.
-        if self.options.shared.lacks.of_request(&request).is_some() {
+        if self
+            .options
+            .shared
+            .lacks
+            .reason_not_to_send(&request)
+            .is_some()
+        {
             return Ok(());
         }
         let mut poll =

@@ -60,7 +60,7 @@ impl Session<'_> {
         expected: impl Fn(&Answer) -> bool,
     ) -> Result<Answer, Stop> {
         self.check_interrupted()?;
-        if let Some(why) = self.options.shared.lacks.of_request(request) {
+        if let Some(why) = self.options.shared.lacks.reason_not_to_send(request) {
             return Err(Stop::Unsupported(why));
         }
         if self.target.buckets().is_some_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
@@ -69,7 +69,7 @@ impl Session<'_> {
             ));
         }
         self.save_before_sending(request)?;
-        self.attempt.tape.mark(|| Event::Step(self.step()));
+        self.attempt.tape.record_event(|| Event::Step(self.step()));
         let mut quota_waited_s = 0.0;
         let mut backoff = Backoff::new(self.options.reconnect_pause / 50);
         // The failure and HTTP status of the last 5xx answer to a non-idempotent write, which may have taken effect.

@@ -18,13 +18,13 @@ impl Session<'_> {
         let within_s = self
             .quantity(step.within_s.as_ref(), TABLE_WITHIN_S)
             .await?;
-        self.table_becomes(&name, &step.becomes, within_s)
+        self.wait_for_table_status(&name, &step.becomes, within_s)
             .await
             .map(drop)
     }
 
     /// Polls until the table has `status`, and returns the last answer. The status `GONE` means that the table does not exist.
-    pub(super) async fn table_becomes(
+    pub(super) async fn wait_for_table_status(
         &mut self,
         name: &str,
         status: &str,

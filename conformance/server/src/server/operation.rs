@@ -95,7 +95,9 @@ impl OperationRequest {
             // On the real clock, a first attempt may find an export or import still in progress. On a simulated clock, one whose
             // completion time has passed must appear complete.
             let waits_for_transfers = is_virtual || since_us.is_some();
-            let (model, now_us) = scheduler.lock_for(&dependencies, waits_for_transfers).await;
+            let (model, now_us) = scheduler
+                .lock_for_request(&dependencies, waits_for_transfers)
+                .await;
             let first_attempt_us = *since_us.get_or_insert(now_us);
             // Tokio's lock is not poisoned by a panic.
             let run = move |mut model: OwnedMutexGuard<Model>,

@@ -80,7 +80,7 @@ impl Scheduler {
     ///
     /// The request must be answered at the returned clock reading (in microseconds): at any later time, another restore may be
     /// due.
-    pub(super) async fn lock_for(
+    pub(super) async fn lock_for_request(
         self: &Arc<Self>,
         request: &Dependencies<'_>,
         waits_for_transfers: bool,

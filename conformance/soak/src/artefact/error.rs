@@ -1,7 +1,7 @@
 //! The ways in which an admin operation fails.
 
 use lookback_runner::run::Answer;
-use lookback_traffic::Endless;
+use lookback_traffic::EndlessPaginationError;
 
 /// Why a backup, restore, export or table deletion failed. Errors are counted by message, so messages must not contain ids
 /// or times.
@@ -47,9 +47,11 @@ impl AdminError {
     }
 
     /// The error for a paginated read that does not end. Many pages are legal, but a repeated cursor is not.
-    pub fn endless(operation: &str, cause: Endless) -> Self {
+    pub fn endless(operation: &str, cause: EndlessPaginationError) -> Self {
         match cause {
-            Endless::Repeated => Self::Violation(format!("{operation} {cause}")),
+            EndlessPaginationError::RepeatedCursor => {
+                Self::Violation(format!("{operation} {cause}"))
+            }
             _ => Self::Inconclusive(format!("{operation} {cause}")),
         }
     }

@@ -45,7 +45,7 @@ impl AwsArgs {
     }
 
     /// The AWS options to append to a printed command that reruns this one; empty without `--aws`.
-    pub(in crate::cli) fn repeat_options(&self) -> String {
+    pub(in crate::cli) fn rerun_options(&self) -> String {
         if self.aws {
             format!("{} --aws --i-accept-costs", self.command_options())
         } else {

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use clap::{Args as _, FromArgMatches as _};
 use lookback_reference::Settings;
-use lookback_runner::check::run_in_two_lanes;
+use lookback_runner::check::run_on_two_servers;
 
 use crate::case::Case;
 use crate::cli::at::At;
@@ -41,10 +41,10 @@ pub async fn run_cases(
         std::process::exit(INTERRUPTED.into());
     });
     let mut progress = Progress::new(cases.len(), options);
-    let on_case_done = |run: &CaseRun| progress.done(run);
+    let on_case_done = |run: &CaseRun| progress.record_finished_case(run);
     let runs = if setup.embedded_server.is_some() && cases.len() > 1 {
         // The target is the embedded reference server, so start a second one and split the cases between the two.
-        run_in_two_lanes(setup.target(), model_settings, cases, options, on_case_done).await
+        run_on_two_servers(setup.target(), model_settings, cases, options, on_case_done).await
     } else {
         run_many(|| setup.target(), cases, jobs, options, on_case_done).await
     };

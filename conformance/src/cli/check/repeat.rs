@@ -33,7 +33,7 @@ pub fn command(args: &CheckArgs) -> String {
     if args.at.endpoint.is_some() && !args.aws.aws {
         option(
             "access-key",
-            args.at.repeated_access_key().map(String::as_str),
+            args.at.access_key_for_rerun().map(String::as_str),
         );
     }
     option(
@@ -68,7 +68,7 @@ pub fn command(args: &CheckArgs) -> String {
     if args.in_process {
         arguments.push("--in-process".to_owned());
     }
-    arguments.join(" ") + &args.aws.repeat_options()
+    arguments.join(" ") + &args.aws.rerun_options()
 }
 
 /// For cases loaded from the user's files, makes the rerun command pass `--case-file`, which also

@@ -43,7 +43,9 @@ pub async fn run(
 
     let (started, options) = (Instant::now(), Options::new());
     let mut progress = Progress::new(cases.len(), &options);
-    let replay = recording.replay(&cases, |run| progress.done(run)).await;
+    let replay = recording
+        .replay(&cases, |run| progress.record_finished_case(run))
+        .await;
     progress.finish();
     let replay = replay?;
     print(&replay.text);

@@ -327,7 +327,7 @@ impl ExploreArgs {
             (
                 "access-key",
                 // A key from the environment is not printed.
-                (!self.at.is_prepared).then(|| self.at.access_key.clone()),
+                (!self.at.has_environment_keys).then(|| self.at.access_key.clone()),
             ),
             ("region", Some(self.at.region.clone())),
             ("max-wait", self.max_wait.map(|it| it.to_string())),
@@ -341,7 +341,7 @@ impl ExploreArgs {
                     quote(value.as_deref().filter(|it| !it.is_empty())?)
                 ))
             });
-        format!("lookback {name}{}", String::from_iter(arguments)) + &self.aws.repeat_options()
+        format!("lookback {name}{}", String::from_iter(arguments)) + &self.aws.rerun_options()
     }
 }
 

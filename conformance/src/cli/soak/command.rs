@@ -23,7 +23,7 @@ pub fn repeat_command(args: &SoakArgs, load: &LoadSettings, contract: &Contract)
     if args.aws.aws {
         option("region", Some(args.at.region.clone()));
     } else if args.at.endpoint.is_some() {
-        option("access-key", args.at.repeated_access_key().cloned());
+        option("access-key", args.at.access_key_for_rerun().cloned());
         option("region", unless_default(&args.at.region, REGION));
     } else {
         let choices = match load.choices {
@@ -55,7 +55,7 @@ pub fn repeat_command(args: &SoakArgs, load: &LoadSettings, contract: &Contract)
     if load.faults {
         arguments.push("--faults".to_owned());
     }
-    arguments.join(" ") + &args.aws.repeat_options()
+    arguments.join(" ") + &args.aws.rerun_options()
 }
 
 /// The value of `--search-steps`, unless it is the default.

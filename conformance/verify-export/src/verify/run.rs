@@ -15,7 +15,7 @@ use crate::parts::ShardResults;
 use crate::repair::RepairFile;
 use crate::report::{Comparison, ExportRead, ExportReport, Report};
 use crate::scan::Scan;
-use crate::sides::Sides;
+use crate::sides::ComparedInputs;
 use crate::spill::Spill;
 use crate::{keys, lookup, pool};
 
@@ -26,7 +26,7 @@ const TABLE_SORT_THREADS: NonZero<usize> = NonZero::<usize>::MIN.saturating_add(
 pub struct Run<'r> {
     pub options: &'r Options,
     pub extras: &'r Extras,
-    pub sides: Sides,
+    pub sides: ComparedInputs,
     pub key: Option<KeyNames>,
     /// The invariant to check between the inputs. `None` if each is only validated on its own.
     pub relation: Option<Relation>,
@@ -55,7 +55,7 @@ impl Run<'_> {
             &self.findings,
             self.progress_bar,
         )
-        .for_comparison(sides.offset(), extras);
+        .for_comparison(sides.first_export_index(), extras);
         scan.projected = projected;
         let saved_results_folder = extras
             .parts

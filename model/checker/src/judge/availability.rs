@@ -46,7 +46,11 @@ fn unrestorable_violation(trace: &Trace, backup: &Backup) -> Option<Violation> {
 
 fn missing_system_backup_violation(trace: &Trace, missing: &MissingSystemBackup) -> Violation {
     let facts = vec![
-        call_fact(Role::Read, &missing.enabled, "reported recovery as enabled"),
+        call_fact(
+            Role::Read,
+            &missing.pitr_enabled_call,
+            "reported recovery as enabled",
+        ),
         call_fact(Role::Write, &missing.deletion, "was acknowledged"),
         call_fact(Role::Read, &missing.listing, "did not list the backup"),
     ];

@@ -12,7 +12,7 @@ use crate::witness::{artefact_fact, artefact_name, format_duration};
 
 /// The interval in which the items of a backup, restore or export may have been read.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Band<'a> {
+pub(crate) struct ReadInterval<'a> {
     /// The contract's guarantee from which the interval is derived.
     pub guarantee: &'a Promise,
     /// The first instant, in microseconds on the recorder's clock.
@@ -32,7 +32,7 @@ pub(super) fn compute_all<'a>(
     trace: &Trace,
     contract: &'a Contract,
     findings: &mut Findings,
-) -> Vec<Option<Band<'a>>> {
+) -> Vec<Option<ReadInterval<'a>>> {
     let mut read_intervals = Vec::with_capacity(trace.artefacts.len());
     for artefact in &trace.artefacts {
         let read_interval = permitted_read_interval(trace, contract, artefact);
@@ -67,7 +67,7 @@ fn permitted_read_interval<'a>(
     trace: &Trace,
     contract: &'a Contract,
     artefact: &TracedArtefact,
-) -> Result<Option<Band<'a>>, String> {
+) -> Result<Option<ReadInterval<'a>>, String> {
     let guarantee = contract.promise(&artefact.kind).ok_or_else(|| {
         format!(
             "the contract {} promises nothing for this kind",
@@ -123,7 +123,7 @@ fn permitted_read_interval<'a>(
             format_duration(hi_us.saturating_sub(trace.end_us))
         ));
     }
-    Ok(Some(Band {
+    Ok(Some(ReadInterval {
         guarantee,
         lo_us,
         hi_us,

@@ -52,7 +52,7 @@ pub(super) fn report_violations(
                 }
             } else {
                 let violation = violation(context, &mut solver, item, cause, &candidates);
-                if context.trace.may_explain(&violation) {
+                if context.trace.unknown_write_may_explain(&violation) {
                     continue;
                 }
                 violation_indices.push(findings.violations.len());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::thread;
 
 use super::CheckContext;
-use super::bands::Band;
+use super::bands::ReadInterval;
 use super::retry;
 use super::shared_instants::{Group, MemberInstants};
 use crate::contract::{Joint, Scope};
@@ -326,7 +326,7 @@ impl ItemProblem {
 pub(super) fn read_interval_of<'a>(
     context: &CheckContext<'a>,
     artefact: u32,
-) -> Option<&'a Band<'a>> {
+) -> Option<&'a ReadInterval<'a>> {
     context.read_intervals.get(artefact as usize)?.as_ref()
 }
 

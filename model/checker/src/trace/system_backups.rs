@@ -20,7 +20,7 @@ const PITR_STATUS_POINTER: &str =
 pub(crate) struct MissingSystemBackup {
     pub table: String,
     /// The call that shows that PITR was enabled.
-    pub enabled: CallSummary,
+    pub pitr_enabled_call: CallSummary,
     /// The DeleteTable call.
     pub deletion: CallSummary,
     /// A complete ListBackups, after the backup had to be listed, that does not include it.
@@ -237,7 +237,7 @@ impl Builder {
             })?;
         Some(MissingSystemBackup {
             table: table.clone(),
-            enabled: pitr_enabled.clone(),
+            pitr_enabled_call: pitr_enabled.clone(),
             deletion: deletion.call.clone(),
             listing: listing.clone(),
         })

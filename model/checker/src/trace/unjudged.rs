@@ -147,7 +147,7 @@ impl Builder {
 
 impl Trace {
     /// Whether an unknown write may explain an apparent violation.
-    pub(crate) fn may_explain(&self, violation: &Violation) -> bool {
+    pub(crate) fn unknown_write_may_explain(&self, violation: &Violation) -> bool {
         match violation.rule {
             // No write affects the timestamp of a backup, restore or export, or whether an index matches its table.
             Rule::AnchorInCall | Rule::AnchorAsAsked | Rule::IndexEntries => return false,

@@ -1,13 +1,13 @@
 //! Describes a contradiction about one item.
 //!
 //! In names and messages, an *artefact* is a backup, restore or export, its *anchor* is the point in time that it
-//! represents, and its [`Band`] is the interval in which it may read its items.
+//! represents, and its [`ReadInterval`] is the interval in which it may read its items.
 
 use super::{
     Candidate, Core, fact, format_duration, format_time, is_read, item_name, surrounding_faults,
     value_name,
 };
-use crate::judge::Band;
+use crate::judge::ReadInterval;
 use crate::register::{ABSENT, Changes as _, Effect, OPEN as UNBOUNDED_US, Op, ValueId};
 use crate::trace::{ItemChanges, OpSource, Trace, TracedItem};
 use crate::verdict::{Fact, Role, Witness};
@@ -15,7 +15,7 @@ use crate::verdict::{Fact, Role, Witness};
 /// Builds the counterexample (*witness*) from a *core*: a reduced set of operations that contradict each other.
 pub(crate) fn build_witness(
     trace: &Trace,
-    read_intervals: &[Option<Band<'_>>],
+    read_intervals: &[Option<ReadInterval<'_>>],
     item: &TracedItem,
     core: &Core,
 ) -> Witness {
@@ -98,7 +98,7 @@ struct MainRead<'a> {
 /// One sentence on what is wrong, followed by the item, times and values.
 fn summary(
     trace: &Trace,
-    read_intervals: &[Option<Band<'_>>],
+    read_intervals: &[Option<ReadInterval<'_>>],
     item: &TracedItem,
     core: &Core,
 ) -> String {
@@ -272,7 +272,7 @@ fn summary(
 /// The summary when no read shows a whole value: only conditions and `ReturnValues` contradict each other.
 fn summary_without_a_value(
     trace: &Trace,
-    read_intervals: &[Option<Band<'_>>],
+    read_intervals: &[Option<ReadInterval<'_>>],
     item: &TracedItem,
     core: &Core,
     name: &str,
@@ -325,7 +325,7 @@ fn summary_without_a_value(
 /// Describes the last operation that ended before `op`, or else the first that began after it.
 fn describe_adjacent_op<'s>(
     trace: &Trace,
-    read_intervals: &[Option<Band<'_>>],
+    read_intervals: &[Option<ReadInterval<'_>>],
     item: &TracedItem,
     op: &Op,
     others: impl Iterator<Item = &'s Candidate> + Clone,
@@ -356,7 +356,7 @@ fn describe_adjacent_op<'s>(
 /// earlier ones.
 fn main_read<'a>(
     trace: &Trace,
-    read_intervals: &[Option<Band<'_>>],
+    read_intervals: &[Option<ReadInterval<'_>>],
     item: &TracedItem,
     core: &'a [Candidate],
 ) -> Option<MainRead<'a>> {

@@ -116,7 +116,7 @@ impl Service {
     /// available immediately after its request.
     pub fn next_begun_export(&mut self) -> Option<BegunExport> {
         loop {
-            let arn = self.exports_begun.pop_front()?;
+            let arn = self.exports_awaiting_start_marker.pop_front()?;
             let Some(export) = self.export_mut(&arn) else {
                 continue;
             };
@@ -142,7 +142,7 @@ impl Service {
     /// Queues the `_started` marker if the host provides S3 buckets.
     pub(crate) fn queue_start_marker(&mut self, arn: &str) {
         if self.buckets == Buckets::Served {
-            self.exports_begun.push_back(arn.to_owned());
+            self.exports_awaiting_start_marker.push_back(arn.to_owned());
         }
     }
 

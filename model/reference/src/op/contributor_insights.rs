@@ -10,7 +10,7 @@ use lookback_protocol::wire::insights::{
 };
 
 use super::next_token::NextTokens;
-use crate::calendar::whole_milliseconds;
+use crate::calendar::truncate_to_milliseconds;
 use crate::service::{Call, Service};
 use crate::table::{GlobalIndex, Insights, Status, Table, Transition};
 use crate::tenant::table_name;
@@ -72,7 +72,7 @@ pub(crate) fn update(
                 after,
             },
             mode,
-            updated_us: whole_milliseconds(call.now_us),
+            updated_us: truncate_to_milliseconds(call.now_us),
         };
         table.insights.insert(input.index_name.clone(), insights);
         service.schedule(ends_us);

@@ -91,7 +91,7 @@ impl Cursor {
     }
 
     /// The index entry's key (index key, then table key), or `None` if a table is being read.
-    pub fn entry(&self) -> Option<&EntryKey> {
+    pub fn index_entry_key(&self) -> Option<&EntryKey> {
         match &self.position {
             CursorKey::Table(_) => None,
             CursorKey::Index(entry) => Some(entry),

@@ -46,7 +46,7 @@ pub(crate) fn delete_item(
         target.commit(service, &key, None);
     }
     let attributes = options
-        .returned
+        .return_values
         .of_replaced(existing.as_deref())
         .map(AnswerItem::from);
     Ok(DeleteItemOutput {

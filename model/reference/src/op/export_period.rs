@@ -4,7 +4,7 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::{DAY_US, SECOND_US};
 use lookback_protocol::wire::export::ExportTableToPointInTimeInput;
 
-use crate::calendar::{iso_8601_millis, whole_milliseconds, whole_seconds};
+use crate::calendar::{iso_8601_millis, truncate_to_milliseconds, truncate_to_seconds};
 use crate::export::Changes;
 use crate::table::Window;
 
@@ -74,10 +74,10 @@ pub(super) fn export_scope(
         return invalid("ExportTime should not be provided when Export Type is Incremental Export");
     }
     Ok(ExportScope::Changes(Period {
-        from_us: whole_milliseconds(from.0),
+        from_us: truncate_to_milliseconds(from.0),
         to_us: specification
             .export_to_time
-            .map(|to| whole_milliseconds(to.0)),
+            .map(|to| truncate_to_milliseconds(to.0)),
         includes_old_images: specification.export_view_type.as_deref() != Some("NEW_IMAGE"),
     }))
 }
@@ -91,9 +91,9 @@ impl Period {
         table_created_us: i64,
     ) -> Result<ValidatedPeriod, ServiceError> {
         let from_us = self.from_us;
-        let to_us = self.to_us.unwrap_or(whole_milliseconds(now_us));
+        let to_us = self.to_us.unwrap_or(truncate_to_milliseconds(now_us));
         // EarliestRestorableDateTime must be accepted. It is truncated to seconds, so it can precede the creation time.
-        if from_us < whole_seconds(table_created_us) {
+        if from_us < truncate_to_seconds(table_created_us) {
             return Err(invalid_time(format!(
                 "Incremental export period from time cannot be less than the table creation time : {}",
                 iso_8601_millis(table_created_us)

@@ -10,7 +10,7 @@ use super::export_period::{ExportScope, export_scope};
 use super::item_call::values_from_wire;
 use super::resource_by_arn::TableReference;
 use super::restore_table_to_point_in_time::recovery_disabled_error;
-use crate::calendar::{whole_milliseconds, whole_seconds};
+use crate::calendar::{truncate_to_milliseconds, truncate_to_seconds};
 use crate::client_tokens::TokenLookup;
 use crate::export::{
     Content, Export, Filter, Stage, export_arn, missing_kms_key_failure, reject_empty_filter,
@@ -67,13 +67,13 @@ pub(crate) fn export_table_to_point_in_time(
     };
 
     let serial = service.next_serial();
-    let request_time_us = whole_milliseconds(call.now_us);
+    let request_time_us = truncate_to_milliseconds(call.now_us);
     let (content, export_time_us, started_us) = match (scope, validated_period) {
         (ExportScope::Changes(_), Some(validated_period)) => {
             let includes_unchanged = service.choices.exports_unchanged_items(serial);
             let changes =
                 validated_period.into_changes(&window, call.now_us, includes_unchanged)?;
-            let started_us = whole_seconds(call.now_us);
+            let started_us = truncate_to_seconds(call.now_us);
             (Content::Changes(changes), started_us, started_us)
         }
         (ExportScope::Instant(instant_us), _) => {
@@ -209,7 +209,7 @@ fn validate_export_time(
     allows_recent_time: bool,
 ) -> Result<i64, ServiceError> {
     let invalid = |text: &str| ServiceError::new(ErrorCode::InvalidExportTimeException, text);
-    let requested_us = whole_milliseconds(requested_us);
+    let requested_us = truncate_to_milliseconds(requested_us);
     if !(window.earliest_us(now_us)..=now_us).contains(&requested_us) {
         return Err(invalid("Export Time is invalid"));
     }

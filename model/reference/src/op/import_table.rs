@@ -4,7 +4,7 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::import::{ImportTableInput, ImportTableOutput};
 
 use crate::arn::table_arn;
-use crate::calendar::whole_milliseconds;
+use crate::calendar::truncate_to_milliseconds;
 use crate::client_tokens::TokenLookup;
 use crate::ids::table_id;
 use crate::import::{Import, Stage, create_table_input};
@@ -74,7 +74,7 @@ pub(crate) fn import_table(
     let serial = service.next_serial();
     let times = service.choices.import_times(serial);
     let seed = service.choices.seed;
-    let started_us = whole_milliseconds(call.now_us);
+    let started_us = truncate_to_milliseconds(call.now_us);
     let table_arn = table_arn(call.caller, &name);
     let mut request = input.clone();
     let source = &mut request.s3_bucket_source;

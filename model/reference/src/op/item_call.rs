@@ -211,7 +211,7 @@ pub(super) fn condition<'a>(
 /// The validated options of PutItem and DeleteItem.
 pub(super) struct PutOrDeleteOptions {
     /// The ReturnValues parameter.
-    pub returned: ReturnValues,
+    pub return_values: ReturnValues,
     /// The legacy Expected parameter.
     expected: LegacyWrite,
     values: Option<BTreeMap<String, AttributeValue>>,
@@ -244,11 +244,11 @@ impl PutOrDeleteOptions {
             ..WriteParameters::default()
         };
         let expected = legacy.read(None, parameters.condition)?;
-        let returned = return_values(parameters.return_values);
-        returned.check_put_or_delete()?;
+        let return_values = return_values(parameters.return_values);
+        return_values.check_put_or_delete()?;
         let values = validate_write_values(names, parameters.values)?;
         let options = Self {
-            returned,
+            return_values,
             expected,
             values,
         };

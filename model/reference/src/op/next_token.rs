@@ -3,7 +3,7 @@
 
 use lookback_protocol::error::ServiceError;
 
-use crate::draw::seeded_hash;
+use crate::seeded_random::seeded_hash;
 
 /// Tokens are at least this long, in characters: two for each byte (VALIDATION-025).
 const TOKEN_CHARS_MIN: usize = 112;

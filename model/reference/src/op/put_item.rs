@@ -41,7 +41,7 @@ pub(crate) fn put_item(
     target.check_size_with_local_indexes(&item, TOO_LARGE)?;
     // Skip the lookup when nothing depends on the previous item.
     let existing = if condition.is_some()
-        || options.returned != ReturnValues::None
+        || options.return_values != ReturnValues::None
         || requested_metrics.needs_previous_item()
     {
         target.get(service, &key)
@@ -56,7 +56,7 @@ pub(crate) fn put_item(
     let item = Arc::new(put::apply(existing.as_deref(), item, guard)?);
     target.commit(service, &key, Some(Arc::clone(&item)));
     let attributes = options
-        .returned
+        .return_values
         .of_replaced(existing.as_deref())
         .map(AnswerItem::from);
     Ok(PutItemOutput {

@@ -180,7 +180,7 @@ pub(super) fn items_in_range<'s>(
 > {
     if let Some(index) = source.index {
         let entries = store.index(&index.name).ok_or_else(internal_error)?;
-        let after = cursor.and_then(Cursor::entry);
+        let after = cursor.and_then(Cursor::index_entry_key);
         return Ok(entries.range(&range, after, forward));
     }
     let range = match (cursor, forward) {

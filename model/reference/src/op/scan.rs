@@ -14,7 +14,7 @@ use super::cursor::Cursor;
 use super::item_call::{reject_unused_placeholders, values_from_wire};
 use super::page::{CapacityOptions, Filtering, FilteringInput, Page, Selection, Source, read_page};
 use super::query::items_in_range;
-use crate::draw::seeded_hash;
+use crate::seeded_random::seeded_hash;
 use crate::service::{Call, Service};
 use crate::table::Billing;
 use crate::tenant::table_name;

@@ -103,12 +103,12 @@ pub(crate) fn update_table(
     });
     table.redefine(definition);
     table.warm = warm_throughput;
-    table.updated_us = if updates.is_empty() {
+    table.updating_until_us = if updates.is_empty() {
         updated_us
     } else {
         index_active_us.max(updated_us)
     };
-    let due_us = table.updated_us;
+    let due_us = table.updating_until_us;
     service.schedule(due_us);
     if input.warm_throughput.is_some() {
         service.schedule(warm_times.warm_us);

@@ -11,7 +11,7 @@
 use lookback_protocol::time::{MILLISECOND_US, MINUTE_US};
 
 use crate::choices::{ChoiceKind, Choices, Mode};
-use crate::draw::seeded_hash;
+use crate::seeded_random::seeded_hash;
 use crate::service::{Call, Service};
 use crate::storage::Snapshot;
 
@@ -25,7 +25,7 @@ pub(crate) fn backup_snapshot(service: &Service, call: &Call<'_>, serial: u64) -
         0 => Snapshot::Before {
             first_excluded: service.position(),
         },
-        tolerance_us => Snapshot::Spread {
+        tolerance_us => Snapshot::Fuzzy {
             requested_us: call.now_us,
             tolerance_us,
             seed: seeded_hash(service.choices.seed, &serial.to_le_bytes()),

@@ -15,7 +15,7 @@ use lookback_protocol::time::{DAY_US, MILLISECOND_US};
 
 use super::survival::{add_backup, remove_backup};
 use crate::backup::{Backup, BackupKind, SourceTable};
-use crate::calendar::{iso_8601_shortest, whole_milliseconds};
+use crate::calendar::{iso_8601_shortest, truncate_to_milliseconds};
 use crate::catch_up::pop_due;
 use crate::storage::{ItemTotals, Pin, Storage};
 use crate::table::{Deletion, Table};
@@ -56,7 +56,7 @@ pub(crate) fn take_due_system_backups(
 }
 
 fn system_backup(table: &Table, deletion: Deletion, totals: ItemTotals) -> Backup {
-    let created_us = whole_milliseconds(deletion.requested_us);
+    let created_us = truncate_to_milliseconds(deletion.requested_us);
     let mut source = SourceTable::capture(table, Arc::clone(&table.definition), totals);
     source.features_recorded = false;
     Backup {

@@ -2,7 +2,7 @@
 
 use lookback_protocol::time::{DAY_US, SECOND_US};
 
-use crate::calendar::whole_milliseconds;
+use crate::calendar::truncate_to_milliseconds;
 use crate::storage::{Position, Snapshot};
 
 /// The default and longest recovery period, in days (PITR-CFG-009).
@@ -77,7 +77,8 @@ impl Window {
     /// PITR-RESTORE-024).
     pub fn earliest_us(&self, now_us: i64) -> i64 {
         let kept_us = self.length_us_max.min(self.period_days * DAY_US);
-        self.since_us.max(whole_milliseconds(now_us - kept_us))
+        self.since_us
+            .max(truncate_to_milliseconds(now_us - kept_us))
     }
 
     /// The instant that a restore actually reads, which is never before recovery was enabled.
@@ -102,7 +103,7 @@ impl Window {
     /// LatestRestorableDateTime, in whole milliseconds: the current time minus the lag, but not before the window's
     /// start.
     pub fn latest_us(&self, now_us: i64) -> i64 {
-        whole_milliseconds(self.latest_untruncated_us(now_us))
+        truncate_to_milliseconds(self.latest_untruncated_us(now_us))
     }
 
     /// [`Self::latest_us`] without truncation.

@@ -149,7 +149,7 @@ fn operations_on_a_deleting_table_match_the_oracle() {
         actions.iter().map(step).collect()
     };
     let (drop, backup) = (Action::Drop { table: 0 }, Action::Backup { table: 0 });
-    let replace_from_backup = Action::Rebirth { backup: 0 };
+    let replace_from_backup = Action::ReplaceTableFromBackup { backup: 0 };
     for program in [
         steps(&[drop.clone(), drop.clone()]),
         steps(&[drop.clone(), backup.clone(), replace_from_backup.clone()]),

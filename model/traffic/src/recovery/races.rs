@@ -106,7 +106,7 @@ pub enum Action {
         into_original: bool,
     },
     /// Deletes the table of a backup, waits until it is gone, and restores it under its own name.
-    Rebirth {
+    ReplaceTableFromBackup {
         backup: usize,
     },
 }
@@ -196,7 +196,7 @@ fn action() -> impl Strategy<Value = Action> {
         3 => (0..16_usize, prop::bool::weighted(0.2)).prop_map(|(backup, into_original)| {
             Action::RestoreBackup { backup, into_original }
         }),
-        1 => (0..16_usize).prop_map(|backup| Action::Rebirth { backup }),
+        1 => (0..16_usize).prop_map(|backup| Action::ReplaceTableFromBackup { backup }),
     ]
 }
 

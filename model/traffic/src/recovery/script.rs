@@ -30,7 +30,7 @@ pub struct Origin {
     /// The id of the contract clause that justifies the expectation.
     pub clause: &'static str,
     /// Whether the step is needed to recover items, so that its failure means that the data cannot be recovered.
-    pub returns_items: bool,
+    pub is_needed_for_recovery: bool,
     /// Whether the step compares recovered items with the expected ones.
     pub compares_items: bool,
     /// Whether an empty result may be correct.
@@ -185,14 +185,14 @@ impl Writer<'_> {
     /// Like [`Self::set_origin`], for steps that are needed to recover items.
     fn set_recovery_origin(&mut self, subject: &str, clause: &'static str) {
         self.set_origin(subject, clause);
-        self.origin.returns_items = true;
+        self.origin.is_needed_for_recovery = true;
     }
 
     /// Appends a case step with the current origin.
     fn push(&mut self, step: Value) {
         // A case step lists its expected items under `are`, or those of an incremental export under `changes`.
         let compares_items =
-            self.origin.returns_items && step.get("are").or(step.get("changes")).is_some();
+            self.origin.is_needed_for_recovery && step.get("are").or(step.get("changes")).is_some();
         self.script.origins.push(Origin {
             compares_items,
             ..self.origin.clone()

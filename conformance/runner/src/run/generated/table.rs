@@ -102,7 +102,7 @@ impl Session<'_> {
             .filter(|index| expected.includes(index) && !self.omitted_indexes.includes(index))
             .collect();
         if matches!(expected, Indexes::Listed) {
-            let answer = self.table_becomes(table, "ACTIVE", 0.0).await?;
+            let answer = self.wait_for_table_status(table, "ACTIVE", 0.0).await?;
             let lists = [
                 "/Table/GlobalSecondaryIndexes",
                 "/Table/LocalSecondaryIndexes",

@@ -67,7 +67,7 @@ impl<'a> ChangeBuilder<'a> {
 
 impl Store {
     /// Reads one page of the changes between two snapshots, paged like [`Store::page_at`]. Neither snapshot may be
-    /// [`Snapshot::Spread`].
+    /// [`Snapshot::Fuzzy`].
     pub fn changes_page<'a>(
         &'a self,
         (from, to): (&Snapshot, &Snapshot),

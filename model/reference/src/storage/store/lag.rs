@@ -1,6 +1,6 @@
 //! The delay of an asynchronous effect, such as a TTL deletion or a global index update.
 
-use crate::draw::seeded_in_range;
+use crate::seeded_random::seeded_in_range;
 
 /// A range of delays and the seed that picks from it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -16,7 +16,7 @@ pub(crate) struct Retention {
     position_pins: BTreeMap<u64, u32>,
     /// Pin counts of time-based snapshots, by instant. Each protects `tolerance_us` on both sides.
     instant_pins: BTreeMap<i64, u32>,
-    /// The largest `tolerance_us` of any [`Snapshot::Spread`] pinned so far: how far from its instant it reads a key.
+    /// The largest `tolerance_us` of any [`Snapshot::Fuzzy`] pinned so far: how far from its instant it reads a key.
     tolerance_us: i64,
     /// Pin counts of periods, by first and last instant.
     period_pins: BTreeMap<(i64, i64), u32>,
@@ -78,7 +78,7 @@ impl Retention {
                     .or_default() += 1;
             }
             Snapshot::At { instant_us } => *self.instant_pins.entry(instant_us).or_default() += 1,
-            Snapshot::Spread {
+            Snapshot::Fuzzy {
                 requested_us,
                 tolerance_us,
                 ..
@@ -96,9 +96,7 @@ impl Retention {
                 decrement(&mut self.position_pins, first_excluded.sequence)
             }
             Snapshot::At { instant_us } => decrement(&mut self.instant_pins, instant_us),
-            Snapshot::Spread { requested_us, .. } => {
-                decrement(&mut self.instant_pins, requested_us)
-            }
+            Snapshot::Fuzzy { requested_us, .. } => decrement(&mut self.instant_pins, requested_us),
         }
     }
 

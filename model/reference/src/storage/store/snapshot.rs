@@ -3,7 +3,7 @@
 use lookback_protocol::key::Key;
 
 use super::chain::Position;
-use crate::draw::seeded_in_range;
+use crate::seeded_random::seeded_in_range;
 
 /// Selects one version of each key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub(crate) enum Snapshot {
     },
     /// A fuzzy snapshot: each key is read at its own instant within `tolerance_us` of the request, without causal
     /// consistency (CONSISTENCY-001, CONSISTENCY-003).
-    Spread {
+    Fuzzy {
         /// The instant of the request.
         requested_us: i64,
         /// How far from the request a key may be read, in either direction.
@@ -36,7 +36,7 @@ impl Snapshot {
         match *self {
             Self::Before { first_excluded } => first_excluded,
             Self::At { instant_us } => Position::end_of(instant_us),
-            Self::Spread {
+            Self::Fuzzy {
                 requested_us,
                 tolerance_us,
                 seed,
@@ -52,7 +52,7 @@ impl Snapshot {
         match *self {
             Self::Before { first_excluded } => (first_excluded, first_excluded),
             Self::At { instant_us } => (Position::end_of(instant_us), Position::end_of(instant_us)),
-            Self::Spread {
+            Self::Fuzzy {
                 requested_us,
                 tolerance_us,
                 ..

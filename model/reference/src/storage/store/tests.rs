@@ -226,7 +226,7 @@ fn a_deleted_key_leaves_nothing_behind() {
 #[test]
 fn a_fuzzy_snapshot_keeps_every_version_in_its_read_interval() {
     let mut fixture = StoreWithClock::default();
-    let snapshot = Snapshot::Spread {
+    let snapshot = Snapshot::Fuzzy {
         requested_us: 100,
         tolerance_us: 10,
         seed: 1,

@@ -293,7 +293,7 @@ impl Run {
                 backup,
                 into_original,
             } => self.restore_backup(*backup, *into_original),
-            Action::Rebirth { backup } => self.replace_table_from_backup(*backup),
+            Action::ReplaceTableFromBackup { backup } => self.replace_table_from_backup(*backup),
             other => panic!("the oracle does not support {other:?}"),
         }
     }

@@ -67,7 +67,7 @@ impl Writer<'_> {
         self.expect_items(table, json!({ "indexes": "listed" }))?;
         let definition = &self.state.tables.get(&table)?.definition;
         if definition.indexes.is_some() {
-            self.origin.returns_items = false;
+            self.origin.is_needed_for_recovery = false;
             self.origin.clause = index_clause;
             let body = json!({ "Table": self.indexes_pattern(table, None)? });
             self.push(json!({ "call": "DescribeTable", "in": { "TableName": self.name_of_table(table)? }, "expect": { "body": body } }));

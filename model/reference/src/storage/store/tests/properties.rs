@@ -6,7 +6,7 @@ use lookback_protocol::time::{DAY_US, HOUR_US};
 use super::*;
 use crate::table::PointInTimeRecovery;
 
-/// How far from its request time a [`Snapshot::Spread`] may read a key.
+/// How far from its request time a [`Snapshot::Fuzzy`] may read a key.
 const TOLERANCE_US: i64 = 2 * HOUR_US;
 const KEY_COUNT: u8 = 5;
 
@@ -187,7 +187,7 @@ fn run(
                 };
                 fixture.pin(Snapshot::Before { first_excluded });
             }
-            7 => fixture.pin(Snapshot::Spread {
+            7 => fixture.pin(Snapshot::Fuzzy {
                 requested_us: now_us,
                 tolerance_us: TOLERANCE_US,
                 seed: number as u64,

@@ -20,7 +20,7 @@ const GENERATED_COST: usize = 35;
 ///
 /// # Errors
 /// A server does not start, or stops answering.
-pub async fn run_in_two_lanes(
+pub async fn run_on_two_servers(
     first_server: Arc<dyn Target>,
     settings: Settings,
     cases: &[&Case],
