@@ -83,7 +83,7 @@ pub(super) mod tests {
 
     #[test]
     fn the_repeat_command_keeps_a_wait_that_is_the_default_only_without_aws() {
-        let args = parse("--aws --max-wait 120");
+        let args = parse("--aws --region us-east-1 --max-wait 120");
         let load = LoadSettings {
             seed: 7,
             clients: args.clients,
