@@ -3,9 +3,8 @@
 //! To add one, add a line to the table and `plan.has(Bug::...)` at the faulty code. The checker or the liveness phase
 //! (the fault-free end of a run) must catch each bug, and must find nothing when all are off.
 //!
-//! In the table, to *seal* a log up to a time is to guarantee that all its future records are later. An *incarnation* is
-//! one of several tables that had the same name. The *archive* is the object store's copy of each partition's snapshots and
-//! change log; the log is uploaded in *segments*. A *map* is a router's cached list of a table's partitions.
+//! An *incarnation* is one of several tables that had the same name. The *archive* is the object store's copy of each
+//! partition's snapshots and change log; the log is uploaded in *segments*.
 
 use serde::{Deserialize, Serialize};
 
@@ -42,71 +41,71 @@ macro_rules! bugs {
 }
 
 bugs! {
-    /// A backup holds nothing of the last second before its time.
+    /// A backup omits the writes of the last second before its point in time.
     BackupWithoutTheLastSecond "backup-without-the-last-second" "swarm+hybrid";
-    /// A backup holds everything up to when it is built.
+    /// A backup includes all writes up to when it is built, instead of up to its request.
     BackupOfTheBuildTime "backup-of-the-build-time" "stalled";
-    /// A backup does not wait for the log up to its time.
+    /// A backup is built without waiting until the log is complete up to the backup's time.
     BackupOfAnUnsealedLog "backup-of-an-unsealed-log" "stalled";
     /// A backup holds an earlier table of the same name.
     BackupOfAnotherIncarnation "backup-of-another-incarnation" "recreated";
     /// A restore loses deletions: deleted items are back.
     DeletionsLostAtRestore "deletions-lost-at-restore" "swarm";
-    /// A restore reads the last snapshot and no log.
+    /// A restore reads the last snapshot but does not replay the log.
     RestoreWithoutTheLog "restore-without-the-log" "swarm";
-    /// A restore to a point in time reads the whole log.
+    /// A point-in-time restore replays the whole log instead of stopping at the restore time.
     RestoreToTheEnd "restore-to-the-end" "swarm";
     /// A restore skips the last record of each segment.
     LastRecordOfASegmentSkipped "last-record-of-a-segment-skipped" "swarm";
     /// The last record of a segment never reaches the archive.
     SegmentCutShort "segment-cut-short" "swarm";
-    /// An old, shorter version of a segment replaces the longer one.
+    /// An older, shorter upload of a log segment overwrites the longer one.
     SegmentReplaced "segment-replaced" "swarm";
-    /// The SYSTEM backup is built from the archive as it is, without the last writes.
+    /// The SYSTEM backup is built without waiting for the table's last writes to be archived.
     SystemBackupWithoutTheLastWrites "system-backup-without-the-last-writes" "recreated";
-    /// A transaction takes effect only at the partition that decides.
+    /// A transaction is applied only on the partition that records its commit decision.
     TransactionHalfApplied "transaction-half-applied" "contended";
-    /// The token of a transaction is ignored.
+    /// The ClientRequestToken of a transaction is ignored.
     TokenForgotten "token-forgotten" "contended";
-    /// A write without an answer is sent again.
+    /// A write that got no response is retried, so it may be applied twice.
     WriteSentTwice "write-sent-twice" "swarm";
-    /// A strong read is answered by any replica.
+    /// A strongly consistent read is answered by any replica.
     StaleStrongRead "stale-strong-read" "swarm";
-    /// A node answers before its disk is safe.
+    /// A node answers without syncing its disk.
     NoSync "no-sync" "swarm";
-    /// A restore to an instant holds the whole second that it lies in.
+    /// A point-in-time restore includes all writes up to the end of the requested second.
     RestoreOfTheWholeSecond "restore-of-the-whole-second" "swarm+hybrid";
-    /// A restore to an instant holds nothing of the second that it lies in.
+    /// A point-in-time restore omits all writes since the start of the requested second.
     RestoreWithoutItsSecond "restore-without-its-second" "swarm+hybrid";
-    /// A restore to a time reads an earlier table of the same name.
+    /// A point-in-time restore reads an earlier table of the same name.
     RestoreOfAnotherIncarnation "restore-of-another-incarnation" "busy";
-    /// A restore reads one of the two partitions that another was split into.
+    /// A restore reads only one of the two partitions that resulted from a split.
     RestoreMissesAChild "restore-misses-a-child" "busy";
-    /// A restore leaves out what a partition took over from its parent at a split.
+    /// A restore omits the items that a partition inherited from its parent in a split.
     RestoreWithoutTheParent "restore-without-the-parent" "busy";
-    /// A restore from a backup reads the table that the backup is of.
+    /// A restore from a backup reads the live source table instead of the backup.
     RestoreReadsTheSource "restore-reads-the-source" "stalled";
-    /// A restored table is ACTIVE before its items are there.
+    /// A restored table is ACTIVE before its items are loaded.
     ActiveBeforeItsItems "active-before-its-items" "swarm";
-    /// A restored table has the partitions of its source.
+    /// A restored table shares the partitions of its source table instead of getting a copy.
     TableSharesItsSource "table-shares-its-source" "swarm";
-    /// The time of a backup is taken from the one clock that is far ahead.
+    /// The time of a backup is taken from a clock that is far ahead.
     MarkerOfAFastClock "marker-of-a-fast-clock" "swarm";
-    /// Point-in-time recovery that was off for a while reaches back to the time before.
+    /// When point-in-time recovery is enabled, its window starts at the table's creation instead of at that moment.
     WindowNotReset "window-not-reset" "busy";
-    /// A new leader takes segments for archived that the last one had not archived.
+    /// A new leader marks its first segment as archived without uploading it.
     SegmentSkippedAfterFailover "segment-skipped-after-failover" "swarm";
-    /// A leader that takes over a log archives its first segment twice, the second time as the records that follow.
+    /// A new leader archives the records of its first segment twice, the second time under the following record numbers.
     SegmentArchivedTwice "segment-archived-twice" "swarm";
     /// Segments of the log are deleted once a snapshot covers them, though the recovery window needs them.
     SegmentsCollectedTooEarly "segments-collected-too-early" "busy";
     /// The archive of a deleted table is deleted before its SYSTEM backup is built.
     ArchiveForgottenTooEarly "archive-forgotten-too-early" "busy";
-    /// A replaced leader still archives its snapshot, under the number of a record that the new leader has written since.
+    /// A replaced leader still archives its snapshot, labelled with the number of a record that the new leader wrote later.
     SnapshotOfAStaleLeader "snapshot-of-a-stale-leader" "deposed";
-    /// A leader archives a snapshot under the number of the newest record, though it was taken before that record.
+    /// A leader labels a snapshot with the number of the newest record, though the snapshot was taken before that record.
     SnapshotOlderThanItsName "snapshot-older-than-its-name" "busy";
-    /// A restore begins with the newest snapshot, even when that is later than its time.
+    /// A restore starts from the newest snapshot, even if that is later than the restore time.
     NewestSnapshotTaken "newest-snapshot-taken" "swarm";
     /// A snapshot holds only the changes since the last one, and is read as if it held everything.
     SnapshotOfTheChanges "snapshot-of-the-changes" "busy";
@@ -116,9 +115,9 @@ bugs! {
     LastSegmentNotRead "last-segment-not-read" "busy";
     /// A split loses the first item of the upper half.
     SplitLosesTheBoundary "split-loses-the-boundary" "busy";
-    /// After a split, the log of a new partition begins at 1 again.
+    /// After a split, the record numbers of a new partition restart at 1.
     ChildLogBeginsAnew "child-log-begins-anew" "busy";
-    /// A partition that was split still answers clients with an old map.
+    /// A partition that was split still serves requests that were routed by a stale partition map.
     OldMapServes "old-map-serves" "splitting";
     /// An item that was written again before its expiry is still deleted.
     ExpiryIgnoresALaterPut "expiry-ignores-a-later-put" "expiring";
@@ -126,11 +125,11 @@ bugs! {
     ExpiresTooEarly "expires-too-early" "expiring";
     /// Expiry deletions are not in the log: a restore brings the items back.
     ExpiryNotLogged "expiry-not-logged" "expiring";
-    /// A write does not wait for the transaction that holds its item.
+    /// A write does not wait for the transaction that has locked its item.
     WriteThroughALock "write-through-a-lock" "contended";
-    /// A strong read does not wait for the transaction that holds its item.
+    /// A strongly consistent read does not wait for the transaction that has locked its item.
     ReadThroughALock "read-through-a-lock" "crossing";
-    /// The log is sealed up to a time while a transaction with an earlier time still holds items.
+    /// The log is declared complete up to a time while a transaction with an earlier timestamp still holds locks.
     SealThroughALock "seal-through-a-lock" "crossing";
     /// A transaction that failed keeps its items locked.
     LockKeptForEver "lock-kept-for-ever" "contended";
@@ -140,19 +139,19 @@ bugs! {
     CommittedWithoutAll "committed-without-all" "contended";
     /// A batch is acknowledged although some of its writes failed.
     BatchTakenForDone "batch-taken-for-done" "swarm";
-    /// A put without an answer is acknowledged.
+    /// A put is acknowledged although its partition did not respond.
     SilenceTakenForYes "silence-taken-for-yes" "swarm";
     /// A scan skips the first item of each partition except the first.
     ScanSkipsTheFirst "scan-skips-the-first" "swarm";
-    /// A strong scan is answered by any replica.
+    /// A strongly consistent scan is answered by any replica.
     ScanNotStrong "scan-not-strong" "swarm";
-    /// A condition is evaluated before the write has its place in the log.
+    /// A write's condition is evaluated before the write is ordered in the log, so it may see a stale item.
     ConditionBeforeTheLog "condition-before-the-log" "busy";
-    /// An update is computed before it has its place in the log.
+    /// An update's result is computed before the update is ordered in the log, so it may use a stale item.
     UpdateBeforeTheLog "update-before-the-log" "swarm";
-    /// A log that was torn by a crash is accepted as whole.
+    /// A log record that was only partly written before a crash is accepted as complete.
     TornRecordAccepted "torn-record-accepted" "swarm";
-    /// An export of a time holds the items of the moment when it is written.
+    /// An export holds the items as of when it is written, instead of as of the requested time.
     ExportOfTheBuildTime "export-of-the-build-time" "stalled";
     /// An export does not list the files of all partitions.
     ExportMissesFiles "export-misses-files" "exporting+hybrid";
@@ -162,9 +161,9 @@ bugs! {
     ChangesBeforeTheLastSecond "changes-before-the-last-second" "exporting+hybrid";
     /// An incremental export holds the whole second of its end time, and the next export holds it again.
     ChangesWithTheBoundarySecond "changes-with-the-boundary-second" "exporting+hybrid";
-    /// An incremental export shows the images of a second after its start time as the old ones.
+    /// An incremental export reads its old images one second after its start time.
     ChangesWithALaterOldImage "changes-with-a-later-old-image" "exporting+hybrid";
-    /// An incremental export is joined from two halves: a key that changed in both occurs twice.
+    /// An incremental export is built from two halves of its period, so a key that changed in both occurs twice.
     ChangesOfAKeyTwice "changes-of-a-key-twice" "exporting+hybrid";
     /// An incremental export holds items that were put and deleted within its period.
     ChangesKeepWhatWasDeleted "changes-keep-what-was-deleted" "exporting+hybrid";
@@ -172,9 +171,9 @@ bugs! {
     ChangesForgetDeletions "changes-forget-deletions" "exporting+hybrid";
     /// A node whose disk lost synced data votes as if nothing had happened.
     LossForgiven "loss-forgiven" "lying";
-    /// A torn upload is not noticed.
+    /// A truncated upload to the object store is not detected.
     TornUploadAccepted "torn-upload-accepted" "torn";
-    /// A deletion is answered while partitions still take writes.
+    /// DeleteTable returns while the table's partitions still accept writes.
     DeletionAnsweredEarly "deletion-answered-early" "swarm";
 }
 

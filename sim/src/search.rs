@@ -49,7 +49,7 @@ impl fmt::Display for SearchResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (before, after) = (self.small.before.steps, self.small.after.steps);
         writeln!(f, "seed {}: {}", self.seed, self.told)?;
-        writeln!(f, "{after} of {before} steps show the same:")?;
+        writeln!(f, "{after} of {before} steps reproduce it:")?;
         if let Steps::Listed(step_list) = &self.small.plan.steps {
             for step in &step_list.steps {
                 // Serialising a step cannot fail.

@@ -87,7 +87,7 @@ pub fn shrink(
     let mut reproduces =
         |plan: &Plan| Finding::all(&run_on(system, plan, RunOptions::default())).contains(finding);
     shrink_by(plan, &mut reproduces, budget)
-        .ok_or_else(|| format!("with its steps listed the run has no {finding} any more"))
+        .ok_or_else(|| format!("replaying the listed steps does not reproduce {finding}"))
 }
 
 /// An equivalent plan that lists its steps explicitly.

@@ -1,8 +1,6 @@
 //! Coverage counters ("sometimes" assertions) for rare situations that a large *campaign* (a run of many seeds) must reach.
 //!
-//! The descriptions in the table below are also data: [`Sometimes::about`] returns them. In them, a *cut* is the point in
-//! time that a backup or a restore captures, a *group* is a Raft group, and a *segment* is an archived piece of a
-//! partition's log. To *seal* a log up to a time is to guarantee that all its future records are later.
+//! The descriptions in the table below are also data: [`Sometimes::about`] returns them.
 //!
 //! To add a situation, add a line to the table and count it where it happens. A campaign sums the counts of its runs.
 
@@ -43,49 +41,49 @@ coverage_points! {
     Sometimes:
     /// A backup or an export is being built while a partition of its table is being split.
     BackupDuringASplit "backup-during-a-split";
-    /// A restore reads or loads its items when the leader of a group is lost.
+    /// The leader of a Raft group crashes while a restore reads or loads its items.
     RestoreDuringLeaderLoss "restore-during-leader-loss";
-    /// A backup or an export is being built when the leader of a group is lost.
+    /// The leader of a Raft group crashes while a backup or an export is being built.
     BackupDuringLeaderLoss "backup-during-leader-loss";
-    /// A partition is being split when the leader of a group is lost.
+    /// The leader of a Raft group crashes while a partition is being split.
     SplitDuringLeaderLoss "split-during-leader-loss";
-    /// Of two writes within the clocks' uncertainty of a cut one is in and one is out.
+    /// Of two writes within the clock skew of a backup's or restore's time, one is included and the other is not.
     OneInOneOut "one-in-one-out";
     /// Items expire while a restore reads the log of their partition.
     ExpiryDuringARestore "expiry-during-a-restore";
     /// A restore to a time before a split reads a partition that has been split since.
     RestoreBeforeASplit "restore-before-a-split";
-    /// A restore begins with the last state of a partition's parent.
+    /// A restore starts from the final state of the partition that was split to create the current one.
     RestoreAcrossASplit "restore-across-a-split";
-    /// A restore begins with a snapshot and goes on with the log.
+    /// A restore starts from a snapshot and then replays the log.
     SnapshotThenLog "snapshot-then-log";
-    /// A restore finds a record in two segments.
+    /// A restore finds the same record in two archived log segments.
     RecordInTwoSegments "record-in-two-segments";
-    /// Work of the control plane is started again, by the same node or another one.
+    /// An unfinished control plane job is restarted, by the same node or another one.
     WorkBegunAgain "work-begun-again";
-    /// A client meets a transaction of another one, and finds that it has taken effect.
+    /// A request runs into a transaction's lock, and finds that the transaction has committed.
     MetTransactionTookEffect "met-transaction-took-effect";
-    /// A client meets a transaction of another one, and ends it before its coordinator decides.
+    /// A request runs into a transaction's lock, and aborts the transaction before its coordinator decides.
     MetTransactionEnded "met-transaction-ended";
-    /// A token was sent again, and the transaction did not take effect again.
+    /// A transaction was retried with the same ClientRequestToken, and was not applied twice.
     TokenSentAgain "token-sent-again";
-    /// A seal or a split had to wait for a transaction.
+    /// Closing a partition's log up to a time, or splitting the partition, had to wait for a transaction.
     CutWaitedForATransaction "cut-waited-for-a-transaction";
     /// A request went to a partition that had been split.
     OldMap "old-map";
     /// An incremental export shows that an item was deleted.
     DeletionExported "deletion-exported";
-    /// A torn upload was noticed by its checksum, and sent again.
+    /// A truncated upload was detected by its checksum, and sent again.
     TornUploadSentAgain "torn-upload-sent-again";
-    /// Segments were deleted that no recovery window and no work needs any more.
+    /// Archived log segments were deleted because no recovery window or running job needs them any more.
     SegmentsCollected "segments-collected";
-    /// The archive of a deleted table was deleted.
+    /// The archived snapshots and log of a deleted table were deleted.
     ArchiveForgotten "archive-forgotten";
     /// A disk lost data that it had reported as synced, and its node noticed.
     DiskHadLied "disk-had-lied";
     /// A node that had lost synced data was brought up to date.
     TrustedAgain "trusted-again";
-    /// The end of a log was torn by a crash.
+    /// A crash left the last record of a log partly written.
     TornLog "torn-log";
     /// A replica was so far behind that it received a snapshot.
     SnapshotInstalled "snapshot-installed";

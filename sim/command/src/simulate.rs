@@ -43,10 +43,10 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run a small distributed store under virtual time, faults and planted bugs, and judge it
+    /// Run a small distributed store under virtual time, faults and planted bugs, and check it
     #[command(after_help = EXAMPLES, after_long_help = LONG_HELP_EXAMPLES)]
     Simulate(Box<SimulateArgs>),
-    /// Join the results of a campaign that was split
+    /// Merge the results of a simulation that ran in shards
     Report(ReportArgs),
 }
 
@@ -135,7 +135,8 @@ fn campaign_config(args: &SimulateArgs) -> Result<Kind, CommandError> {
     let is_reference = system == Some(SystemName::Reference);
     if is_reference && args.profile.is_some() {
         return Err(CommandError(
-            "--profile configures the specimen, not the reference model: leave it out".to_owned(),
+            "--profile configures the simulated store, not the reference model: leave it out"
+                .to_owned(),
         ));
     }
     let mut config = match args.mutant {

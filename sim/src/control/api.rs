@@ -352,5 +352,5 @@ pub(super) fn backup_not_found(arn: &str) -> ServiceError {
 }
 
 pub(super) fn unsupported() -> ServiceError {
-    ServiceError::validation("the specimen does not serve this operation")
+    ServiceError::validation("the simulated store does not support this operation")
 }

@@ -84,7 +84,7 @@ impl TryFrom<String> for Lane {
         let number = text.strip_prefix("client-").and_then(|it| it.parse().ok());
         number.map(Self::Client).ok_or_else(|| {
             format!(
-                "no lane is called {text:?}; there are client-0, client-1, ..., expiring and deeds"
+                "no actor is called {text:?}; there are client-0, client-1, ..., expiring and deeds"
             )
         })
     }

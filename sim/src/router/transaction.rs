@@ -380,6 +380,6 @@ fn cancellation_error(reasons: Vec<Option<CancellationReason>>) -> ServiceError 
 fn in_progress_error() -> ServiceError {
     ServiceError::new(
         ErrorCode::TransactionInProgressException,
-        "Transaction is still at work",
+        "Transaction is still in progress",
     )
 }

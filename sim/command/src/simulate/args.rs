@@ -74,7 +74,7 @@ pub struct SimulateArgs {
     /// Run with every planted bug of the system, one after the other, until each is caught
     #[arg(long = "bugs", visible_alias = "mutants", conflicts_with_all = ["mutant", "profile", "shard", "plan"])]
     pub mutants: bool,
-    /// Draw the run of the seed or plan as a page: nodes, faults, operations, cuts
+    /// Write the seed's or plan's run as an HTML timeline: nodes, faults, calls, backups
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
     /// Print the event log of the seed or plan, a line for each event: virtual seconds, process, event, details
@@ -89,11 +89,11 @@ pub struct SimulateArgs {
     /// Part K of N of the seeds, K from 0
     #[arg(long, value_name = "K/N", help_heading = CAMPAIGNS)]
     pub shard: Option<Shard>,
-    /// Seeds at once, each on a thread of its own [default: the cores of this machine]
+    /// Concurrent seeds, each on its own thread [default: the cores of this machine]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), help_heading = CAMPAIGNS)]
     pub jobs: Option<u16>,
-    /// Stop when every declared situation was reached and the last quarter of the seeds (100 at least) brought nothing new;
-    /// --seeds is the most
+    /// Stop when every declared situation was reached and the last quarter of the seeds (100 at least) added no coverage;
+    /// --seeds is the upper limit
     #[arg(long, conflicts_with_all = ["mutants", "meta", "plan", "seed", "shard"], help_heading = CAMPAIGNS)]
     pub until_flat: bool,
     /// Run each seed, or the plan, in two processes: their event logs must be equal byte for byte
@@ -102,15 +102,15 @@ pub struct SimulateArgs {
     /// Where shrunk findings are saved: plan, history, verdict
     #[arg(long, value_name = "DIR", default_value = "target/simulate", help_heading = FINDINGS)]
     pub save: PathBuf,
-    /// The most runs for shrinking one finding; 0 shrinks nothing
+    /// Maximum number of runs for shrinking one finding; 0 disables shrinking
     #[arg(long, value_name = "N", default_value = "400", help_heading = FINDINGS)]
     pub shrink_runs: u32,
 }
 
 fn profile_help() -> String {
     format!(
-        "Load and faults: {}; NAME+hybrid makes cuts by hybrid time [default: quick; with --bug, the one that shows \
-         the bug]",
+        "Load and faults: {}; NAME+hybrid takes backups at a hybrid logical clock time [default: quick; with \
+         --bug, the one that shows the bug]",
         Profile::names().join(", ")
     )
 }
@@ -144,7 +144,7 @@ pub struct ReportArgs {
 /// What to do with results.
 #[derive(Clone, Debug, Subcommand)]
 pub enum ReportCommand {
-    /// Join the results of the shards of a campaign, and report them as one run would
+    /// Merge the results of a simulation's shards, and report them as a single run
     #[command(after_help = REPORT_EXAMPLES)]
     Merge(MergeArgs),
 }

@@ -127,7 +127,7 @@ fn render_report(report: &Report, real_s: f64) -> String {
     }
     // `broken` holds the violations that the workload itself detected, rather than the checker.
     for broken in &report.broken {
-        let _ = writeln!(text, "a promise is broken: {broken}");
+        let _ = writeln!(text, "the workload detected a violation: {broken}");
     }
     for unfinished in &report.unfinished {
         let _ = writeln!(text, "did not finish: {unfinished}");
@@ -145,7 +145,7 @@ fn render_report(report: &Report, real_s: f64) -> String {
         "nothing was found".to_owned()
     } else {
         format!(
-            "{} violations, {} broken promises, {} unfinished operations",
+            "{} violations, {} violations detected by the workload, {} unfinished operations",
             violations.len(),
             report.broken.len(),
             report.unfinished.len()

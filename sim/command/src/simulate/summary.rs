@@ -85,7 +85,7 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
     if unknowns > 0 {
         let _ = writeln!(
             text,
-            "  {unknowns} questions that the judge could not decide"
+            "  {unknowns} checks that the checker could not decide"
         );
     }
     if let Some(last) = campaign.coverage.values().max() {
@@ -113,7 +113,7 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
     if !campaign.never_reached().is_empty() {
         let _ = writeln!(
             text,
-            "  a campaign of {} seeds must reach each of them: this one does not count",
+            "  a campaign of {} seeds must reach every declared situation, so this campaign fails",
             lookback_sim::campaign::REACHES_ALL_FROM
         );
     }

@@ -14,17 +14,17 @@ const STALLED: &str = "stalled";
 pub(super) const ALL: &[Named] = &[
     Named {
         name: "quick",
-        about: "half a minute of load on two or three tables, crashes and lost leaders",
+        about: "half a minute of load on two or three tables, with crashes of nodes and of leaders",
         build: Profile::quick,
     },
     Named {
         name: "swarm",
-        about: "quick with each family of faults off, usual or heavy, drawn from the seed",
+        about: "like quick, but the seed sets each kind of fault to off, normal or heavy",
         build: Profile::swarm,
     },
     Named {
         name: "busy",
-        about: "swarm with everything close together: small snapshots, early splits, many artefacts, tables deleted",
+        about: "swarm with frequent snapshots, early splits, many backups and restores, and table deletions",
         build: Profile::busy,
     },
     Named {
@@ -39,7 +39,7 @@ pub(super) const ALL: &[Named] = &[
     },
     Named {
         name: "long",
-        about: "five weeks, mostly quiet",
+        about: "five weeks of virtual time, mostly idle",
         build: Profile::long,
     },
     Named {
@@ -49,22 +49,22 @@ pub(super) const ALL: &[Named] = &[
     },
     Named {
         name: "crossing",
-        about: "transactions that take long, by hybrid time, and restores that cut through them",
+        about: "slow transactions with hybrid logical clocks, and restores to instants in the middle of them",
         build: Profile::crossing,
     },
     Named {
         name: "expiring",
-        about: "swarm with a table whose items expire, for a minute",
+        about: "swarm with a minute of load that includes a table with time to live",
         build: Profile::expiring,
     },
     Named {
         name: "lying",
-        about: "disks that lose data which they reported as synced, and lost leaders",
+        about: "disks that lose data which they reported as synced, and leader crashes",
         build: Profile::lying,
     },
     Named {
         name: "torn",
-        about: "swarm with torn uploads",
+        about: "swarm with truncated uploads to the object store",
         build: Profile::torn,
     },
     Named {
@@ -74,17 +74,17 @@ pub(super) const ALL: &[Named] = &[
     },
     Named {
         name: "deposed",
-        about: "busy with nodes that are cut off all the time: replaced leaders do not know that they are",
+        about: "busy with frequent network partitions, so that replaced leaders still believe that they lead",
         build: Profile::deposed,
     },
     Named {
         name: "splitting",
-        about: "partitions that are split early and often, many routers, clients that mostly read: partition maps grow old",
+        about: "early and frequent splits, many routers and read-heavy clients, so that cached partition maps become stale",
         build: Profile::splitting,
     },
     Named {
         name: STALLED,
-        about: "two minutes with a long outage of the object store: backups are built after the one-minute band",
+        about: "two minutes with a long outage of the object store: backups are built more than a minute after their request",
         build: Profile::stalled,
     },
     Named {
