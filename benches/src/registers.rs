@@ -59,7 +59,7 @@ impl FromStr for RegisterCall {
     fn from_str(line: &str) -> Result<Self, Self::Err> {
         let fields: Vec<&str> = line.split(',').collect();
         let [key, client, writes, value, call_us, return_us] = *fields else {
-            return Err(format!("{line}: not six members").into());
+            return Err(format!("{line}: expected six comma-separated fields").into());
         };
         Ok(Self {
             key: key.parse()?,

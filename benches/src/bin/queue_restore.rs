@@ -139,7 +139,7 @@ fn measure(scenario: &Scenario) -> Result<Row, Box<dyn Error>> {
     }
     let (response, scan_ns) = cpu_ns(|| model.apply(scan()));
     let Response::Scan(response) = response? else {
-        return Err("Scan answers a scan".into());
+        return Err("the response to Scan has the wrong type".into());
     };
     assert_eq!(
         response.count,

@@ -210,6 +210,8 @@ fn run_expecting_no_findings(seed: u64, profile: Profile) -> Result<Report, Stri
     if report.is_good() {
         Ok(report)
     } else {
-        Err(format!("seed {seed}: something was found"))
+        Err(format!(
+            "seed {seed}: a violation was found, or an operation did not finish"
+        ))
     }
 }

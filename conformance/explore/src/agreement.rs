@@ -51,7 +51,7 @@ pub fn agreements(
     let seeds: BTreeSet<u64> = reports.iter().map(|report| report.seed).collect();
     if seeds.len() > 1 {
         return Err(format!(
-            "the reports are of other programs, from the seeds {seeds:?}; explore each target with the same --seed"
+            "the reports come from different seeds, {seeds:?}; explore each target with the same --seed"
         ));
     }
     let no_causes = KnownCauses::default();

@@ -36,7 +36,7 @@ impl Expectations {
     pub fn read(path: &Path) -> Result<Self, CommandError> {
         let invalid = |reason: String| {
             CommandError(format!(
-                "{}: {reason}; `lookback explore --update-expectations` writes such a file, which is not that of `check`",
+                "{}: {reason}; `lookback explore --update-expectations` writes this file; its format differs from the expectations of `check`",
                 path.display()
             ))
         };

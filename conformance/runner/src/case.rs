@@ -32,7 +32,7 @@ pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
 pub use table::TableSpec;
 
-/// A test of one behaviour: a title, the clauses that require it, and the steps.
+/// A test of one behaviour: a title, the documented requirements that it checks, and the steps.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(title = "A Lookback case")]
@@ -48,15 +48,15 @@ pub struct Case {
     /// The schema, for editors.
     #[serde(rename = "$schema")]
     pub schema: Option<String>,
-    /// One sentence: the behaviour, not the test.
+    /// One sentence that states the expected behaviour.
     pub title: String,
-    /// Ids of the clauses this case checks. The first is the one that a failure is reported under.
+    /// Ids of the documented requirements (clauses) that this case checks. A failure is reported under the first.
     #[schemars(length(min = 1))]
     pub clauses: Vec<String>,
-    /// Ids of the records this expectation rests on.
+    /// Ids of the recorded observations of DynamoDB that support the expected answers.
     #[serde(default)]
     pub records: Vec<String>,
-    /// What the target must have.
+    /// The optional capabilities that the service under test must have.
     #[serde(default)]
     pub needs: Vec<Need>,
     /// Tables that are created before the first step.

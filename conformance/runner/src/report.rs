@@ -59,7 +59,7 @@ pub struct Report {
     pub took_s: f64,
     /// The totals.
     pub figures: Figures,
-    /// The figures of each capability, which is the first part of a case's id.
+    /// The verdict counts of each capability, which is the first part of a case's id.
     pub capabilities: Vec<Capability>,
     /// The progress towards each conformance level.
     #[serde(default)]
@@ -99,13 +99,13 @@ pub struct CaseReport {
     pub id: String,
     /// The title of the case.
     pub title: String,
-    /// The clause it is reported under.
+    /// The id of the requirement (clause) that the case is reported under.
     pub clause: String,
     /// What that clause states.
     pub statement: String,
     /// The strength of its evidence.
     pub strength: Strength,
-    /// The sources of the clause, then the cited records with their classes.
+    /// The sources of the requirement, then the cited observations of DynamoDB, each with its class of evidence.
     pub evidence: Vec<String>,
     /// The verdict.
     pub verdict: Verdict,
@@ -120,7 +120,7 @@ pub struct CaseReport {
     /// Where and why it failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure: Option<crate::run::Failure>,
-    /// Answers that were recorded and not judged.
+    /// Answers that were recorded without being checked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observed: Vec<crate::run::Observed>,
     /// Resources that clean-up could not delete.

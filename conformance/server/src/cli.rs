@@ -22,7 +22,7 @@ use lookback_command::{CommandError, Signals, report_error};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ChoiceMode {
-    /// A backup is cut at its request; delays are short and fixed.
+    /// A backup holds the items as they were at its request; delays are short and fixed.
     Exact,
     /// What the live service was recorded to do: restores take 200 seconds.
     Typical,
@@ -42,7 +42,7 @@ impl ChoiceMode {
     }
 }
 
-/// Which rates the model enforces.
+/// Which request rate limits the model enforces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum ThrottlingMode {
     /// None.
@@ -95,7 +95,7 @@ pub struct Args {
     /// How the model decides what the documentation leaves open
     #[arg(long, value_enum, default_value = "exact")]
     pub choices: ChoiceMode,
-    /// The seed of adversarial choices and identifiers
+    /// The seed for identifiers and for --choices adversarial
     #[arg(long, default_value_t = 0, value_name = "N")]
     pub seed: u64,
     /// Where exports are written and imports are read: memory:, file:DIR (both served as S3 on the same port) or the URL

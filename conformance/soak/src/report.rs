@@ -109,7 +109,7 @@ impl Report {
         // `oddities` counts the errors that kept an operation from completing.
         let incomplete_checks: u32 = notes.oddities.values().sum();
         if incomplete_checks > 0 {
-            unjudged.push(format!("{incomplete_checks} checks were left out"));
+            unjudged.push(format!("{incomplete_checks} checks could not be completed"));
         }
         if self.stats.artefacts.is_empty() {
             unjudged.push("no backup, restore or export was read".to_owned());

@@ -54,7 +54,8 @@ impl Service {
             .find(|address| address.is_ipv4())
             .or(addresses.first())
             .copied();
-        let address = address.ok_or_else(|| error_with("no such host, or no port behind it"))?;
+        let address = address
+            .ok_or_else(|| error_with("the host name does not resolve, or the port is invalid"))?;
         let service = Self {
             name: host.to_owned(),
             address,

@@ -75,21 +75,21 @@ pub enum Command {
     /// Run the reference server until Ctrl-C
     #[command(args = serve::MoreArgs::arguments())]
     Serve(serve::Args),
-    /// Put a service under load, restore backups, and judge them
+    /// Put a service under load, restore backups, and check them
     #[command(after_help = SOAK_EXAMPLES)]
     Soak(Box<SoakArgs>),
-    /// Judge, show or count a recorded history
+    /// Check, show or summarize a recorded history
     History(HistoryArgs),
     /// Verify an export on disk or in S3, or compare it with others
     #[command(after_help = VERIFY_EXAMPLES, after_long_help = MORE_VERIFY_EXAMPLES)]
     VerifyExport(Box<VerifyExportArgs>),
-    /// Run a simulated store under faults, and judge it
+    /// Run a simulated store under faults, and check it
     #[command(disable_help_flag = true)]
     Simulate(Words),
     /// Compare a service with the model by random programs
     #[command(after_help = EXPLORE_EXAMPLES, after_long_help = MORE_EXPLORE_EXAMPLES)]
     Explore(Box<ExploreArgs>),
-    /// Compare the speed of services by the same load in turns
+    /// Compare the speed of services under the same load
     #[command(after_help = BENCH_EXAMPLES)]
     Bench(BenchArgs),
     /// Print what changed between two reports
@@ -103,7 +103,7 @@ pub enum Command {
     Sweep(Box<SweepArgs>),
     /// List the cases
     Cases(CasesArgs),
-    /// Show which clauses have cases
+    /// Show which documented requirements (clauses) have cases
     #[command(hide = true)]
     Clauses(ClausesArgs),
     /// Compare several services in a Markdown table
@@ -118,7 +118,7 @@ pub enum Command {
     Completions(CompletionsArgs),
     /// Print the manual page
     Man,
-    /// Ask a reference server whether it answers
+    /// Check that a reference server responds
     #[command(after_help = HEALTH_HELP)]
     Health(HealthArgs),
 }
@@ -206,7 +206,7 @@ pub struct CheckArgs {
     /// Run the cases of a level: accepts, restores, rewinds, exports or survives (docs/reports.md)
     #[arg(long, value_name = "NAME", value_parser = level, help_heading = CASES)]
     pub level: Option<Level>,
-    /// Judge only this tier and the more important ones: data, behaviour or wording (docs/reports.md) [default: wording]
+    /// Check only this tier and the more important ones: data, behaviour or wording (docs/reports.md) [default: wording]
     #[arg(long = "tier", value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub tiers: Vec<Tier>,
     /// What the service does not offer, so that cases that use it are unsupported: a feature such as pitr, an operation, a
@@ -218,16 +218,16 @@ pub struct CheckArgs {
     #[arg(long, value_name = "S", value_parser = seconds, help_heading = CASES)]
     pub max_wait: Option<Seconds>,
     /// Spread cases that wait longer than --max-wait over several runs: FILE keeps their state, and the same command, run
-    /// again, judges those that are due. For services whose clock cannot be moved (docs/aws.md)
+    /// again, finishes those that are due. For services whose clock cannot be moved (docs/aws.md)
     #[arg(long, value_name = "FILE", conflicts_with_all = ["in_process", "clock_url"], help_heading = CASES)]
     pub resume: Option<PathBuf>,
-    /// Cases side by side [default: 8; 1 on a movable clock, which all cases share]
+    /// Concurrent cases [default: 8; 1 on a movable clock, which all cases share]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256), help_heading = CASES)]
     pub jobs: Option<u16>,
     /// The folder with cases/ and clauses/ [default: corpus/ here or above, else as built in]
     #[arg(long, value_name = "DIR", help_heading = CASES)]
     pub corpus: Option<PathBuf>,
-    /// The name of the service; without --expectations its known verdicts are expected: corpus/targets/NAME.json
+    /// The name of the service; the default of --expectations is then corpus/targets/NAME.json
     #[arg(long, value_name = "NAME", help_heading = EXPECTED)]
     pub target: Option<String>,
     /// With --update-expectations: the version that was measured, such as "moto 5.1.0"; may be repeated
@@ -242,7 +242,7 @@ pub struct CheckArgs {
     /// Show what changed since an earlier report of --json
     #[arg(long, value_name = "FILE", help_heading = REPORTS)]
     pub baseline: Option<PathBuf>,
-    /// Write the levels that were reached as an endpoint of Shields, for a badge
+    /// Write the conformance levels that were reached as a shields.io badge file
     #[arg(long, value_name = "FILE", help_heading = REPORTS)]
     pub badge: Option<PathBuf>,
     /// Whether and how real DynamoDB is checked
@@ -254,7 +254,7 @@ pub struct CheckArgs {
     /// Keep every request and answer of the cases, without secrets or account numbers; FILE.gz is compressed (docs/aws.md)
     #[arg(long, value_name = "FILE", conflicts_with = "resume", help_heading = REPORTS)]
     pub record: Option<PathBuf>,
-    /// Judge a file of --record again, offline; list where the model disagrees and which unspecified cases it settles
+    /// Check a file of --record again, offline; list where the model disagrees and which unspecified cases it settles
     #[arg(long, value_name = "FILE", help_heading = REPORTS)]
     #[arg(conflicts_with_all = ["endpoint", "aws", "in_process", "choices", "seed", "record", "resume", "lacks", "max_wait"])]
     pub replay: Option<PathBuf>,
@@ -264,7 +264,7 @@ pub struct CheckArgs {
     /// How the model decides what the documentation leaves open
     #[arg(long, value_enum, conflicts_with_all = ["endpoint", "aws"], help_heading = MODEL)]
     pub choices: Option<serve::ChoiceMode>,
-    /// The seed of adversarial choices
+    /// The seed for --choices adversarial
     #[arg(long, value_name = "N", conflicts_with_all = ["endpoint", "aws"], help_heading = MODEL)]
     pub seed: Option<u64>,
 }
@@ -424,7 +424,7 @@ pub struct HealthArgs {
 /// The options of `lookback table`.
 #[derive(Clone, Debug, Args)]
 pub struct TableArgs {
-    /// Reports that `lookback check --json FILE` wrote [default: what corpus/targets knows, over the whole catalogue]
+    /// Reports that `lookback check --json FILE` wrote [default: the verdicts in corpus/targets, for all cases]
     #[arg(value_name = "FILE")]
     pub reports: Vec<PathBuf>,
     /// Only divergence and coverage, a row for each service
@@ -462,7 +462,7 @@ fn run_prefix(text: &str) -> Result<String, String> {
     if text.starts_with(names::PREFIX) {
         Ok(text.to_owned())
     } else {
-        Err(format!("what runs make starts with {}", names::PREFIX))
+        Err(format!("the prefix must start with {}", names::PREFIX))
     }
 }
 

@@ -65,10 +65,10 @@ pub struct At {
     /// The certificate authorities to trust instead of the system's, a PEM file [default: AWS_CA_BUNDLE]
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     pub ca_bundle: Option<PathBuf>,
-    /// The token that goes with the keys of the environment.
+    /// The session token, if the keys come from environment variables.
     #[arg(skip)]
     pub session_token: Option<String>,
-    /// Whether the keys are those of the environment.
+    /// Whether the keys come from environment variables.
     #[arg(skip)]
     pub has_environment_keys: bool,
 }

@@ -358,7 +358,9 @@ async fn with_progress_bar<E: std::fmt::Display>(
             let calls = progress.calls.load(Ordering::Relaxed);
             // Backups, restores and exports.
             let recoveries = progress.artefacts.load(Ordering::Relaxed);
-            bar.set_message(format!("{calls} calls, {recoveries} artefacts"));
+            bar.set_message(format!(
+                "{calls} calls, {recoveries} backups, restores and exports"
+            ));
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
     };

@@ -239,9 +239,10 @@ pub fn source_table_arn(backup: &str) -> &str {
     backup.split("/backup/").next().unwrap_or_default()
 }
 
-/// Takes a new backup of a backup's source table, if that still exists, and returns its ARN.
-pub fn fresh_backup(model: &mut Model, arn: &str) -> Option<String> {
-    let request = json!({ "TableName": source_table_arn(arn), "BackupName": "fresh" });
+/// Takes a new backup of a table, if that still exists, and returns the backup's ARN. The table is given by its name, or by
+/// the ARN of one of its backups.
+pub fn fresh_backup(model: &mut Model, table_or_backup: &str) -> Option<String> {
+    let request = json!({ "TableName": source_table_arn(table_or_backup), "BackupName": "fresh" });
     let response = model.call("CreateBackup", request).body;
     // Lets the backup become AVAILABLE.
     model.advance(0.2);

@@ -388,7 +388,11 @@ async fn a_damaged_or_mismatched_state_file_is_rejected_and_left_unchanged() {
         "damaged",
     );
     assert_rejected(b"", &same_region, "damaged");
-    assert_rejected(b"{\"my\": \"file\"}", &same_region, "no file of --resume");
+    assert_rejected(
+        b"{\"my\": \"file\"}",
+        &same_region,
+        "not a --resume state file",
+    );
     // A locked file is rejected.
     let lock = std::fs::File::open(run.folder.join("run.json.lock")).unwrap();
     lock.lock().unwrap();

@@ -31,7 +31,7 @@ const FIRST_INCREMENTAL: u16 = 2;
 /// microseconds since the Unix epoch.
 #[derive(Clone, Debug)]
 pub struct RestoreWindow {
-    /// The instants at which the restore may have read an item. Both ends must be among the sample instants in `samples`.
+    /// The instants at which the restore may have read an item. Both ends must be among the instants in `samples`.
     pub instants_us: RangeInclusive<i64>,
     /// The start or end time that all export periods share.
     pub base_us: i64,

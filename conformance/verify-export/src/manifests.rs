@@ -270,7 +270,10 @@ impl ManifestLoader<'_> {
                     && path.ends_with(".gz")
                     && !etag.eq_ignore_ascii_case(&entry.etag) =>
                 {
-                    let message = format!("etag is {}, and that of the object {etag}", entry.etag);
+                    let message = format!(
+                        "the manifest's etag is {}, but the object's is {etag}",
+                        entry.etag
+                    );
                     report(Check::Etag, message);
                 }
                 Some(_) => {}

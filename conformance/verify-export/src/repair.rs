@@ -122,7 +122,7 @@ impl<'p> RepairFile<'p> {
         file.persist(path)
             .map_err(|error| cannot_write(path, error))?;
         Ok(format!(
-            "{} has the requests that repair the last side: {puts} to put, {deletes} to delete",
+            "{} has the requests that repair the table or export of --against: {puts} to put, {deletes} to delete",
             path.display()
         ))
     }

@@ -158,7 +158,7 @@ impl<'s, const N: usize> Scan<'s, N> {
         let entry = &data_file.entry;
         if Md5::from_base64(&entry.md5_checksum).is_some_and(|listed| listed != md5) {
             let message = format!(
-                "the MD5 is {}, and md5Checksum {}",
+                "the file's MD5 is {}, but the manifest's md5Checksum is {}",
                 md5.to_base64(),
                 entry.md5_checksum
             );

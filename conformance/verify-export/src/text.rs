@@ -88,7 +88,10 @@ fn write_finding(text: &mut String, finding: &Finding) {
 fn write_omitted_count(text: &mut String, total: u64, shown: usize, option: &str) {
     let omitted = total.saturating_sub(shown as u64);
     if omitted > 0 {
-        let _ = writeln!(text, "            and {omitted} more: see them by {option}");
+        let _ = writeln!(
+            text,
+            "            and {omitted} more: raise {option} to see them"
+        );
     }
 }
 

@@ -19,7 +19,7 @@ pub const SECOND_US: i64 = lookback_protocol::time::SECOND_US;
 /// The version of the contract file format.
 pub const VERSION: u32 = 1;
 
-/// What a service promises.
+/// The guarantees that a service gives for its backups, restores and exports.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -35,7 +35,7 @@ pub struct Contract {
     /// The maximum clock uncertainty, in microseconds. Beyond it the verdict is unknown.
     #[serde(default = "uncertainty_us_max")]
     pub uncertainty_us_max: i64,
-    /// The promise for each kind of artefact.
+    /// The guarantees for each kind of backup, restore or export, by the kind's name.
     pub artefacts: BTreeMap<String, Promise>,
 }
 
@@ -44,12 +44,12 @@ fn uncertainty_us_max() -> i64 {
     30 * SECOND_US
 }
 
-/// The promise for one kind of artefact.
+/// The guarantees for one kind of backup, restore or export: when its items may have been read, and how consistently.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Promise {
-    /// The reference point of the artefact: a time, a log position or its call.
+    /// What the backup, restore or export represents: a point in time, a log position or the interval of its call.
     #[serde(default)]
     pub anchor: Anchor,
     /// How far a time that the service reports may lie outside the call, in microseconds. None: anywhere, because the
@@ -59,30 +59,30 @@ pub struct Promise {
     /// How far the reported time may differ from the requested one, in microseconds. None: not checked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub echo_us_max: Option<i64>,
-    /// The interval around the anchor in which each item must have been read.
+    /// The interval around the represented point in time in which each item must have been read.
     #[serde(default)]
     pub band_us: TimeMargins,
     /// The narrower interval that the documentation states. An item that was read outside it but inside `band_us` is
     /// reported as a remark, not as a violation. None: the same as `band_us`.
     #[serde(default)]
     pub sure_us: Option<TimeMargins>,
-    /// The resolution of reported anchors, in microseconds: the true time may be up to that much later.
+    /// The resolution of the times that the service reports, in microseconds: the true time may be up to that much later.
     #[serde(default = "one")]
     pub resolution_us: i64,
     /// Which items must be read at the same instant.
     #[serde(default)]
     pub tied: Scope,
-    /// The grade of the finding when those items cannot have been read at the same instant.
+    /// Whether the requirement in `tied` is documented, inferred or unspecified.
     #[serde(default)]
     pub untied_is: Grade,
-    /// Whether the artefact must also be consistent with ordinary reads, and the grade of the finding if it is not.
+    /// Whether the content must also be consistent with ordinary reads, and whether that is documented or inferred.
     #[serde(default)]
     pub joint: Joint,
-    /// Whether the content replaces the table's. Writes after the anchor are then discarded, and calls in flight during the
-    /// restore may or may not take effect.
+    /// Whether the content replaces the table's. Writes after the restore point are then discarded, and calls in flight
+    /// during the restore may or may not take effect.
     #[serde(default)]
     pub in_place: bool,
-    /// The clauses that the promise rests on.
+    /// The ids of the documented requirements (clauses) that these guarantees are based on.
     #[serde(default)]
     pub clauses: Vec<String>,
 }
@@ -92,7 +92,7 @@ fn one() -> i64 {
     1
 }
 
-/// The kind of reference point that an artefact represents.
+/// The kind of reference point that a backup, restore or export represents.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
@@ -100,9 +100,9 @@ pub enum Anchor {
     /// A time of the service's clock.
     #[default]
     Time,
-    /// A position in the service's log: the artefact holds exactly the writes up to it.
+    /// A position in the service's log: the backup, restore or export holds exactly the writes up to it.
     Position,
-    /// The interval of the call that requested the artefact.
+    /// The interval of the call that requested the backup, restore or export.
     Call,
 }
 
@@ -141,9 +141,9 @@ pub enum Scope {
     Statement,
     /// All items of a table.
     Table,
-    /// All items of the artefacts of one group.
+    /// All items of the backups, restores or exports that were taken together, from several tables.
     Tables,
-    /// All items of the artefacts of one group, and the log's order between all tables.
+    /// Like `Tables`, and the log's order between all tables must be preserved.
     Database,
     /// Like `Database`, across all databases of a server, which share one log.
     Cluster,
@@ -163,13 +163,13 @@ pub enum Grade {
     Unspecified,
 }
 
-/// Whether an artefact is judged together with ordinary reads.
+/// Whether a backup, restore or export is checked together with ordinary reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Joint {
-    /// Checked against the writes only, because a commit's timestamp may precede its visibility. Artefacts of one log (of a
-    /// database or server) must agree on the order of the writes; others are checked separately.
+    /// Checked against the writes only, because a commit's timestamp may precede its visibility. Backups, restores and
+    /// exports of one log (of a database or server) must agree on the order of the writes; others are checked separately.
     No,
     /// Also checked against reads; a contradiction with them breaks an inferred rule.
     #[default]

@@ -117,15 +117,21 @@ impl Rule {
             Self::ItemOrder => {
                 "each item's writes, reads and artefact reads fit into one order, each at an instant of its interval"
             }
-            Self::AnchorInCall => "the anchor of an artefact lies in the interval of its call",
-            Self::AnchorAsAsked => "the anchor of an artefact is the time that its call asked for",
-            Self::CommonCut => "the items of an artefact share one cut",
+            Self::AnchorInCall => {
+                "the time reported for a backup, restore or export lies in the interval of its call"
+            }
+            Self::AnchorAsAsked => {
+                "the time reported for a backup, restore or export is the requested one"
+            }
+            Self::CommonCut => "the items of a backup, restore or export were read at one instant",
             Self::TransactionInstant => "the items that a transaction writes change at one instant",
             Self::ReadInstant => {
                 "the items that one operation reads at once were there at one instant"
             }
-            Self::LogPosition => "an artefact holds what the log holds up to its position",
-            Self::IndexEntries => "the indexes of a restored table hold what its items ask for",
+            Self::LogPosition => {
+                "a backup, restore or export holds exactly the writes up to its log position"
+            }
+            Self::IndexEntries => "the indexes of a restored table match its items",
         }
     }
 }

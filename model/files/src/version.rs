@@ -53,7 +53,7 @@ fn check_version(version: Value, newest: u32) -> Result<(), serde_json::Error> {
     let error = match version.as_u64() {
         Some(known) if (1..=u64::from(newest)).contains(&known) => return Ok(()),
         Some(newer) if newer > 0 => format!(
-            "this file has version {newer} of its format, and this release reads up to version {newest}; take a newer \
+            "this file has version {newer} of its format, and this release reads up to version {newest}; upgrade to a newer \
              release of Lookback"
         ),
         _ if newest == 1 => format!("`version` can only be 1, not {version}"),

@@ -36,7 +36,8 @@ pub struct CleanupReport {
     pub held: usize,
     /// How many SYSTEM backups remain. They cannot be deleted and expire by themselves.
     pub system: usize,
-    /// A message for each listing that failed without ending the clean-up: of the second region, or of the buckets.
+    /// A message for each listing that failed without ending the clean-up: of the second region, of the buckets, or of a
+    /// restore drill's exports.
     pub unseen: Vec<String>,
 }
 

@@ -150,7 +150,7 @@ fn check_call(step_pointer: &str, step: &CallStep, problems: &mut Vec<Problem>) 
         problems.push(problem(
             "expect",
             "`expect` and `until` exclude each other",
-            "keep `until`: it is judged too",
+            "keep only `until`: it also checks the answer",
         ));
     }
     if step.until.is_none() {
@@ -173,7 +173,7 @@ fn check_call(step_pointer: &str, step: &CallStep, problems: &mut Vec<Problem>) 
     if step.observe && (step.expect.is_some() || step.until.is_some()) {
         problems.push(problem(
             "observe",
-            "an observed answer is not judged",
+            "`observe` records the answer without checking it",
             "leave out `observe` or the expectation",
         ));
     }

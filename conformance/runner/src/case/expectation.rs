@@ -108,11 +108,11 @@ impl Quantity {
     }
 }
 
-/// How x-amz-crc32 is judged.
+/// How the x-amz-crc32 header is checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Crc {
-    /// `true`: if present it equals the CRC-32 of the raw body; `false`: not judged.
+    /// `true`: if present it equals the CRC-32 of the raw body; `false`: not checked.
     IfPresent(bool),
     /// `"required"`: it must be present and right.
     Named(CrcMode),

@@ -78,13 +78,14 @@ pub struct ObjectStep {
 pub struct ExportStep {
     /// The export's ARN.
     pub export: String,
-    /// Exactly these items: a list, or the name of one.
+    /// The export must hold exactly these items: a list, or a variable that holds one.
     pub are: Option<Value>,
-    /// For each of these an item with at least these attributes.
+    /// Partial items: for each, some item must have at least its attributes.
     pub contain: Option<Value>,
-    /// No item has at least these attributes.
+    /// Partial items: no item may have all the attributes of any of them.
     pub lack: Option<Value>,
-    /// Exactly these records, `{"keys", "old", "new"}`, those with two equal images left out: a list, or the name of one.
+    /// The export must hold exactly these records, `{"keys", "old", "new"}`: a list, or a variable that holds one. Records
+    /// whose old and new images are equal are ignored.
     pub changes: Option<Value>,
     /// What the export must look like: `body` is what docs/cases.md lists.
     pub expect: Option<Expectation>,

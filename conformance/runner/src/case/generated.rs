@@ -113,7 +113,7 @@ pub enum SourceFormat {
 pub const CSV_NEEDS_FLAT_DATASET: &str =
     r#"CSV holds only the first round of a dataset with "flat": true"#;
 
-/// The `{"$data": ...}` element of a list, if any.
+/// The `{"$data": ...}` element of a list, if any. It stands for the items of a generated dataset.
 pub fn data_reference(list: Option<&Vec<Value>>) -> Option<&Value> {
     list?.iter().find(|element| element.get("$data").is_some())
 }

@@ -64,12 +64,12 @@ pub struct CallStep {
     pub every_s: Option<Quantity>,
     /// With `until`: what each answer before the last one must fulfil.
     pub always: Option<Expectation>,
-    /// `true`: the answer is recorded, not judged.
+    /// `true`: the answer is recorded, not checked.
     #[serde(default)]
     pub observe: bool,
     /// A reason. If `expect` or `until` does not hold, the target never reached the tested state, and the case is unsupported.
     pub else_unspecified: Option<String>,
-    /// A reason. If `expect` or `until` does not hold, the case is unspecified: the behaviour was observed, but is not promised.
+    /// A reason. If `expect` or `until` does not hold, the case is unspecified: the behaviour was observed, but is not guaranteed.
     pub not_promised: Option<String>,
     /// A comment; it has no effect.
     pub note: Option<String>,
@@ -148,9 +148,9 @@ pub struct ItemsStep {
     pub index: Option<String>,
     /// Exactly these items.
     pub are: Option<Vec<Value>>,
-    /// For each of these an item with at least these attributes.
+    /// Partial items: for each, some item must have at least its attributes.
     pub contain: Option<Vec<Value>>,
-    /// No item has at least these attributes.
+    /// Partial items: no item may have all the attributes of any of them.
     pub lack: Option<Vec<Value>>,
     /// With `index`: the time limit, in seconds. Default: 30.
     pub within_s: Option<Quantity>,
@@ -158,7 +158,7 @@ pub struct ItemsStep {
     pub note: Option<String>,
 }
 
-/// `pages`: follows a listing to its end and judges the concatenated array as `body`.
+/// `pages`: follows a listing to its end and checks the concatenated array as `body`.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PagesStep {

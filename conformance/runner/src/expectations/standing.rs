@@ -18,7 +18,7 @@ pub enum Standing {
     Unexpected,
     /// A failure based on weak evidence, which is counted separately.
     Weak,
-    /// A verdict was expected and none was reached.
+    /// Inconclusive: the case unexpectedly ended without a pass or a failure.
     Unsettled,
 }
 

@@ -21,7 +21,7 @@ pub struct Figures {
     pub fail: usize,
     /// Failures on weak evidence, counted separately.
     pub fail_weak: usize,
-    /// The target does not offer it.
+    /// Cases that need a feature that the target does not offer.
     pub unsupported: usize,
     /// No verdict because of a throttle, a time-out or a connection failure.
     pub indeterminate: usize,

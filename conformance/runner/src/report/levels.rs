@@ -122,11 +122,11 @@ pub struct LevelReport {
     pub name: String,
     /// What a target at this level can be used for.
     pub about: String,
-    /// The cases of the whole catalogue that count for it, run or not.
+    /// The number of cases in the catalogue that count towards the level, whether or not they ran.
     pub cases: usize,
-    /// Those in which data and essential behaviour were right.
+    /// The cases in which data and essential behaviour were right.
     pub passed: usize,
-    /// Those in which they were wrong, on strong evidence.
+    /// The cases in which data or essential behaviour was wrong, on strong evidence.
     pub failed: usize,
     /// Whether the level requires a soak with faults that has not passed in this run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -24,9 +24,10 @@ const PENDING: &str = "pending";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Outcome {
-    /// The exit status: 0 nothing unexpected, 1 something unexpected, 2 a part could not run, 3 not judged, 130 interrupted.
+    /// The exit status: 0 nothing unexpected, 1 something unexpected, 2 an error prevented part of the run, 3 inconclusive,
+    /// 130 interrupted.
     pub status: u8,
-    /// The same in words.
+    /// A description of the outcome.
     pub text: String,
     /// Whether cases wait for a later invocation with `--resume`.
     #[serde(skip)]

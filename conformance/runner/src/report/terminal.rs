@@ -201,7 +201,7 @@ fn summary(report: &Report, outcome: &Outcome, columns: Option<usize>) -> String
         lines.line("weak", &format!("{} more fail {why}", figures.fail_weak));
     }
     if figures.pending > 0 {
-        let why = "wait for their time: neither pass nor fail";
+        let why = "are suspended until they are due: neither pass nor fail";
         lines.line("pending", &format!("{} {why}", figures.pending));
     }
     let leftovers: Vec<&String> = report.cases.iter().flat_map(|it| &it.leftovers).collect();

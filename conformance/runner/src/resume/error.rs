@@ -37,7 +37,7 @@ pub enum ResumeError {
         reason: String,
     },
     /// The file is not a state file.
-    #[error("{path}:1: this is no file of --resume; it was left as it is: give another FILE")]
+    #[error("{path}:1: this is not a --resume state file; it was left as it is: give another FILE")]
     NotOurs {
         /// The file.
         path: PathBuf,

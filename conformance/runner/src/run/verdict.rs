@@ -53,14 +53,14 @@ impl Verdict {
 /// Where and why a case failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Failure {
-    /// The step: its place in the file and what it does.
+    /// The step's position in the case file and its label, such as `steps/2 CreateBackup`.
     pub step: String,
     /// The expected and the actual values.
     pub differences: Vec<Difference>,
-    /// The request whose answer was judged last.
+    /// The request whose answer was checked last.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
-    /// That answer.
+    /// The answer to that request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answer: Option<String>,
 }
@@ -73,7 +73,7 @@ impl Failure {
     }
 }
 
-/// An answer that was recorded and not judged.
+/// An answer that was recorded without being checked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Observed {
     /// The step.

@@ -36,7 +36,7 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
                 dl.figures {
                     (figure("Violations", violation_count, "of what the contract promises", violation_count > 0))
                     (figure("Calls", stats.calls, &format!("{:.0} each second", stats.calls as f64 / report.took_s.max(0.001)), false))
-                    (figure("Artefacts", recovered_datasets, &format!("with {} items", stats.artefact_items), false))
+                    (figure("Backups, restores, exports", recovered_datasets, &format!("with {} items", stats.artefact_items), false))
                     (figure("Faults", faults, "injected", false))
                 }
             }

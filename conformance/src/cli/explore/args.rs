@@ -64,7 +64,7 @@ const RECOVERY: &str = "Recovery programs";
 const SHRINKING: &str = "Shrinking";
 const KNOWN: &str = "Known differences";
 
-/// The options of `lookback explore`. Hidden ones keep the tables of this project: docs/CONTRIBUTING.md.
+/// The options of `lookback explore`. Hidden ones are for maintainers: docs/CONTRIBUTING.md.
 #[derive(Clone, Debug, Args)]
 #[group(skip)]
 #[command(
@@ -93,7 +93,7 @@ pub struct ExploreArgs {
     /// The seed of the programs [default: that of --expectations, else the time]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
-    /// The number of steps to draw; with both kinds of programs, recovery adds a tenth [default: 10000; 1000 for recovery on a real clock]
+    /// The number of steps to generate; with both kinds of programs, recovery adds a tenth [default: 10000; 1000 for recovery on a real clock]
     #[arg(long, value_name = "N")]
     pub steps: Option<u64>,
     /// Continue after a new difference, and group differences by cause
@@ -118,13 +118,13 @@ pub struct ExploreArgs {
         help_heading = "Parallel jobs"
     )]
     pub shard: Shard,
-    /// The causes that the service is known to have; only others fail the run
+    /// The differences that the service is known to have; only others fail the run
     #[arg(long, value_name = "FILE", help_heading = KNOWN)]
     pub expectations: Option<PathBuf>,
     /// Keep going, and write the seed and all causes to the file of --expectations
     #[arg(long, requires = "expectations", help_heading = KNOWN)]
     pub update_expectations: bool,
-    /// Judge only this tier and the more important ones: data, behaviour or wording
+    /// Check only this tier and the more important ones: data, behaviour or wording
     #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN)]
     pub tier: Tier,
     /// A feature or operation that the service does not offer, such as system-backups (docs/ci.md); may be repeated
@@ -133,7 +133,7 @@ pub struct ExploreArgs {
     /// On a real clock: the seconds that a program may wait in all, and for each status [default: 75; 1800 with --aws]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400), help_heading = RECOVERY)]
     pub max_wait: Option<u64>,
-    /// Use only tables of a few items: faster, but blind to defects of size
+    /// Use only tables of a few items: faster, but misses defects that need much data
     #[arg(long, help_heading = RECOVERY)]
     pub small_data: bool,
     /// Also parse every answer with aws-sdk-dynamodb; needs a build with --features sdk
@@ -145,7 +145,7 @@ pub struct ExploreArgs {
     /// With --keep-going: shrink the first N causes [default: 0; 8 with --regressions]
     #[arg(long, value_name = "N", requires = "keep_going", help_heading = SHRINKING)]
     pub shrink: Option<usize>,
-    /// The most programs that are tried while shrinking one; with --aws the default is 0, because each is billed
+    /// Maximum number of attempts to shrink one program; with --aws the default is 0, because each is billed
     #[arg(long, value_name = "N", default_value = "1500", default_value_if("aws", "true", "0"), help_heading = SHRINKING)]
     pub shrink_tries: u32,
     /// Where shrunk programs are written as cases [default: traces/ of the corpus]
@@ -157,11 +157,11 @@ pub struct ExploreArgs {
     /// With --update: the version that was measured, such as "moto 5.1.0"; may be repeated
     #[arg(long, value_name = "TEXT", requires = "update", hide = true)]
     pub target_version: Vec<String>,
-    /// Classify again what --json wrote of an earlier run, and run nothing
+    /// Reclassify the --json report of an earlier run, and run nothing
     #[arg(long, value_name = "FILE", help_heading = KNOWN)]
     pub report: Option<PathBuf>,
-    /// Print what at least three targets (both of two) answer alike and the model does not, and run nothing; give what --json
-    /// wrote of each, with an --agree for each file
+    /// Print the answers on which at least three targets (or both, if there are two) agree and the model differs, and run
+    /// nothing; repeat --agree with the --json report of each target
     #[arg(
         long,
         value_name = "FILE",

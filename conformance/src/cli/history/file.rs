@@ -67,7 +67,7 @@ pub fn name(path: &Path) -> String {
 /// The message for a file that ends in the middle of a line.
 pub fn describe_truncation(truncated: Truncation) -> String {
     format!(
-        "cut in line {}: the first {} bytes were read",
+        "truncated in line {}: the first {} bytes were read",
         truncated.line, truncated.offset
     )
 }

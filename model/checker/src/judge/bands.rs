@@ -86,10 +86,12 @@ fn permitted_read_interval<'a>(
             None,
         ),
         Anchor::Time => {
-            let anchor_us = artefact.anchor_us.ok_or("it has no anchor")?;
+            let anchor_us = artefact
+                .anchor_us
+                .ok_or("the history does not say which point in time it represents")?;
             if !trace.clock.knows(anchor_us) {
                 return Err(
-                    "its anchor counts from 1970, the times of the calls do not, and there is no estimate of the \
+                    "its point in time counts from 1970, the times of the calls do not, and there is no estimate of the \
                      difference"
                         .to_owned(),
                 );

@@ -192,7 +192,7 @@ fn summary(
             "The items of a transaction cannot have changed at one instant".to_owned()
         }
         Rule::ReadInstant => "The items of a read were not there at one instant".to_owned(),
-        _ => format!("The items of {name} share no cut"),
+        _ => format!("The items of {name} cannot have been read at one instant"),
     };
     let descriptions: Vec<String> = disjoint_members
         .iter()

@@ -63,10 +63,7 @@ impl Builder {
                 {
                     self.skip_unchecked("PartiQL reads are not checked");
                 } else {
-                    self.record_unknown_write_call(
-                        completed,
-                        "statements that write are not judged",
-                    );
+                    self.record_unknown_write_call(completed, "PartiQL writes are not checked");
                 }
             }
             _ if is_known_operation_name(name) => {}

@@ -390,9 +390,9 @@ fn main_read<'a>(
             op: &candidate.op,
             value,
             from_us: anchor_us,
-            from_label: "its anchor",
+            from_label: "its point in time",
             to_us: anchor_us,
-            to_label: "its anchor",
+            to_label: "its point in time",
         },
         None => MainRead {
             reader,

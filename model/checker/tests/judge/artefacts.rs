@@ -25,7 +25,7 @@ fn a_write_acknowledged_over_a_minute_before_a_backup_must_be_included() {
     assert_eq!(
         summaries,
         [
-            r#"An acknowledged write is missing from on demand backup 1. t {"pk":{"S":"b"}}: {"v":{"N":"1"}} was acknowledged at +1.010 s, 61.2 s before its anchor, and is missing: on demand backup 1 shows no item."#
+            r#"An acknowledged write is missing from on demand backup 1. t {"pk":{"S":"b"}}: {"v":{"N":"1"}} was acknowledged at +1.010 s, 61.2 s before its point in time, and is missing: on demand backup 1 shows no item."#
         ]
     );
 }
@@ -47,7 +47,7 @@ fn a_write_begun_over_a_minute_after_a_backup_must_be_excluded() {
     script.put(75_000, 75_010, "a", 1);
     let summaries = script.violations("dynamodb");
     assert!(
-        summaries[0].contains("was written only at +75.000 s, 65 s after its anchor"),
+        summaries[0].contains("was written only at +75.000 s, 65 s after its point in time"),
         "{summaries:?}"
     );
 }
@@ -315,7 +315,10 @@ fn an_sql_statement_reads_all_items_at_one_instant_of_its_call() {
         json!({"call": call}),
     );
     let summaries = script.violations("statement");
-    assert!(summaries[0].contains("share no cut"), "{summaries:?}");
+    assert!(
+        summaries[0].contains("cannot have been read at one instant"),
+        "{summaries:?}"
+    );
 }
 
 #[test]
@@ -403,7 +406,10 @@ fn databases_that_share_a_log_are_restored_to_one_instant() {
     members_for_u["table"] = json!("u");
     script.artefact(4_000, "restore-point", &[item("b", 1)], members_for_u);
     let summaries = script.violations("postgresql");
-    assert!(summaries[0].contains("share no cut"), "{summaries:?}");
+    assert!(
+        summaries[0].contains("cannot have been read at one instant"),
+        "{summaries:?}"
+    );
 }
 
 #[test]
@@ -439,7 +445,10 @@ fn an_update_with_all_new_does_not_hide_a_torn_snapshot() {
     let observed = [item("a", 1), item("b", 2)];
     script.artefact(5_000, "export", &observed, json!({"call": call}));
     let summaries = script.violations("postgresql");
-    assert!(summaries[0].contains("share no cut"), "{summaries:?}");
+    assert!(
+        summaries[0].contains("cannot have been read at one instant"),
+        "{summaries:?}"
+    );
 }
 
 #[test]

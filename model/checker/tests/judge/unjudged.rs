@@ -19,13 +19,13 @@ fn an_unmodelled_write_is_named_in_the_verdict() {
     let insert = json!({"Statement": "INSERT INTO t VALUE {'pk':'a','v':1}"});
     let transaction = json!({"TransactStatements": [{"Statement": "SELECT * FROM t"}, insert]});
     for (op, request, expected_reason) in [
-        ("ExecuteStatement", insert.clone(), "statements"),
+        ("ExecuteStatement", insert.clone(), "PartiQL writes"),
         (
             "BatchExecuteStatement",
             json!({"Statements": [insert]}),
-            "statements",
+            "PartiQL writes",
         ),
-        ("ExecuteTransaction", transaction, "statements"),
+        ("ExecuteTransaction", transaction, "PartiQL writes"),
         ("putItem", put.clone(), "did you mean PutItem?"),
         ("StoreItem", put, "no operation of this name"),
         ("PutItem", json!({"TableName": "t"}), "cannot be read"),

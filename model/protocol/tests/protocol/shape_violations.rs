@@ -12,7 +12,7 @@ const INVALID_REQUESTS: &str = r##"
 CreateBackup {"TableName":"music"}
 CreateBackup {"TableName":"music","BackupName":null}
 UntagResource {"ResourceArn":"arn","TagKeys":[null]}
-# What is in an absent structure is not asked for
+# Required members of an absent structure are not reported
 UpdateContinuousBackups {"TableName":"music"}
 UpdateContinuousBackups {"TableName":"music","PointInTimeRecoverySpecification":{}}
 BatchWriteItem {"RequestItems":{"music":[{"PutRequest":{}}]}}
@@ -44,7 +44,7 @@ BatchWriteItem {"RequestItems":{"bad!name":[{"DeleteRequest":{"Key":{}}}]}}
 # Scans report an unknown conditional operator without a count (record 14.33)
 Scan {"TableName":"music","ConditionalOperator":"XOR"}
 Scan {"TableName":"music","ReturnConsumedCapacity":"XOR"}
-# Writes of one item word a lone enumeration in their own way (record 13.22)
+# Single-item writes have their own message if an invalid enum value is the only violation (record 13.22)
 PutItem {"TableName":"music","Item":{"pk":{"S":"a"}},"ReturnValues":"BOGUS"}
 DeleteItem {"TableName":"music","Key":{"pk":{"S":"a"}},"ConditionalOperator":"BOGUS"}
 UpdateItem {"TableName":"music","Key":{"pk":{"S":"a"}},"ReturnConsumedCapacity":"BOGUS"}

@@ -200,7 +200,7 @@ fn action() -> impl Strategy<Value = Action> {
     ]
 }
 
-/// A strategy for programs of 1 to 99 steps.
+/// Generates a random sequence of 1 to 99 steps, each a wait and an operation.
 pub fn program() -> impl Strategy<Value = Vec<Step>> {
     let step = (gap_us(), action()).prop_map(|(gap_us, action)| Step { gap_us, action });
     prop::collection::vec(step, 1..100)

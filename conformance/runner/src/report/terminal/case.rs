@@ -69,8 +69,7 @@ pub fn render(case: &CaseReport, chars_max: usize, columns: Option<usize>) -> St
     }
     lines.command("repeat", &case.repeat);
     if (case.standing, case.verdict) == (Standing::Unexpected, Verdict::Pass) {
-        let advice =
-            "the expectations say that it does not pass; if that is over, take it out of them:";
+        let advice = "the case is listed as not passing; if it is fixed, update the expectations:";
         lines.line("to do", advice);
         lines.command("", &format!("{} --update-expectations", case.repeat));
     }

@@ -76,7 +76,7 @@ pub enum Problem {
     },
     /// The format is newer than this reader.
     #[error(
-        "written by a newer Lookback (format {version}); this one reads up to {VERSION}: take a newer one"
+        "written by a newer Lookback (format {version}); this one reads up to {VERSION}: upgrade to a newer release"
     )]
     Newer {
         /// The version of the format.

@@ -26,7 +26,7 @@ pub struct LegacyWrite {
 }
 
 impl WriteParameters {
-    /// Whether the request has any of these parameters.
+    /// Whether the request has AttributeUpdates, Expected or ConditionalOperator.
     pub fn is_given(&self) -> bool {
         self.attribute_updates.is_some()
             || self.expected.is_some()
