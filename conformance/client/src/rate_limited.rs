@@ -11,7 +11,6 @@ use futures::future::BoxFuture;
 use tokio::sync::SetOnce;
 
 use crate::Answer;
-use crate::credentials::NO_CREDENTIALS;
 use crate::pace::Pacer;
 use crate::s3::Buckets;
 use crate::target::{Caller, Description, RawAnswer, Request, Target, Unreachable};
@@ -76,7 +75,7 @@ impl RateLimitedTarget {
         let why = match self.expiry() {
             Some(why) => why.to_owned(),
             None => match self.call_detached(request).await {
-                Err(Unreachable::Broken(why)) if why.starts_with(NO_CREDENTIALS) => why,
+                Err(error) if let Some(why) = error.as_missing_credentials() => why.to_owned(),
                 Ok(raw) if rejects_credentials(request, &raw) => Answer::new(raw).outline(),
                 other => return other,
             },

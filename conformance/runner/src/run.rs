@@ -35,6 +35,7 @@ mod pages;
 mod poll;
 mod prepare;
 mod propagation;
+pub(crate) mod reason;
 mod rerun;
 mod send;
 mod service_clock;

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Standing;
 use crate::pattern::Difference;
-use crate::run::verdict::{CUT_SHORT, STATUS_MISSED};
+use crate::run::reason::ReasonKind;
 use crate::run::{Failure, Verdict};
 use crate::tier::Tier;
 use crate::tier::finding::{self, Finding, NOT_COMPARED, NOT_RETURNED};
@@ -133,7 +133,8 @@ impl KnownDifferences {
                 .unwrap_or_default();
             reason.contains(entry.step.trim_end_matches(&suffix))
         };
-        reason.starts_with(CUT_SHORT) && self.entries().any(is_step_in_reason)
+        ReasonKind::parse(&reason) == ReasonKind::RunTimeLimit
+            && self.entries().any(is_step_in_reason)
     }
 
     /// Compares a failure with the known one, ignoring differences less severe than `tier`. Returns whether the failure is as
@@ -143,7 +144,8 @@ impl KnownDifferences {
         let findings = finding::all(failure);
         // Latency decides whether a short-lived status, such as CREATING, ends before the case can observe it.
         let is_missed_status = |it: &Finding<'_>| {
-            it.early_end_verdict().is_some() && it.got.starts_with(STATUS_MISSED)
+            it.early_end_verdict().is_some()
+                && ReasonKind::parse(it.got) == ReasonKind::TransientStatusMissed
         };
         let early_end = findings.iter().find(|it| {
             it.early_end_verdict() == Some(Verdict::Indeterminate) || is_missed_status(it)

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Expectations;
-use crate::run::verdict::STATUS_MISSED;
+use crate::run::reason::ReasonKind;
 use crate::run::{CaseRun, Verdict};
 use crate::tier::Tier;
 
@@ -56,7 +56,9 @@ impl Rules {
         match (run.verdict, expected_verdict) {
             // The case was listed only because an earlier run missed a short-lived status, such as CREATING.
             (Verdict::Pass, _)
-                if known.is_some_and(|known| known.reason.starts_with(STATUS_MISSED)) =>
+                if known.is_some_and(|known| {
+                    ReasonKind::parse(&known.reason) == ReasonKind::TransientStatusMissed
+                }) =>
             {
                 Standing::Expected
             }

@@ -7,7 +7,7 @@ use super::terminal::counted;
 use super::{CaseReport, Figures, Outcome, Report};
 use crate::expectations::KnownDifferences;
 use crate::run::Verdict;
-use crate::run::verdict::STATUS_MISSED;
+use crate::run::reason::ReasonKind;
 use crate::tier::Tier;
 
 #[allow(deprecated)]
@@ -60,7 +60,9 @@ pub fn moves(before: &Report, now: &Report) -> Vec<CaseChange> {
             .into_iter()
             .chain(to)
             .filter_map(|case| case.reason.as_ref());
-        if from.and(to).is_some() && reasons.any(|reason| reason.starts_with(STATUS_MISSED)) {
+        if from.and(to).is_some()
+            && reasons.any(|reason| ReasonKind::parse(reason) == ReasonKind::TransientStatusMissed)
+        {
             return None;
         }
         let is_worse = from

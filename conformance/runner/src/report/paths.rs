@@ -11,7 +11,7 @@ use crate::case::Case;
 use crate::corpus::Corpus;
 use crate::expectations::{Expectations, KnownDifferences};
 use crate::run::Verdict;
-use crate::run::verdict::NOT_SHOWN;
+use crate::run::reason::ReasonKind;
 use crate::tier::Tier;
 use crate::tier::finding::{self, NOT_COMPARED, NOT_RETURNED};
 use crate::tier::path::{RecoveryPath, is_data_case_id};
@@ -127,6 +127,15 @@ impl Row {
 const NOT_OFFERED: &str = "not offered";
 const NOT_JUDGED: &str = "not judged";
 
+/// Tells a path that the service does not offer from one that the run could not try.
+fn unsupported_result(reason: &str) -> PathResult {
+    match ReasonKind::parse(reason) {
+        ReasonKind::Missing(_) => PathResult::NotRun,
+        kind if kind.is_state_not_reached() => PathResult::NotRun,
+        _ => PathResult::NotOffered,
+    }
+}
+
 /// Classifies the result of one case. `reason` explains the verdict; `known_differences` are present if the case failed.
 fn path_result(
     corpus: &Corpus,
@@ -137,20 +146,7 @@ fn path_result(
 ) -> PathResult {
     let known_differences = match (verdict, known_differences) {
         (Verdict::Pass, _) => return PathResult::RightData,
-        (Verdict::Unsupported, _)
-            if [
-                NOT_SHOWN,
-                "needs a movable",
-                "needs two",
-                "needs S3",
-                "needs HTTP",
-            ]
-            .iter()
-            .any(|it| reason.starts_with(it)) =>
-        {
-            return PathResult::NotRun;
-        }
-        (Verdict::Unsupported, _) => return PathResult::NotOffered,
+        (Verdict::Unsupported, _) => return unsupported_result(reason),
         (Verdict::Fail, Some(known_differences)) => known_differences,
         _ => return PathResult::NotCompared,
     };
@@ -215,4 +211,20 @@ pub fn markdown(rows: &[Row]) -> String {
     let mut table = line("service", &names) + &line("---", &vec!["---"; names.len()]);
     table.extend(rows.iter().map(|row| line(&row.title, &row.cells)));
     table
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::reason::Prerequisite;
+
+    #[test]
+    fn a_shared_bucket_does_not_make_a_path_count_as_not_offered() {
+        let reason = Prerequisite::DedicatedBucket.reason();
+        assert_eq!(unsupported_result(&reason), PathResult::NotRun);
+        assert_eq!(
+            unsupported_result("ImportTable: HTTP 501"),
+            PathResult::NotOffered
+        );
+    }
 }

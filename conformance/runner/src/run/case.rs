@@ -6,10 +6,11 @@ use std::time::Instant;
 
 use super::attempt::{self, Attempt};
 use super::omitted_indexes::OmittedIndexes;
+use super::reason::{CONTINUED_LATE, Prerequisite};
 use super::session::{Session, Stop};
 use super::slots::Slot;
 use super::teardown::CreatedResources;
-use super::verdict::{CONTINUED_LATE, CaseRun, Failure, Verdict};
+use super::verdict::{CaseRun, Failure, Verdict};
 use super::{Options, TargetLost, suspend};
 use crate::bind::Bindings;
 use crate::case::{Case, Need, Step};
@@ -244,19 +245,19 @@ fn unmet_requirement(target: &dyn Target, case: &Case, options: &Options) -> Opt
         .find(|need| description.lacks.contains(need))
     {
         return Some(match need {
-            Need::MovableClock => "needs a movable clock".to_owned(),
-            Need::TwoAccounts => "needs two accounts".to_owned(),
-            Need::TwoRegions => "needs two regions".to_owned(),
+            Need::MovableClock => Prerequisite::MovableClock.reason(),
+            Need::TwoAccounts => Prerequisite::TwoAccounts.reason(),
+            Need::TwoRegions => Prerequisite::TwoRegions.reason(),
         });
     }
     if !case.buckets.is_empty() && target.buckets().is_none() {
-        return Some(super::files::NO_S3.to_owned());
+        return Some(Prerequisite::S3.reason());
     }
     let can_wait = description.movable_clock || options.keeper.is_some();
     if !can_wait && case.waits_s() > options.wait_s_max {
-        return Some("needs a movable clock".to_owned());
+        return Some(Prerequisite::MovableClock.reason());
     }
-    (!description.http && case.steps.iter().any(needs_http)).then(|| "needs HTTP".to_owned())
+    (!description.http && case.steps.iter().any(needs_http)).then(|| Prerequisite::Http.reason())
 }
 
 /// Whether a step sets or checks the HTTP method, path or headers.

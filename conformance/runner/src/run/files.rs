@@ -10,6 +10,7 @@ use serde_json::{Map, Value, json};
 
 use super::Answer;
 use super::judge;
+use super::reason::Prerequisite;
 use super::session::{Session, Stop};
 use crate::case::files::{Compress, ObjectStep, ObjectsStep, PutStep};
 use crate::case::{Case, Expectation, generated};
@@ -17,8 +18,6 @@ use crate::pattern::Difference;
 use crate::target::RawAnswer;
 use crate::target::buckets::{Buckets, FetchedObject, S3Error};
 
-/// The reason that is reported for an unsupported case if no S3 endpoint is configured.
-pub(super) const NO_S3: &str = "needs S3: --s3-endpoint";
 /// The largest object after decompression, in MiB.
 const DECOMPRESSED_MIB_MAX: u64 = 256;
 
@@ -28,7 +27,7 @@ impl<'a> Session<'a> {
         let target = self.target;
         target
             .buckets()
-            .ok_or_else(|| Stop::Unsupported(NO_S3.to_owned()))
+            .ok_or_else(|| Stop::Unsupported(Prerequisite::S3.reason()))
     }
 
     /// Converts an S3 error to the reason for ending the case. Only a missing bucket or object is a failure.

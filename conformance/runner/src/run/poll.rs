@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 
 use super::Answer;
 use super::items::INDEX_WITHIN_S;
+use super::reason::CUT_SHORT;
 use super::session::{Session, Stop};
 use super::slots::LEND_SLOT_AFTER;
 use super::suspend::Suspension;
-use super::verdict::CUT_SHORT;
 use crate::case::{Case, Step, generated};
 use crate::tier::path::flattened;
 

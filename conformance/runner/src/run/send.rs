@@ -6,6 +6,7 @@ use super::Answer;
 use super::Options;
 use super::attempt::AmbiguousWrite;
 use super::propagation;
+use super::reason::Prerequisite;
 use super::session::{Session, Stop};
 use crate::aws::shared_bucket::needs_own_bucket;
 use crate::pattern::Difference;
@@ -64,9 +65,7 @@ impl Session<'_> {
             return Err(Stop::Unsupported(why));
         }
         if self.target.buckets().is_some_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
-            return Err(Stop::Unsupported(
-                "needs a bucket of its own: run it without --bucket".to_owned(),
-            ));
+            return Err(Stop::Unsupported(Prerequisite::DedicatedBucket.reason()));
         }
         self.save_before_sending(request)?;
         self.attempt.tape.record_event(|| Event::Step(self.step()));

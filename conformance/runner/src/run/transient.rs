@@ -10,8 +10,8 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::Answer;
+use super::reason::{NOT_SHOWN, STATUS_MISSED};
 use super::session::{Session, Stop};
-use super::verdict::{NOT_SHOWN, STATUS_MISSED};
 use crate::case::{CallStep, Expectation};
 use crate::pattern::Difference;
 use crate::target::Request;

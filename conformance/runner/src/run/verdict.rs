@@ -3,8 +3,9 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::reason::ReasonKind;
+pub use super::reason::{CONTINUED_LATE, CUT_SHORT, NOT_SHOWN};
 use crate::pattern::Difference;
-use crate::target::Unreachable;
 
 /// The verdict of a case. A case that passes or fails counts as *attempted*.
 #[derive(
@@ -105,46 +106,23 @@ pub struct CaseRun {
     pub took_s: f64,
 }
 
-/// The start of [`CaseRun::reason`] when the run's time limit ended a poll before the case's own limit.
-pub const CUT_SHORT: &str = "not settled in time";
-
-/// The start of [`CaseRun::reason`] when the target never reached the state that the case tests.
-pub const NOT_SHOWN: &str = "not shown: ";
-
-/// The start of [`CaseRun::reason`] when a transient status ended before the request that tests it was answered.
-pub(crate) const STATUS_MISSED: &str = "not shown: the status ended too soon: ";
-
-/// The start of [`CaseRun::reason`] when a suspended case was resumed too late for its failure to count.
-pub const CONTINUED_LATE: &str = "continued too late";
-
 impl CaseRun {
     /// Whether a failure was discarded because the case was resumed too late.
     pub fn is_late(&self) -> bool {
-        self.verdict == Verdict::Indeterminate
-            && self
-                .reason
-                .as_deref()
-                .is_some_and(|reason| reason.starts_with(CONTINUED_LATE))
+        self.is_indeterminate_for(ReasonKind::ResumedLate)
     }
 
     /// Whether the target never reached the state that the case tests.
     pub fn is_not_shown(&self) -> bool {
         // Earlier releases saved such cases as unspecified.
         matches!(self.verdict, Verdict::Unsupported | Verdict::Unspecified)
-            && self
-                .reason
-                .as_deref()
-                .is_some_and(|reason| reason.starts_with(NOT_SHOWN))
+            && self.reason_kind().is_state_not_reached()
     }
 
     /// Whether the case checked nothing because a transient status, such as CREATING, ended too soon. That depends on latency
     /// and load.
     pub(crate) fn missed_transient_status(&self) -> bool {
-        self.is_not_shown()
-            && self
-                .reason
-                .iter()
-                .any(|reason| reason.starts_with(STATUS_MISSED))
+        self.is_not_shown() && self.reason_kind() == ReasonKind::TransientStatusMissed
     }
 
     /// Whether the case failed with HTTP 5xx.
@@ -158,20 +136,19 @@ impl CaseRun {
 
     /// Whether there is no verdict because the connection broke. A target may close a connection that another case has used.
     pub fn lost_its_connection(&self) -> bool {
-        let broken_connection_text = Unreachable::Broken(String::new()).to_string();
-        self.verdict == Verdict::Indeterminate
-            && self
-                .reason
-                .as_deref()
-                .is_some_and(|reason| reason.contains(&broken_connection_text))
+        self.is_indeterminate_for(ReasonKind::RequestFailed)
     }
 
     /// Whether there is no verdict only because the run's time limit ended a poll before the case's own limit.
     pub fn is_cut_short(&self) -> bool {
-        self.verdict == Verdict::Indeterminate
-            && self
-                .reason
-                .as_deref()
-                .is_some_and(|reason| reason.starts_with(CUT_SHORT))
+        self.is_indeterminate_for(ReasonKind::RunTimeLimit)
+    }
+
+    fn is_indeterminate_for(&self, kind: ReasonKind) -> bool {
+        self.verdict == Verdict::Indeterminate && self.reason_kind() == kind
+    }
+
+    fn reason_kind(&self) -> ReasonKind {
+        ReasonKind::parse(self.reason.as_deref().unwrap_or_default())
     }
 }

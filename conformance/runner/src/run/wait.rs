@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::reason::Prerequisite;
 use super::session::{Session, Stop};
 use super::suspend::Suspension;
 use crate::case::WaitStep;
@@ -30,7 +31,7 @@ impl Session<'_> {
             // `keeper` is the state file of `--resume`.
             return Err(match self.options.keeper {
                 Some(_) => Stop::Suspend(Suspension::Wait { left_s: seconds }),
-                None => Stop::Unsupported("needs a movable clock".to_owned()),
+                None => Stop::Unsupported(Prerequisite::MovableClock.reason()),
             });
         }
         if seconds < RELEASE_SLOT_WAIT_S_MIN {

@@ -6,6 +6,7 @@
 use super::Tier;
 use super::path::RecoveryPath;
 use crate::pattern::Difference;
+use crate::run::reason::ReasonKind;
 use crate::run::{Failure, Verdict};
 
 /// The pseudo-location for items that were not returned: a valid restore, export or import was rejected or never completed.
@@ -78,7 +79,7 @@ pub fn verdict_counting_only(
         .iter()
         .find_map(|it| Some((it.early_end_verdict()?, it.got)))
     {
-        let state_not_reached = why.starts_with(crate::run::verdict::NOT_SHOWN);
+        let state_not_reached = ReasonKind::parse(why).is_state_not_reached();
         let verdict = if state_not_reached {
             Verdict::Unsupported
         } else {

@@ -6,7 +6,7 @@ use super::Level;
 use crate::case::Case;
 use crate::report::CaseReport;
 use crate::run::Verdict;
-use crate::run::verdict::NOT_SHOWN;
+use crate::run::reason::ReasonKind;
 use crate::tier::Tier;
 use crate::tier::finding::{self, Finding};
 use crate::tier::path::is_data_case_id;
@@ -45,7 +45,9 @@ impl Level {
         };
         let is_weak = run.is_some_and(|run| run.verdict == Verdict::Fail && run.strength.is_weak());
         let is_data_case = is_data_case_id(&case.id);
-        let state_not_reached = reason.as_ref().is_some_and(|it| it.starts_with(NOT_SHOWN));
+        let state_not_reached = reason
+            .as_ref()
+            .is_some_and(|it| ReasonKind::parse(it).is_state_not_reached());
         match verdict {
             _ if case.unspecified.is_some() => None,
             Verdict::Pass => Some(verdict),
