@@ -3,7 +3,6 @@
 //! Requests without [`CALL_HEADER`] pass unchanged. Each fault is recorded in the history before it is injected.
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -47,8 +46,8 @@ struct ProxyState {
     seed: u64,
     client: Transport,
     recorder: Mutex<Option<Arc<Recorder>>>,
-    /// The number of requests that the target has not answered yet.
-    pending: AtomicU64,
+    /// Each request that is delayed or waits for the target holds a clone, which is released even if it is cancelled.
+    in_flight: Arc<()>,
 }
 
 /// Why the proxy closes a connection without a response.
@@ -73,7 +72,7 @@ impl Proxy {
             seed,
             client: Transport::default(),
             recorder: Mutex::default(),
-            pending: AtomicU64::new(0),
+            in_flight: Arc::default(),
         });
         let task = tokio::spawn(serve(listener, state.clone()));
         Ok(Self { addr, state, task })
@@ -92,7 +91,7 @@ impl Proxy {
     /// Waits until no request is in flight.
     pub async fn settled(&self) {
         let drained = async {
-            while self.state.pending.load(Ordering::SeqCst) > 0 {
+            while self.state.requests_in_flight() > 0 {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         };
@@ -123,6 +122,10 @@ async fn serve(listener: TcpListener, state: Arc<ProxyState>) {
 }
 
 impl ProxyState {
+    fn requests_in_flight(&self) -> usize {
+        Arc::strong_count(&self.in_flight) - 1
+    }
+
     fn recorder(&self) -> std::sync::MutexGuard<'_, Option<Arc<Recorder>>> {
         self.recorder.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -155,22 +158,14 @@ impl ProxyState {
             return Err(Disconnect::Injected);
         }
         if let Some(delay) = delivery.repeat_after {
-            let (state, duplicate) = (self.clone(), request.clone());
-            self.pending.fetch_add(1, Ordering::SeqCst);
-            tokio::spawn(async move {
-                let _ = state.forward_after(&duplicate, delay).await;
-                state.pending.fetch_sub(1, Ordering::SeqCst);
-            });
+            self.forward_after(request.clone(), delay);
         }
         let answer = match delivery.delay {
             None => self.forward(&request).await?,
-            Some(delay) => {
-                // Spawned, so that the request is delivered even if the client disconnects.
-                let state = self.clone();
-                let task = tokio::spawn(async move { state.forward_after(&request, delay).await });
-                task.await
-                    .map_err(|error| Disconnect::Upstream(error.to_string()))??
-            }
+            Some(delay) => self
+                .forward_after(request, delay)
+                .await
+                .map_err(|error| Disconnect::Upstream(error.to_string()))??,
         };
         if let Some(fault) = delivery.fault {
             if fault.breaks_connection() {
@@ -181,22 +176,27 @@ impl ProxyState {
         Ok(answer)
     }
 
-    async fn forward_after(
-        &self,
-        request: &(hyper::http::request::Parts, Bytes),
+    /// Forwards a request after a delay, in a task of its own, so that it is delivered even if the client disconnects.
+    fn forward_after(
+        self: &Arc<Self>,
+        request: (hyper::http::request::Parts, Bytes),
         delay: Duration,
-    ) -> Result<Response<Full<Bytes>>, Disconnect> {
-        tokio::time::sleep(delay).await;
-        self.forward(request).await
+    ) -> JoinHandle<Result<Response<Full<Bytes>>, Disconnect>> {
+        let (state, in_flight) = (self.clone(), self.in_flight.clone());
+        tokio::spawn(async move {
+            tokio::time::sleep(delay).await;
+            let response = state.forward(&request).await;
+            drop(in_flight);
+            response
+        })
     }
 
     async fn forward(
         &self,
         (head, body): &(hyper::http::request::Parts, Bytes),
     ) -> Result<Response<Full<Bytes>>, Disconnect> {
-        self.pending.fetch_add(1, Ordering::SeqCst);
+        let _in_flight = self.in_flight.clone();
         let answer = self.exchange(head, body.clone()).await;
-        self.pending.fetch_sub(1, Ordering::SeqCst);
         answer.map_err(Disconnect::Upstream)
     }
 
@@ -271,5 +271,39 @@ fn describe(delivery: &Delivery) -> Option<(&'static str, Option<String>)> {
         (&Some(Fault::Slow(delay)), ..) => Some(("answer-delayed", ms(delay))),
         (.., Some(delay)) => Some(("duplicated", ms(delay))),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A proxy, and its upstream listener, which never answers.
+    async fn proxy_to_silent_target() -> (Proxy, TcpListener) {
+        let upstream = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+        let url = format!("http://{}", upstream.local_addr().unwrap());
+        (Proxy::start(&url, 1).await.unwrap(), upstream)
+    }
+
+    #[tokio::test]
+    async fn a_cancelled_request_is_no_longer_in_flight() {
+        let (proxy, upstream) = proxy_to_silent_target().await;
+        let request = Request::new(Bytes::new()).into_parts();
+        let mut forwarding = Box::pin(proxy.state.forward(&request));
+        let _connection = tokio::select! {
+            connection = upstream.accept() => connection,
+            response = &mut forwarding => panic!("the target answered: {response:?}"),
+        };
+        assert_eq!(proxy.state.requests_in_flight(), 1);
+        drop(forwarding);
+        assert_eq!(proxy.state.requests_in_flight(), 0);
+    }
+
+    #[tokio::test]
+    async fn a_delayed_request_is_in_flight_during_its_delay() {
+        let (proxy, _upstream) = proxy_to_silent_target().await;
+        let request = Request::new(Bytes::new()).into_parts();
+        proxy.state.forward_after(request, Duration::from_secs(60));
+        assert_eq!(proxy.state.requests_in_flight(), 1);
     }
 }
