@@ -1,5 +1,8 @@
 //! Builds and runs the tests of the deterministic simulator as a part of `cargo test`. They need `--cfg madsim`, so
 //! they have a separate build.
+//!
+//! That build is unoptimised, because optimising takes longer than it saves in these tests. With `LOOKBACK_SIMULATE_RELEASE`
+//! set, they use the release build, which a caller that runs `lookback simulate` needs anyway.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use std::path::Path;
@@ -13,10 +16,20 @@ use lookback_conformance::target::model::Model;
 #[test]
 fn the_simulation_passes_its_tests() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let (profile, output_folder) = match std::env::var_os("LOOKBACK_SIMULATE_RELEASE") {
+        Some(_) => ("release", "target/simulate/release"),
+        None => ("test", "target/simulate/debug"),
+    };
     let mut cargo = Command::new(env!("CARGO"));
     cargo
         .current_dir(&root)
-        .args(["test", "--release", "--target-dir", "target/simulate"])
+        .args([
+            "test",
+            "--profile",
+            profile,
+            "--target-dir",
+            "target/simulate",
+        ])
         .args(["-p", "lookback-sim", "-p", "lookback-simulate"])
         .env("RUSTFLAGS", "--cfg madsim")
         .env_remove("CARGO_ENCODED_RUSTFLAGS")
@@ -26,15 +39,18 @@ fn the_simulation_passes_its_tests() {
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{text}");
     assert!(text.contains("test determinism::"), "{text}");
-    assert_the_model_passes_a_saved_finding(&root);
+    assert_the_model_passes_a_saved_finding(
+        &root,
+        &root.join(output_folder).join("lookback-simulate"),
+    );
 }
 
 /// Has the simulator find an injected bug and save it as a case, which the correct model must pass.
 ///
 /// This check is here so that the simulator's separate build need not compile the case runner too.
-fn assert_the_model_passes_a_saved_finding(root: &Path) {
+fn assert_the_model_passes_a_saved_finding(root: &Path, simulator: &Path) {
     let folder = tempfile::tempdir().unwrap();
-    let output = Command::new(root.join("target/simulate/release/lookback-simulate"))
+    let output = Command::new(simulator)
         .args([
             "simulate",
             "--bug",

@@ -19,8 +19,10 @@ pub struct Answer {
 impl Answer {
     /// Parses the body.
     pub fn new(raw: RawAnswer) -> Self {
+        // Unlike `from_slice`, `parse` is compiled in serde_json, which is optimised in every profile.
+        let text = str::from_utf8(&raw.body).ok();
         Self {
-            json: serde_json::from_slice(&raw.body).ok(),
+            json: text.and_then(|text| text.parse().ok()),
             raw,
         }
     }

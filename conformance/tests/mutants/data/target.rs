@@ -203,7 +203,7 @@ impl DamagedModel {
         if operation.starts_with("Batch") {
             return self.model.call(request).await;
         }
-        let input: Value = serde_json::from_slice(&request.body).unwrap();
+        let input: Value = str::from_utf8(&request.body).unwrap().parse().unwrap();
         if let Defect::Write(intercept) = self.defect
             && let Some(extra_write) = intercept(operation, &input)
         {
@@ -224,7 +224,7 @@ impl DamagedModel {
         if answer.status != 200 || answer.body.is_empty() {
             return Ok(answer);
         }
-        let mut output: Value = serde_json::from_slice(&answer.body).unwrap();
+        let mut output: Value = str::from_utf8(&answer.body).unwrap().parse().unwrap();
         self.track(operation, &input, &output);
         if self.damage_read(operation, &input, &mut output) {
             answer.body = output.to_string().into_bytes();

@@ -132,7 +132,7 @@ impl World {
         let body: Value = if body.is_empty() {
             Value::Null
         } else {
-            serde_json::from_slice(&body).unwrap()
+            str::from_utf8(&body).unwrap().parse().unwrap()
         };
         if status == 200 {
             return Ok(body);
