@@ -112,7 +112,7 @@ impl Model {
         self.apply(delete_backup(arn)).map(drop)
     }
 
-    /// Restores a backup into a new table, and copies all items.
+    /// Restores a backup into a new table, and finishes the copying of items that the model does in the background.
     ///
     /// # Errors
     /// The model rejected a request.
@@ -120,7 +120,7 @@ impl Model {
         self.restore_fully(restore(arn, target))
     }
 
-    /// Restores the table to a point in time, and copies all items.
+    /// Restores the table as of a point in time into a new table, and finishes the background copying of items.
     ///
     /// # Errors
     /// The model rejected a request.

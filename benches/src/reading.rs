@@ -1,4 +1,4 @@
-//! Builds Scan and Query requests for a table with a single partition key value, and transactions.
+//! Builds Scan and Query requests for a table whose items all share one partition key value, and TransactWriteItems requests.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -88,7 +88,8 @@ fn signature(public: &PublicItem, item: &Item, unabridged: &BTreeSet<&str>) -> S
     line
 }
 
-/// The ways in which users can match, build or implement the item, each as the members that they have to name.
+/// The ways in which users can match, build or implement the item, each as the members that they have to name. Three
+/// ways are written as markers instead: `dyn` (as a trait object), `unit` (without fields) and `..Default` (from the default).
 fn members(krate: &Crate, item: &Item) -> Vec<String> {
     let names = |ids: &[Id]| {
         let members = ids

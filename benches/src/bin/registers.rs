@@ -1,8 +1,8 @@
 //! Writes and checks register histories, for the comparison with other checkers in `benches/porcupine/run.sh`.
 //!
-//! `registers write CALLS KEYS CLIENTS FILE` writes a history, one call on a line: key, client, 1 for a write or 0 for a
-//! read, value, and when it began and ended in microseconds. `registers judge FILE` checks such a file as calls of
-//! PutItem and GetItem, and prints times and peak memory. Linux only.
+//! `registers write CALLS KEYS CLIENTS FILE` writes a history, one call per line, as comma-separated fields: key, client, 1
+//! for a write or 0 for a read, value, and when it began and ended in microseconds. `registers judge FILE` checks such a file
+//! as calls of PutItem and GetItem, and prints times and peak memory. Linux only.
 
 use std::env;
 use std::error::Error;

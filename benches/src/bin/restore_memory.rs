@@ -1,7 +1,7 @@
 //! Prints the additional memory per item that a restore of 1,000,000 items needs.
 //!
 //! It reads the resident memory of this process (`VmRSS`, in steps of one page) before and after: exact enough
-//! for a change of tens of megabytes, and without a counting allocator, which would need unsafe code. Linux only.
+//! for a change of tens of megabytes, so no counting allocator is needed. Linux only.
 
 use std::error::Error;
 

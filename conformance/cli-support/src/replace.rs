@@ -32,7 +32,7 @@ pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<File> {
     Ok(file)
 }
 
-/// Deletes a regular file, if there is one. Devices and pipes are left alone.
+/// Deletes a regular file, if there is one, or empties it if it cannot be deleted. Devices and pipes are left alone.
 ///
 /// # Errors
 /// The file exists, and can be neither deleted nor emptied.

@@ -1,4 +1,7 @@
 //! Compares the items of the restored table (the *copy*) with an export or with the live table.
+//!
+//! A restore may read each item at any time within a tolerance window around the restored instant. Reports call that window
+//! the *band*.
 
 use std::num::NonZero;
 use std::sync::Arc;
@@ -54,7 +57,8 @@ pub async fn check_location(options: &Options, location: &str) -> Result<(), Com
 }
 
 /// Scans the whole copy once, compares it with the plan's reference (an export or the live table), and adds the result to
-/// `report`. `export_arn` identifies the full export, if that has already been started.
+/// `report`. `export_arn` identifies the full export, if that has already been started. Without a reference, the
+/// copy is only scanned, and the result is [`Status::Unproved`].
 pub async fn compare(
     drill: &Drill,
     copy: TableScan,

@@ -17,7 +17,7 @@ pub const TAG: &str = "lookback-drill-heartbeat";
 /// rejects requests from clocks that are more than 15 minutes off.
 const STALE_MS: u64 = 31 * 60 * 1_000;
 
-/// Updates the heartbeat tag every `period`, forever. Only the first_heartbeat_ms failure prints a warning.
+/// Updates the heartbeat tag every `period`, forever. Only the first failure prints a warning.
 pub async fn send_periodically(service: &Service, copy: &Value, period: Duration) -> Infallible {
     let mut has_warned = false;
     loop {

@@ -121,7 +121,8 @@ impl ExpectedIndex {
         serde_json::from_str(&format!("{{{}}}", members.join(","))).unwrap_or_default()
     }
 
-    /// Whether a Query finds an item under the sample key. Applications read an index by key, and a Scan does not test that.
+    /// Whether a Query finds an item under the sample key; true if no item belongs in the index. Applications read an index
+    /// by key, and a Scan does not test that.
     async fn is_queryable(&self, service: &Service) -> Result<bool, CommandError> {
         let Some(key) = self.sample_key.get() else {
             return Ok(true);

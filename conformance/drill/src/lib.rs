@@ -2,8 +2,9 @@
 //!
 //! [`Plan::new`] only reads. A [`Drill`] carries the plan out and gives a [`Report`]. [`sweep`] cleans up after killed drills.
 //!
-//! A drill's requests go through `service`, which rejects every change to anything but the copy. `restore` makes the copy,
-//! `exports` exports the source table, and `data`, `indexes`, `lookups` and `settings` check the copy.
+//! A drill's DynamoDB requests go through `service`, which rejects every change to anything but the copy and the drill's
+//! folder in S3. `restore` makes the copy, `exports` exports the source table into that folder, and `data`, `indexes`,
+//! `lookups` and `settings` check the copy.
 
 mod cleanup;
 mod cost;

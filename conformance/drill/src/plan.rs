@@ -210,7 +210,8 @@ impl Plan {
         }
     }
 
-    /// The size of an index. A backup does not record it, so the table's size stands in.
+    /// The size of the index with this description. If it has none, as in a backup or in a table's own description, this is
+    /// the size of the source table.
     pub(crate) fn index_bytes(&self, index: &Value) -> u64 {
         index
             .at("/IndexSizeBytes")

@@ -8,7 +8,8 @@ use crate::json::{Pointers, seconds, with};
 use crate::report::{Check, Report, Status, duration};
 use crate::service::success;
 
-/// How long DescribeTable may fail to find a new table (TABLE-002).
+/// DescribeTable may briefly fail to find a new table (TABLE-002). A copy that is missing this long after the restore request
+/// counts as gone.
 const VISIBILITY_DELAY_S_MAX: f64 = 120.0;
 
 /// Requests the restore, and returns the time of the request, in seconds since the Unix epoch.

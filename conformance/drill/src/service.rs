@@ -1,4 +1,5 @@
-//! A restore drill's access to DynamoDB and S3: it can read anything, and change only the table that it restored (its copy).
+//! A restore drill's access to DynamoDB and S3. Its DynamoDB requests can read anything, but change only the table that it
+//! restored (its copy) and the S3 folder that it exports to.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -21,7 +22,7 @@ const FAST_FORWARD_S_MAX: f64 = 1_900.0;
 /// How many polls in a row may fail.
 const POLL_FAILURES_MAX: u32 = 3;
 
-/// A client for one drill. It refuses to send any request that would change something that the drill did not create.
+/// A client for one drill. It refuses to send a DynamoDB request that would change something that the drill did not create.
 #[derive(Clone)]
 pub struct Service {
     pub target: Arc<dyn Target>,
@@ -146,6 +147,7 @@ impl Service {
         .await
     }
 
+    /// The S3 client. Unlike [`Self::send`], it does not restrict what is changed.
     pub fn buckets(&self) -> Result<&dyn Buckets, CommandError> {
         self.target.buckets().ok_or_else(|| {
             CommandError("the service's S3 is not known; give --s3-endpoint".to_owned())

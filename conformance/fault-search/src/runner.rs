@@ -1,4 +1,4 @@
-//! One run of the command on a fresh server.
+//! One run of the user's command against a fresh local server that can inject faults.
 
 use std::ffi::OsString;
 use std::process::Stdio;

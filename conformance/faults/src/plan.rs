@@ -31,7 +31,7 @@ pub struct Call<'a> {
 pub enum When {
     /// Only the nth call, where 1 is the next.
     Nth(u64),
-    /// Random calls, determined by the seed and the number of calls since the rule was added.
+    /// Random calls, determined by the seed and the number of matching calls since the rule was added.
     Rate {
         /// The probability per call, from 0 to 1.
         rate: f64,

@@ -66,6 +66,7 @@ fn stream(specification: &Value) -> Value {
 }
 
 /// Reads a setting from the table description in a backup. `None` if backups do not record that setting.
+/// [`read`] also uses this for the settings that a live table's description holds in the same form.
 pub fn from_backup_description(kind: Kind, table: &Value) -> Option<Value> {
     let indexes = table
         .list("/GlobalSecondaryIndexes")

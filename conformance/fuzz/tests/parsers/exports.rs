@@ -1,5 +1,5 @@
-//! Fuzzes export verification. The input is the summary, the file manifest, then each data file's lines. `$MD5` and `$ETAG` in
-//! line n of the manifest are replaced with those of data file n.
+//! Fuzzes export verification. The parts of an input are an export's `manifest-summary.json`, its `manifest-files.json`, then
+//! each data file's lines. `$MD5` and `$ETAG` in line n of `manifest-files.json` are replaced with those of data file n.
 
 use std::fs;
 use std::io::Write;
