@@ -14,8 +14,8 @@
 //! 1. [`history`] parses the recorded JSON Lines.
 //! 2. [`trace`] groups the operations by item and interns their values; [`trace::Builder`] does so incrementally.
 //! 3. [`contract`] defines the guarantees for each kind of backup, restore or export.
-//! 4. [`judge`](mod@judge) checks each item with [`register`], then the rules across items: transactions, snapshots, log
-//!    positions and indexes.
+//! 4. [`judge`](mod@judge) checks each item with [`register`], then the rules across items: transactions, snapshots,
+//!    positions in the tested service's write log (if it reports them) and indexes.
 //! 5. [`verdict`] is a pass, a violation with a minimal counterexample (its *witness*), or unknown with a reason.
 //!    [`picture`] draws the witness.
 //!

@@ -224,7 +224,8 @@ fn violation(clause: &str, grade: Grade, summary: String, facts: Vec<Fact>) -> V
     }
 }
 
-/// The first violation of each requirement. Only DynamoDB's contracts give these guarantees.
+/// The first violation of each retention and rate-limit requirement. Only DynamoDB's contracts give these guarantees; they
+/// are recognised by citing a `SYSTEM-BACKUP-*` requirement for SYSTEM backups.
 pub(crate) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
     let system_backup_guarantee = contract.promise("system-backup");
     let mut clauses = system_backup_guarantee

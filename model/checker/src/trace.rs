@@ -2,6 +2,8 @@
 //!
 //! [`Builder`] consumes entries one by one, so the history itself need not fit into memory. [`Builder::finish`] groups the
 //! operations by item. Calls that cannot be checked are counted in [`Trace::unread`].
+//!
+//! The *target* is the service under test, and the *recorder* is the process that recorded the history.
 
 /// The backups, restores and exports, and the calls that create and configure tables.
 mod artefacts;
@@ -149,7 +151,7 @@ pub struct TracedCall {
     pub client: u32,
     /// The operation; `None` if its name is unknown.
     pub operation: Option<Operation>,
-    /// The position of the write in the target's log, if the target returned it.
+    /// The position of the write in the target's log of writes, if the target returned it.
     pub position: Option<u64>,
 }
 

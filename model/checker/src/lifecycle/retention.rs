@@ -13,8 +13,8 @@ use crate::trace::Trace;
 use crate::verdict::Violation;
 
 const RETENTION_US: i64 = 35 * DAY_US;
-/// How far the service's clock may drift from the recorder's in 35 days. It applies when a backup's age is measured on
-/// the recorder's clock alone.
+/// How far the service's clock may drift in 35 days from that of the recorder, the process that recorded the history. It
+/// applies when a backup's age is measured on the recorder's clock alone.
 const DRIFT_US_MAX: i64 = HOUR_US;
 
 /// A backup, and the calls that concern it.

@@ -1,6 +1,6 @@
 //! The HTML page of a violation: summary, timeline, facts, and the command that reproduces it.
 //!
-//! A *witness* is a violation's counterexample.
+//! A *witness* is a violation's counterexample, and a *fact* is one of its events.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -9,7 +9,7 @@ use super::svg;
 use super::wording::{escape_hidden, evidence_label, more_items_note, truncate_to_width};
 use crate::verdict::{Fact, Violation};
 
-/// Details are truncated to this width; the facts below repeat the values.
+/// The summary after its first sentence is truncated to this width; the page's list of facts repeats the values.
 const DETAILS_COLUMNS: usize = 400;
 
 /// A self-contained page with an inline style sheet.

@@ -86,7 +86,7 @@ pub(super) struct Row<'a> {
     pub number: usize,
     /// The event.
     pub fact: &'a Fact,
-    /// The call's interval.
+    /// The call's interval. A backup, restore or export without a call has its permitted read interval here.
     pub call_span: Span,
     /// The intervals in which the event may have taken effect.
     pub allowed_spans: Vec<Span>,

@@ -11,7 +11,7 @@ const SHORT_TIMELINE_US: u64 = 20_000;
 /// The time format of a picture.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TimeFormat {
-    /// Whether times are shown as times of day (UTC) instead of seconds on the recorder's clock.
+    /// Whether times are shown as times of day (UTC) instead of seconds on the clock that recorded the history.
     pub unix: bool,
     /// Whether microseconds are shown instead of milliseconds.
     micros: bool,

@@ -10,8 +10,8 @@
 //! - `simplify` first removes redundant reads and irrelevant writes, and merges indistinguishable values.
 //! - Optional writes (those with an unknown outcome) are tried last. `walk` expands the state that got farthest with the
 //!   fewest of them, and tries only the earliest of identical ones.
-//! - `visited` prunes a state if an earlier one had the same position, value and required writes, a superset of its reads
-//!   and a subset of its optional writes.
+//! - `visited` prunes a state if an earlier one was at the same start or end with the same value, and had linearized the
+//!   same non-optional writes, a superset of its reads and a subset of its optional writes.
 //!
 //! `search_with_strategy` also uses `lookahead`, which prunes a state as soon as a later operation can no longer be
 //! satisfied.

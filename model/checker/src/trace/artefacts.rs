@@ -1,4 +1,6 @@
 //! Records artefacts (backups, restores and exports) and the calls that create and configure tables.
+//!
+//! In comments, the *target* is the service under test, and the *recorder* is the process that recorded the history.
 
 use lookback_protocol::wire::export::ExportTableToPointInTimeInput;
 use lookback_protocol::wire::import::ImportTableInput;
@@ -35,7 +37,7 @@ pub struct TracedArtefact {
     pub asked_us: Option<i64>,
     /// The time that it represents, in microseconds on the target's clock.
     pub anchor_us: Option<i64>,
-    /// The position in the target's log that it represents.
+    /// The position in the target's log of writes that it represents, if the target reports one.
     pub position: Option<u64>,
     /// Backups or exports with the same group were taken together.
     pub group: Option<u64>,

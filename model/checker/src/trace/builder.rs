@@ -158,7 +158,7 @@ pub(super) struct CompletedCall<'a> {
     pub outcome: Outcome<'a>,
     /// The error name, including one that leaves the outcome uncertain.
     pub error: Option<&'a str>,
-    /// The position of the write in the target's log.
+    /// The position of the write in the tested service's log of writes, if the service returned it.
     pub position: Option<u64>,
 }
 

@@ -5,7 +5,7 @@ use crate::history::Estimate;
 /// September 2001 as a Unix time. No service reports an earlier time, and no clock that starts at boot gets this far.
 const UNIX_TIME_US_MIN: i64 = 1_000_000_000_000_000;
 
-/// The estimates of the clock offset in a history, in chronological order.
+/// A history's estimates of the clock offset (the target's clock minus the recorder's), in chronological order.
 #[derive(Clone, Debug, Default)]
 pub struct Clock {
     estimates: Vec<Estimate>,

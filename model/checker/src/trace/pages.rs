@@ -34,7 +34,7 @@ struct Page {
     is_index_read: bool,
     ascending: bool,
     consistent: bool,
-    /// Whether the request has neither a filter nor a projection.
+    /// Whether the request has no filter, no projection and no `Select` other than `ALL_ATTRIBUTES`.
     returns_whole_items: bool,
     exclusive_start_key: Option<WireItem>,
     items: Vec<AnswerItem>,

@@ -27,7 +27,7 @@ pub(crate) struct Origin {
     pub source_name_id: u32,
     /// The key schema of the source table, if it is known.
     pub rules: Option<ItemRules>,
-    /// The point in time that the backup or restore represents, in microseconds on the target's clock.
+    /// The point in time that the backup or restore represents, in microseconds on the tested service's clock.
     pub point_in_time_us: Option<i64>,
 }
 

@@ -52,7 +52,8 @@ impl Statements {
 }
 
 impl Builder {
-    /// Handles an operation that the checker does not model. It may write if it has statements or an unknown name.
+    /// Handles an operation that the checker does not model. It counts as a write with an unknown effect if it is PartiQL
+    /// other than `SELECT`, or if its name is unknown and it has parameters.
     pub(super) fn add_unmodelled_call(&mut self, completed: &CompletedCall<'_>) {
         let name = &*completed.call.op;
         match name {
@@ -67,7 +68,7 @@ impl Builder {
                 }
             }
             _ if is_known_operation_name(name) => {}
-            // A request without parameters names no item. It is a store-specific request for a backup or export.
+            // A request without parameters names no item. It is a service-specific request for a backup or export.
             _ if completed
                 .input()
                 .is_some_and(|it: BTreeMap<String, IgnoredAny>| it.is_empty()) => {}

@@ -98,7 +98,8 @@ fn confirm_observed_writes(
     retain_marked(ops, &keep);
 }
 
-/// Drops optional writes whose value was never read. Valid only if all operations are plain reads and writes.
+/// Drops optional writes whose value was never read and cannot expire. Valid only if all operations are plain reads and
+/// writes.
 fn drop_unread_optional_writes(ops: &mut Vec<Op>, changes: &mut dyn Changes) {
     let mut observed_values: Vec<ValueId> = ops
         .iter()

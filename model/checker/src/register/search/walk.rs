@@ -373,8 +373,9 @@ impl<'a> BestFirstSearch<'a> {
             .any(|op| effect_of(op) == effect && !self.is_linearized(op, &parent.bits))
     }
 
-    /// Stores a successor and linearizes all pending reads that it satisfies. A successor that changes nothing or is a
-    /// dead end is dropped. `write_bit` is the bit of the write that produces `value`; `None` for an expiry.
+    /// Stores a successor and linearizes all pending reads that it satisfies. A successor is dropped if it is a dead end,
+    /// or if it neither changes the value nor applies a required write. `write_bit` is the bit of the write that produces
+    /// `value`; `None` for an expiry.
     fn store_successor(
         &mut self,
         parent: &SearchState,

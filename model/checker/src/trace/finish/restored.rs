@@ -188,7 +188,7 @@ impl Resolver {
         paired.collect()
     }
 
-    /// Adds the initial content of one restored table. Returns the items that were not read before their first write.
+    /// Adds the initial content of one restored table. Returns the items whose initial value stays unknown.
     fn derive_restored_content(
         &mut self,
         builder: &mut Builder,

@@ -44,7 +44,7 @@ const INTERNAL_ERROR_FAILURE_THRESHOLD: usize = 3;
 #[derive(Debug, Default)]
 pub(super) struct RestoreAttempts {
     pub was_accepted: bool,
-    /// Whether an attempt was rejected with an error that is not transient.
+    /// Whether an attempt was rejected with an error that is neither transient nor a not-found error.
     pub was_rejected: bool,
     /// Whether an attempt may have started a restore without reporting it.
     may_have_started: bool,
@@ -67,7 +67,7 @@ impl RestoreAttempts {
         let should_succeed = should_succeed && is_valid_without_overrides(input);
         match (completed.outcome, completed.error) {
             (Outcome::Rejected(error, body), _) => {
-                // After an internal error, a conflict may mean that the restore did start.
+                // After an internal error, a transient one (such as a name conflict) may mean that the restore did start.
                 if TRANSIENT_ERRORS
                     .iter()
                     .any(|substring| error.contains(substring))
