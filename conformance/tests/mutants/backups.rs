@@ -1,4 +1,5 @@
-//! Mutants (deliberately faulty models) for CreateBackup and DescribeBackup. Requirements: BACKUP-CREATE, BACKUP-DESCRIBE.
+//! Mutants (deliberately faulty models) for CreateBackup and DescribeBackup (requirements `BACKUP-CREATE-*` and
+//! `BACKUP-DESCRIBE-*` in `corpus/clauses`).
 
 use crate::prelude::*;
 

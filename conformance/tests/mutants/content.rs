@@ -1,5 +1,5 @@
-//! Mutants (deliberately faulty models) for the contents of a backup. Requirements: BACKUP-CREATE,
-//! CONSISTENCY, and the parts of RESTORED-SETTINGS that concern items.
+//! Mutants (deliberately faulty models) for the contents of a backup (requirements `BACKUP-CREATE-*`, `CONSISTENCY-*`
+//! and those of `RESTORED-SETTINGS-*` that concern items, in `corpus/clauses`).
 //!
 //! A mutant cannot reach into the model's backups. Instead it edits the live table, takes the backup and reverts the edit,
 //! all at one instant. Or it restores from a different backup than the requested one.
@@ -217,7 +217,7 @@ pub fn is_expired(item: &Value, attribute: &str, now_s: f64) -> bool {
     time_s.is_ok_and(|time_s| time_s <= now_s)
 }
 
-/// The partition keys that a call writes.
+/// The partition keys that a PutItem, UpdateItem or BatchWriteItem call writes; empty for any other operation.
 fn keys_written(call: &Call) -> Vec<String> {
     let mut keys = Vec::new();
     call.body.clone().for_each_object(|object| {

@@ -1,4 +1,4 @@
-//! Mutants (deliberately faulty models) for errors. Requirements: ERRORS.
+//! Mutants (deliberately faulty models) for errors (requirements `ERRORS-*` in `corpus/clauses`).
 
 use crate::prelude::*;
 

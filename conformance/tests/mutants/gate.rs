@@ -57,8 +57,8 @@ pub fn trials(mutants: &[Mutant], corpus: &'static Corpus) -> Vec<Trial> {
     mutant_trials.chain([unmodified_trial]).collect()
 }
 
-/// The same check end to end: runs the binary against servers with a real clock. The unmodified model's results are
-/// saved first, as the baseline for the mutants.
+/// Runs the binary with `check --profile quick` against servers with a real clock, and prints each result without
+/// asserting on it. The unmodified model's results are saved first, as the baseline for the mutants.
 pub fn run_in_real_time(mutants: &[Mutant]) {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let folder = tempfile::tempdir().unwrap();

@@ -162,7 +162,8 @@ fn update_count(page: &mut Value) {
     page.put("/Count", page.list("/Items").len());
 }
 
-/// Acknowledges a write at once, but applies it only at the next call that is not a read.
+/// Acknowledges a single-item write at once, but applies it only at the next call other than GetItem, Query or Scan.
+/// Writes with a `ConditionExpression` or `ReturnValues` are not delayed.
 fn delay_writes(model: &mut Model, call: &Call) -> Reply {
     let needs_no_result = !call.has("ConditionExpression") && !call.has("ReturnValues");
     let is_deferred = call.is(WRITES) && needs_no_result;

@@ -1,5 +1,5 @@
-//! Mutants (deliberately faulty models) for backup deletion, statuses and rate limits. Requirements: BACKUP-DELETE, LIFECYCLE,
-//! RATE.
+//! Mutants (deliberately faulty models) for backup deletion, statuses and rate limits (requirements `BACKUP-DELETE-*`,
+//! `LIFECYCLE-*` and `RATE-*` in `corpus/clauses`).
 
 use crate::prelude::*;
 

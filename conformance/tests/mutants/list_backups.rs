@@ -1,4 +1,4 @@
-//! Mutants (deliberately faulty models) for ListBackups. Requirements: LIST-BACKUPS.
+//! Mutants (deliberately faulty models) for ListBackups (requirements `LIST-BACKUPS-*` in `corpus/clauses`).
 
 use std::cmp::Reverse;
 

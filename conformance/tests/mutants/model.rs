@@ -345,7 +345,7 @@ impl Model {
         }
     }
 
-    /// The summaries of a table's backups.
+    /// The summaries of a table's USER backups, which ListBackups returns by default.
     pub fn backups(&mut self, table: &str) -> Vec<Value> {
         let listed = self.call("ListBackups", json!({ "TableName": table }));
         listed.body.list("/BackupSummaries")

@@ -11,6 +11,7 @@
 //!
 //! Filters such as [`MutantBuilder::on`] and [`MutantBuilder::when`] select the affected calls; by default all are. One
 //! final method defines the defect and returns the mutant. [`MutantBuilder::handles`] is the most general one.
+//! Filters have no effect on `edits_http`, `edits_export_files` and `edits_import_text`.
 
 use std::sync::Arc;
 
@@ -40,7 +41,7 @@ pub struct Mutant {
 pub enum Layer {
     /// The service's behaviour. Runs in process.
     Model(Behaviour),
-    /// The HTTP status and headers. Runs through the reference server.
+    /// The HTTP response: status, headers and body. Runs through the reference server.
     Http(EditResponse),
     /// The files of an export. Runs in process.
     ExportFiles(EditObjects),
@@ -132,7 +133,7 @@ impl MutantBuilder {
         self.handles(move |model, call| model.forward(&call.without(members)))
     }
 
-    /// Sets a request member to this value if it is missing.
+    /// Sets a request member to this value if it is missing. `Outer/Inner` names a nested member.
     pub fn defaults(self, member: &'static str, value: impl Into<Value>) -> Mutant {
         let value = value.into();
         self.edits_request(move |body| body.put_if_missing(&format!("/{member}"), value.clone()))
@@ -169,8 +170,8 @@ impl MutantBuilder {
             .handles(move |model, call| backup_with_edited_items(model, &call, &change))
     }
 
-    /// Runs an action when a restored table is first seen ACTIVE. The action gets the table's name and the restore
-    /// request.
+    /// Runs an action when DescribeTable first reports a table that was restored from a backup as ACTIVE. The action
+    /// gets the table's name and the restore request.
     pub fn once_restored(self, action: impl Fn(&mut Model, &str, &Value) + ThreadSafe) -> Mutant {
         self.handles(move |model, call| {
             let reply = model.forward(&call);

@@ -1,5 +1,5 @@
-//! Mutants (deliberately faulty models) for the content of point-in-time restores. Requirements: PITR-RESTORE, CONSISTENCY,
-//! RESTORED-SETTINGS.
+//! Mutants (deliberately faulty models) for the content of point-in-time restores (requirements `PITR-RESTORE-*`,
+//! `CONSISTENCY-*` and `RESTORED-SETTINGS-*` in `corpus/clauses`).
 
 use crate::content::is_expired;
 use crate::prelude::*;

@@ -1,4 +1,5 @@
-//! Mutants (deliberately faulty models) for the window of point-in-time recovery. Requirements: PITR-CFG.
+//! Mutants (deliberately faulty models) for the window of point-in-time recovery (requirements `PITR-CFG-*` in
+//! `corpus/clauses`).
 
 use crate::prelude::*;
 use crate::recovery::{EARLIEST, LATEST, RECOVERY, freeze_value};

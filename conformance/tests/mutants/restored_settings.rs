@@ -1,4 +1,5 @@
-//! Mutants (deliberately faulty models) for what a restored table inherits. Requirements: RESTORED-SETTINGS, STREAM-001.
+//! Mutants (deliberately faulty models) for what a restored table inherits (requirements `RESTORED-SETTINGS-*` and
+//! STREAM-001 in `corpus/clauses`).
 
 use crate::content::{is_expired, source_table_arn};
 use crate::prelude::*;

@@ -1,4 +1,5 @@
-//! Mutants (deliberately faulty models) for settings of tables. Requirements: TAG, TTL, STREAM.
+//! Mutants (deliberately faulty models) for settings of tables (requirements `TAG-*`, `TTL-*` and `STREAM-*` in
+//! `corpus/clauses`).
 
 use crate::prelude::*;
 

@@ -1,5 +1,5 @@
-//! Mutants (deliberately faulty models) for the independence of backups, source tables and restored tables. Requirements:
-//! SURVIVAL.
+//! Mutants (deliberately faulty models) for the independence of backups, source tables and restored tables
+//! (requirements `SURVIVAL-*` in `corpus/clauses`).
 
 use crate::content::{fresh_backup, restore_from};
 use crate::prelude::*;

@@ -1,5 +1,5 @@
 //! Mutants (deliberately faulty models) for SYSTEM backups, which DynamoDB takes when a table with point-in-time
-//! recovery is deleted. Requirements: SYSTEM-BACKUP.
+//! recovery is deleted (requirements `SYSTEM-BACKUP-*` in `corpus/clauses`).
 
 use crate::lifecycle::describe_as_deleted;
 use crate::prelude::*;

@@ -1,4 +1,5 @@
-//! Mutants (deliberately faulty models) for request validation. Requirements: VALIDATION, except values and table definitions.
+//! Mutants (deliberately faulty models) for request validation (requirements `VALIDATION-*` in `corpus/clauses`, except
+//! those on values and table definitions).
 
 use regex::Regex;
 

@@ -1,4 +1,4 @@
-//! Mutants (deliberately faulty models) for the wire protocol. Requirements: WIRE.
+//! Mutants (deliberately faulty models) for the wire protocol (requirements `WIRE-*` in `corpus/clauses`).
 
 use lookback_conformance::target::RawAnswer;
 use lookback_protocol::shape::{ApiOperation, Kind};
@@ -189,7 +189,7 @@ pub fn mutants() -> Vec<Mutant> {
     ]
 }
 
-/// Converts every timestamp in a response.
+/// Converts every numeric response member whose name contains `DateTime`. `convert` gets seconds since the Unix epoch.
 fn convert_times(mut reply: Reply, convert: fn(f64) -> Value) -> Reply {
     reply.body.for_each_object(|object| {
         for (name, value) in object.as_object_mut().into_iter().flatten() {

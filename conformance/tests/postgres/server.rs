@@ -107,8 +107,8 @@ impl Server {
         command
     }
 
-    /// Asserts the exit status, and that the terminal output and the JSON and HTML reports show the matching verdict.
-    /// Returns all of the run's output.
+    /// Asserts the exit status and, if that is 0, 1 or 3, that the terminal output and the JSON and HTML reports show the
+    /// matching verdict. Returns the terminal output, both reports and the history file as one text.
     #[track_caller]
     pub fn assert_outcome(&self, output: &Output, status: i32) -> String {
         let terminal = [&output.stdout, &output.stderr]

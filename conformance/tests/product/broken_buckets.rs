@@ -1,5 +1,5 @@
 //! Exports and imports on a failing object store. Whichever request fails, the job ends FAILED, can still be described, and
-//! leaves no partial manifest (EXPORT-FULL-013, EXPORT-FORMAT-026).
+//! leaves no `manifest-summary.json` (EXPORT-FULL-013, EXPORT-FORMAT-026).
 
 use std::fmt;
 use std::io;
@@ -41,7 +41,7 @@ enum Fault {
 struct FaultyStore {
     inner: InMemory,
     fault: Fault,
-    /// The zero-based index of the first failing request.
+    /// The zero-based index of the first failing request, among those that [`Self::inject_fault`] counts.
     fail_at: usize,
     requests: AtomicUsize,
 }
@@ -62,7 +62,7 @@ impl FaultyStore {
         })
     }
 
-    /// Counts a request, and fails it if the fault is due.
+    /// Counts a request, and fails it if the fault is due. Reads and deletions count only for [`Fault::ConnectionLost`].
     fn inject_fault(&self, is_write: bool) -> Result<()> {
         if !is_write && self.fault != Fault::ConnectionLost {
             return Ok(());

@@ -35,7 +35,7 @@ pub fn keep_only_kind<'a>(plan: &'a mut Plan, kind: &str, times: u32) -> &'a mut
     plan.profile.artefacts.retain(|it| it.kind == kind);
     let commands = &mut plan.profile.artefacts[0];
     commands.times = times;
-    // Every kind needs the base backup.
+    // The profile takes its base backup in the `prepare` command of one kind, but other kinds restore from it too.
     commands.prepare = prepare;
     commands
 }

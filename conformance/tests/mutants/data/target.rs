@@ -23,7 +23,8 @@ pub enum Defect {
     /// Changes the answer to a read, given its operation and request.
     Read(fn(&str, &Value, &mut Value)),
     /// Given a write's operation and request, returns `None` to leave it alone, `Some(None)` to
-    /// drop it, or `Some(Some(request))` to apply a second request after it.
+    /// drop it, or `Some(Some(request))` to apply a second request after it. Unlike the other
+    /// defects, it acts on the writes to any table, whichever recovery mechanism is selected.
     Write(fn(&str, &Value) -> Option<Option<Value>>),
 }
 
