@@ -133,7 +133,8 @@ impl Driver {
         Self { options, ..self }
     }
 
-    /// Starts admin operations until `end_us`, then waits for the unfinished ones until `deadline_us`.
+    /// Starts admin operations until `end_us`, waits for the unfinished ones until `deadline_us`, and deletes the export
+    /// bucket.
     pub async fn run(self: &Arc<Self>, end_us: i64, deadline_us: i64) {
         self.set_deadline(deadline_us);
         self.run_random_operations(end_us).await;

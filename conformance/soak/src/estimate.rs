@@ -29,7 +29,8 @@ pub struct ClockReading {
     /// The resolution to which the reported time was truncated, in microseconds.
     pub unit_us: i64,
     /// Whether the reported time is the creation time of a table or backup, whose correctness is itself under test. Such a
-    /// reading may narrow an estimate but never shifts it.
+    /// reading may narrow an estimate from other readings but never shifts it. If all recent readings are of this kind, the
+    /// estimate starts from the newest.
     pub doubted: bool,
 }
 

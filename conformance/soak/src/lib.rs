@@ -1,6 +1,7 @@
 //! Puts a service under load and faults, takes backups, restores and exports meanwhile, and checks their data.
 //!
-//! 1. [`soak`] or [`soak_with`] runs a [`Plan`] and returns the history and findings as [`Recorded`].
+//! 1. [`soak`] or [`soak_with`] runs a [`Plan`] and returns [`Recorded`]: the history (a log of calls, faults and restored
+//!    items), and the findings that it does not show, such as a failed restore.
 //! 2. [`Report::judge`] checks them against a contract, the guarantees that the service makes.
 //! 3. [`Report::conclusion`] is the outcome, and [`Report::html`] renders the report as a web page.
 //!

@@ -114,7 +114,8 @@ impl Driver {
     }
 
     /// Like [`Self::run`], but returns whether rows were recorded. Returns an error, and stops the run, if the restored copy
-    /// could harm the source database. Other failures are only recorded in `self.notes`.
+    /// could harm the source database. Other failures are recorded in `self.notes` without returning an error; that of an
+    /// in-place restore, which overwrites the source database, also stops the run.
     pub(crate) async fn attempt(
         &self,
         client: u32,

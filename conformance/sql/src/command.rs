@@ -155,7 +155,7 @@ impl Shell {
     /// `command_name` appears in errors.
     ///
     /// # Errors
-    /// The script cannot be started, times out, or fails.
+    /// The script cannot be started, times out or fails, or its last line starts with `{` but is no valid [`CommandOutput`].
     pub async fn run(
         &self,
         command_name: &str,
@@ -209,7 +209,7 @@ impl Shell {
                 )));
             }
         };
-        // A server that the command left running is stopped later, by the profile's `drop` command.
+        // A server that the command left running is stopped later, by the profile's `drop` or `stop` command.
         group.id = None;
         let text = |path: &Path| {
             let bytes = std::fs::read(path).unwrap_or_default();
@@ -258,7 +258,7 @@ fn is_setup_failure(status: ExitStatus, output: &str) -> bool {
 /// The process group of a running command. Dropping it terminates the group, unless `id` has been cleared.
 struct ProcessGroup {
     id: Option<u32>,
-    /// Holds `id` for the watchdog, which terminates the group if this process is killed.
+    /// Holds `id` for the watchdog in [`crate::guard`], which terminates the group if this process is killed.
     file: PathBuf,
 }
 

@@ -17,9 +17,10 @@ use settings::{Endpoint, Mode, Settings};
 pub enum Cause {
     /// The server is still starting, and will accept connections later.
     Starting,
-    /// The address, the credentials, TLS or a limit is at fault: this says nothing about the server's data.
+    /// The address, the credentials, TLS or a resource limit is at fault, or the attempt timed out: this says nothing about
+    /// the server's data.
     Access,
-    /// No server answers, or the database does not exist.
+    /// Any other failure, such as a refused or closed connection, or a database that does not exist.
     Absent,
 }
 

@@ -42,7 +42,8 @@ impl Guard {
 }
 
 /// The watchdog's script. It waits until standard input closes, then terminates running commands, drops the remaining
-/// restored copies, stops the server and deletes the run's folder.
+/// restored copies, runs the commands in `$LB_CLEANUP`, stops the server if `own_server` is set, and deletes the run's
+/// folder.
 fn script(profile: &Profile, own_server: bool) -> String {
     let drops = profile.artefacts.iter().filter_map(|it| it.drop.as_deref());
     let drops: String = drops.map(|drop| format!("(\n{drop}\n)\n")).collect();

@@ -123,7 +123,8 @@ pub async fn soak(
     result
 }
 
-/// Rejects a plan that would harm or wrongly blame a server, before anything is written.
+/// Rejects a plan, before anything is written, if an address is invalid, if the profile's commands could act on a server
+/// other than the one under test, or if a restored copy could write to the source's WAL archive.
 async fn validate_plan(plan: &Plan) -> Result<(), StoreError> {
     let profile = &plan.profile;
     let is_set = |name: &&str| std::env::var_os(name).is_some_and(|it| !it.is_empty());

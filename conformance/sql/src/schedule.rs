@@ -33,7 +33,7 @@ pub struct Schedule<'a> {
     pub plan: &'a Plan,
     pub driver: &'a Driver,
     pub time: &'a Time,
-    /// When the profile's `prepare` commands ended.
+    /// When the profile's `prepare` commands ended, on the clock `time`. The load's duration counts from then.
     pub ready_us: i64,
     /// When the clients stop; the schedule sets it.
     pub until_us: &'a AtomicI64,
@@ -121,6 +121,7 @@ impl Schedule<'_> {
         }
     }
 
+    /// Runs the restores one at a time, and delays the target times that follow a barrier (see the module's comment).
     /// `barriers` says for each kind of backup, by index, whether its restores are barriers.
     async fn run_sequentially(
         &self,
@@ -142,8 +143,8 @@ impl Schedule<'_> {
                 continue;
             }
             self.scan_after(&[at_us]).await;
-            // After the maximum clock skew, the target is in the past on every node. After twice the skew, the checker can
-            // detect a restore that returns the current state instead.
+            // After the maximum clock skew, the target time is in the past on every node. After twice the skew, the checker
+            // can detect a restore that returns the current state instead.
             self.time.sleep_until(at_us + 2 * skew_us).await;
             self.driver
                 .attempt(FIRST_CLIENT, planned, at_us, self.time)

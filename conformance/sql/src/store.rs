@@ -18,7 +18,7 @@ const TABLE_COMMENT: &str = "made by lookback soak";
 /// The id of the advisory lock that keeps two runs out of one database.
 const LOCK: i64 = 0x6c6f_6f6b_6261_636b;
 const TABLES_PER_DATABASE: usize = 2;
-/// The time limit for a restored server to replay its log.
+/// The time limit for a restored server to replay its write-ahead log (WAL).
 const REPLAY_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Lists each table and whether Lookback created it. Tables of extensions are ignored.
@@ -56,7 +56,7 @@ pub enum StoreError {
     /// Another run is using the database.
     #[error("another run of Lookback works on {0}; give each run a database of its own")]
     Busy(String),
-    /// A statement failed.
+    /// A statement failed, or the run cannot proceed for another reason that the message gives.
     #[error("{0}")]
     Statement(String),
 }
@@ -150,7 +150,7 @@ impl Store {
     /// Reads all restored tables, from one snapshot per database. A missing table counts as empty.
     ///
     /// # Errors
-    /// A connection or a query fails.
+    /// `urls` does not have one address per database, or a connection or a query fails.
     pub async fn read(&self, urls: &[String]) -> Result<Vec<Vec<Row>>, StoreError> {
         Ok(self.read_restored(urls, false).await?)
     }
@@ -242,7 +242,7 @@ async fn drop_test_tables(client: &Client) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Connects to a restored server and waits until it has finished or paused log replay. Before that, it rejects connections
+/// Connects to a restored server and waits until it has finished or paused WAL replay. Before that, it rejects connections
 /// or shows an intermediate state. Meanwhile, this checks that it cannot harm the server at `source`, if one is given.
 async fn connect_after_replay(url: &str, source: Option<&str>) -> Result<Client, Failure> {
     let replay_query =
@@ -278,7 +278,7 @@ async fn connect_after_replay(url: &str, source: Option<&str>) -> Result<Client,
 /// All rows of a table. A missing table counts as empty.
 ///
 /// # Errors
-/// The server does not answer.
+/// A query fails, or a column holds NULL or a value of the wrong type.
 pub async fn rows(client: &Client, table: &str) -> Result<Vec<Row>, StoreError> {
     let exists = client
         .query_one("SELECT to_regclass($1) IS NOT NULL", &[&table])

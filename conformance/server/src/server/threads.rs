@@ -1,6 +1,7 @@
 //! Request threads, each with a single-threaded runtime. A connection stays on one thread.
 //!
-//! A work-stealing runtime wakes a second thread for most requests, which takes longer than the model needs to answer.
+//! A work-stealing runtime wakes a second thread for most requests, which takes longer than the model (the in-memory
+//! DynamoDB implementation) needs to answer.
 
 use std::io;
 use std::num::NonZero;

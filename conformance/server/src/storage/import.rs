@@ -1,4 +1,4 @@
-//! Reads the source of one import into its table.
+//! Reads the source objects of one import into its table in the model, which is the in-memory DynamoDB implementation.
 
 use std::io::{BufReader, Read};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -43,8 +43,8 @@ impl Driver {
         lost_tables
     }
 
-    /// Checks full and incremental exports of the first table if the clock is virtual, then its SYSTEM backup.
-    /// Without point-in-time recovery, checks an on-demand backup instead.
+    /// Checks full and incremental exports of the first table if the target has S3 and a virtual clock, then the table's
+    /// SYSTEM backup. If point-in-time recovery cannot be enabled, checks an on-demand backup instead.
     pub(crate) async fn run_final_operations(&self) {
         let _task = self.caller.time.register_task();
         let Some(table) = self.traffic.names().first() else {

@@ -30,7 +30,8 @@ const AUTH_ERROR_SUBSTRINGS: [&str; 4] =
     ["AccessDenied", "Token", "Signature", "UnrecognizedClient"];
 
 impl AdminClient<'_> {
-    /// Sends and records a request until it succeeds. Returns the call's id and the response.
+    /// Sends and records a request, and retries temporary failures for up to [`ATTEMPTS_MAX`] attempts. Returns the id and
+    /// the response of the call that succeeded.
     pub(super) async fn with_retries(
         &self,
         request: &Request,

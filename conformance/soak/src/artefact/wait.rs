@@ -42,7 +42,7 @@ impl Driver {
         time.now_us() + timeout_s * SECOND_US
     }
 
-    /// Polls until `try_finish` returns a value, the deadline passes or the run stops.
+    /// Polls until `try_finish` returns a value. Fails if the operation is unsupported, the deadline passes or the run stops.
     pub(super) async fn poll<T>(
         &self,
         operation: &str,

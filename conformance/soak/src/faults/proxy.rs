@@ -89,7 +89,7 @@ impl Proxy {
         *self.state.recorder() = Some(recorder);
     }
 
-    /// Waits until no request is in flight.
+    /// Waits until no request to the target is in flight, or until a timeout.
     pub async fn settled(&self) {
         let drained = async {
             while self.state.pending.load(Ordering::SeqCst) > 0 {

@@ -55,7 +55,7 @@ impl Restart {
     }
 }
 
-/// Restarts the target and waits until it answers again.
+/// Restarts the target and waits until it answers again, or until a timeout. The outcome is recorded in the history.
 pub async fn restart_and_wait(caller: &Caller, restart: &Restart) {
     // `away` tells the other tasks that the target is restarting.
     caller.away.store(true, Ordering::Relaxed);

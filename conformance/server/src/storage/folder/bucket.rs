@@ -21,6 +21,7 @@ const KEY_PREFIX: &str = ".lookback-key-";
 /// The file name prefix of an unfinished upload.
 const UPLOAD_PREFIX: &str = ".lookback-upload-";
 
+/// Whether a key starts like the names of this module's own files. Such an object is stored under the digest of its key.
 fn is_reserved(key: &str) -> bool {
     [OBJECT_PREFIX, KEY_PREFIX, UPLOAD_PREFIX]
         .iter()
@@ -147,6 +148,7 @@ impl BucketFolder {
     }
 
     /// Removes a bucket without objects. Only empty folders and abandoned uploads are deleted, never a user's file.
+    /// If the bucket's folder is a symbolic link, only the link is deleted.
     pub fn remove(&self) -> io::Result<()> {
         if self.0.is_symlink() {
             return fs::remove_file(&self.0);
