@@ -23,7 +23,7 @@ struct Shared {
     kill_at: AtomicU64,
     /// The client's process id; 0 between invocations.
     client_pid: AtomicU32,
-    /// Makes every restore fail with BackupNotFoundException.
+    /// Makes every RestoreTableFromBackup fail with BackupNotFoundException.
     loses_backups: AtomicBool,
 }
 
@@ -122,7 +122,7 @@ impl Service {
         self.server.url()
     }
 
-    /// Makes every later restore fail with BackupNotFoundException.
+    /// Makes every later RestoreTableFromBackup fail with BackupNotFoundException.
     pub fn fail_restores(&self) {
         self.shared.loses_backups.store(true, Ordering::SeqCst);
     }

@@ -1,6 +1,7 @@
 //! Soak runs (concurrent load with backups and restores, whose history is then checked) against the
-//! reference server, with and without injected defects. In a profile, `deeds` are the weights of
-//! the admin operations. The server's clock is advanced artificially, so minutes take seconds.
+//! reference server, with and without injected defects. In a workload's [`Profile`], `deeds` are
+//! the weights of the admin operations, such as backups and restores. The server's clock is
+//! advanced artificially, so minutes take seconds.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -159,7 +160,8 @@ async fn assert_reference_passes(choices: Choices) {
             recorded.notes
         );
     }
-    // No unsupported operation, no violation outside the history, and no table that disappeared.
+    // No unsupported operation, no violation noticed during the run (such as a failed restore), and no table that
+    // disappeared.
     assert_eq!(recorded.notes.lacks, BTreeSet::new());
     assert_eq!(recorded.notes.contradictions, BTreeMap::new());
     assert!(stats.ended && recorded.lost.is_empty());

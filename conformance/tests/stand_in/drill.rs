@@ -17,7 +17,7 @@ use crate::policy;
 /// The command line of every drill in these tests.
 const DRILL: &str = "drill --table orders --bucket drills";
 
-/// An account with the table and the bucket of docs/drill.md.
+/// An account with the table `orders` and the bucket `drills`, as in the IAM policy of docs/drill.md.
 struct Account {
     gateway: Gateway,
     clock: MovableClock,

@@ -19,7 +19,8 @@ use crate::command::{CommandOutput, Running};
 
 /// The factor of the accelerated clock: a restore of 200 s takes half a second.
 const SPEEDUP: i64 = 400;
-/// Every n-th request is throttled if its operation is rate-limited, regardless of the rate.
+/// With [`Throttling::Observed`], every n-th request is throttled if its operation is rate-limited, regardless of the
+/// rate.
 const THROTTLE_EVERY: u64 = 9;
 
 /// The state shared between the service and the test.

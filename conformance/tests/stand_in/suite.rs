@@ -255,8 +255,8 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
         ));
         let (mut problems, file) = (Vec::new(), tempfile::NamedTempFile::new().unwrap());
         for case in cases.chunks(1) {
-            // The recorder gets the real wait limit. The run itself has no limit, so each wait is a single clock
-            // advance.
+            // The recording of the requests gets the wait limit of a real `--aws` run. The run itself has no limit, so
+            // each wait is a single clock advance.
             let mut options = Options {
                 wait_s_max: args.wait_s_max(),
                 poll_s_max: Some(args.wait_s_max()),

@@ -209,7 +209,8 @@ impl Contract {
     /// Parses a custom contract.
     ///
     /// # Errors
-    /// The JSON is malformed (with line and column), or a duration is negative.
+    /// The JSON is malformed (with line and column) or does not match the schema, its format version is unsupported, a
+    /// duration is negative, or `resolution_us` is less than 1.
     pub fn from_json(text: &str) -> Result<Self, ContractError> {
         let contract: Self = lookback_files::read(text, VERSION)?;
         for (kind, guarantee) in &contract.artefacts {
@@ -236,7 +237,7 @@ impl Contract {
 /// Why a contract is invalid.
 #[derive(Debug, thiserror::Error)]
 pub enum ContractError {
-    /// The text is not JSON, or does not match the schema.
+    /// The text is not JSON, does not match the schema, or has an unsupported format version.
     #[error("not a contract: {0}")]
     Form(#[from] serde_json::Error),
     /// A duration is out of range.

@@ -1,7 +1,8 @@
 //! A recorded history: all calls, their responses, and the content of each artefact (a backup, restore or export).
 //!
-//! A history is a sequence of [`Entry`]s in the order in which one recorder saw them. On disk it is JSON Lines, one
-//! entry each, an object with one member that names the kind:
+//! The *target* is the service under test, and the *recorder* is the process that calls it and writes the history. A
+//! history is a sequence of [`Entry`]s in the order in which one recorder saw them. On disk it is JSON Lines, with one
+//! entry per line: an object with one member that names the kind.
 //!
 //! ```text
 //! {"history":{"version":1,"target":"moto 5.2.5","contract":"dynamodb","seed":7}}

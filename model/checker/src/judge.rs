@@ -2,8 +2,8 @@
 //!
 //! First each item is checked for linearizability (`items`). A backup, restore or export (an *artefact*) counts as a read
 //! in the interval that the contract permits (`bands`). Failing items are checked again with subsets of their operations
-//! to find the cause (`blame`). Then come the rules across items (`shared_instants`, `atomicity`, `positions`, `indexes`)
-//! and those that need no search (`requested_time`, `availability`, `duplicates`).
+//! to find the cause (`blame`). Then come the rules across items (`shared_instants`, `atomicity`, `positions`, `indexes`).
+//! Other rules need no search (`requested_time`, `availability`, `duplicates`, `crate::lifecycle`).
 
 mod atomicity;
 mod availability;
@@ -145,7 +145,8 @@ impl Findings {
         }
     }
 
-    /// Drops the violations that an unknown write may explain, applies the rules that need no search, and builds the verdict.
+    /// Drops the violations that a write with unknown effects may explain, applies the remaining rules that need no search,
+    /// and builds the verdict.
     fn into_verdict(mut self, trace: &Trace, contract: &Contract) -> Verdict {
         self.violations
             .retain(|violation| !trace.unknown_write_may_explain(violation));

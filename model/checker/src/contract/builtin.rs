@@ -11,7 +11,8 @@ use std::collections::BTreeMap;
 use super::{Anchor, Contract, Grade, Joint, Promise, SECOND_US, Scope, TimeMargins};
 
 impl Contract {
-    /// The names of the contracts that come with the checker.
+    /// The names of the contracts that come with the checker, except for [`Self::dynamodb_exclusive`], which
+    /// [`Self::builtin`] also knows by name.
     pub const BUILTIN: [&str; 7] = [
         "dynamodb",
         "dynamodb-observed",

@@ -56,7 +56,8 @@ impl<'a> Filter<'a> {
         filter
     }
 
-    /// Whether an entry is selected. Jumps of the clock and the `end` entry always are, as context.
+    /// Whether an entry is selected. The header, jumps of the clock, faults that affect no particular call and the `end`
+    /// entry always are, as context. So is every return, even that of a call which is not selected.
     pub fn selects(&self, entry: &Entry) -> bool {
         match entry {
             _ if self.selects_all() => true,

@@ -1,5 +1,5 @@
 //! Computes the *band* of each backup, restore or export: the interval in which the contract permits its items to have been
-//! read, on the recorder's clock.
+//! read, on the clock of the process that recorded the history (the *recorder*).
 //!
 //! An *artefact* is a backup, restore or export; its *anchor* is the point in time that it represents.
 
@@ -61,8 +61,8 @@ pub(super) fn compute_all<'a>(
     read_intervals
 }
 
-/// The permitted read interval of one backup, restore or export, or `None` if it is checked by log position. The error
-/// says why it cannot be checked.
+/// The permitted read interval of one backup, restore or export, or `None` if it represents a position in the service's
+/// log instead of a time. The error says why it cannot be checked.
 fn permitted_read_interval<'a>(
     trace: &Trace,
     contract: &'a Contract,

@@ -181,7 +181,8 @@ impl ItemProblem {
         separate_reads.filter(move |(artefact, _)| is_log_prefix(*artefact))
     }
 
-    /// Whether `joint_ops` are linearizable, and each of `separate_reads` is linearizable with the writes.
+    /// Whether `joint_ops` are linearizable, each of `separate_reads` is linearizable with the writes, and so are all
+    /// [`Self::log_prefix_reads`] together.
     fn check_linearizable(
         &self,
         context: &CheckContext<'_>,

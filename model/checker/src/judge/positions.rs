@@ -1,4 +1,5 @@
-//! Checks backups, restores and exports that are defined by a log position: they must hold exactly the writes up to it.
+//! Checks backups, restores and exports that are defined by a position in the service's log of writes: they must hold
+//! exactly the writes up to it. A write's position is known if the service returned it in the response.
 //!
 //! An *artefact* is the recorded content of a backup, restore or export. A *witness* is a violation's counterexample.
 

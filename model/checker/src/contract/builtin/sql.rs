@@ -12,8 +12,9 @@ use crate::contract::{Anchor, Contract, Grade, Joint, Promise, SECOND_US, Scope,
 impl Contract {
     /// PostgreSQL as it is documented, on one server.
     ///
-    /// Recovery replays one log for all databases up to a position. A commit is timestamped before it becomes visible, so a
-    /// recovery may hold commits that no reader had seen by its target time. It is checked against the writes only.
+    /// Recovery replays the write-ahead log, which all databases share, up to a position. A commit is timestamped before it
+    /// becomes visible, so a recovery may hold commits that no reader had seen by its target time. It is checked against
+    /// the writes only.
     pub fn postgresql() -> Self {
         let log_replay = Promise {
             tied: Scope::Cluster,

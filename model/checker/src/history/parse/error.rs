@@ -53,7 +53,7 @@ pub struct Truncation {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Problem {
-    /// The input is empty, or has only part of a header.
+    /// The input is empty, or has only blank lines.
     #[error(
         r#"nothing to read; a history begins with a line such as {{"history":{{"version":1}}}}"#
     )]
