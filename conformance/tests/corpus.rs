@@ -176,7 +176,7 @@ fn a_case_citing_an_aws_verified_record_has_strong_evidence() {
     );
     corpus.clauses.get_mut("WIRE-001").unwrap().strength = Strength::Ambiguous;
     assert!(corpus.strength(&corpus.cases[0]).is_weak());
-    // A `W` among the letters of `class` marks the recorded observation as verified against real AWS.
+    // A `W` among the letters of `class` means that AWS itself verified the observation: the strongest evidence.
     corpus.records.get_mut("1.1").unwrap().class = "LW".to_owned();
     assert!(!corpus.strength(&corpus.cases[0]).is_weak());
 }
