@@ -1,6 +1,8 @@
 //! The result of checking a history: a pass, a violation with a counterexample, or unknown with a reason.
 //!
 //! An *artefact* is a backup, restore or export. The checker treats it as a read of every item of its table.
+//! The *contract* is the set of guarantees that the service is checked against, and the *recorder* is the client that
+//! recorded the history.
 
 use std::collections::BTreeMap;
 
@@ -90,7 +92,8 @@ pub enum Rule {
     TransactionInstant,
     /// A read transaction is atomic: the values that it returns coexisted at one instant.
     ReadInstant,
-    /// A backup, restore or export holds exactly the writes up to its log position.
+    /// If a backup, restore or export is identified by a position in the service's commit log instead of a time, it
+    /// holds exactly the writes up to that position.
     LogPosition,
     /// The indexes of a restored table match its items.
     IndexEntries,
@@ -152,8 +155,10 @@ pub struct Violation {
 }
 
 /// A minimal counterexample: a set of events that contradict each other, and no longer do if any one is removed. A removed
-/// write is treated as having happened at any time, or never. If the search cannot prove minimality, the summary names no
-/// cause.
+/// write is treated as having happened at any time, or never.
+///
+/// If the set is too long to show in full, or the search cannot prove it minimal, the summary does not guess at an anomaly
+/// such as a lost write. Unless a value was never written, it says only that the operations fit into no order.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Witness {
     /// The first sentence says what is wrong; the rest gives the item, times and values.

@@ -39,7 +39,7 @@ pub(crate) fn format_duration(us: i64) -> String {
     duration(us.unsigned_abs())
 }
 
-/// Formats a time on the recorder's clock: as a time of day if it is a Unix time, else in seconds.
+/// Formats a timestamp of the history: as a time of day if it is a Unix time, else in seconds.
 pub(crate) fn format_time(us: i64) -> String {
     TimeFormat::at(us).time(us)
 }
@@ -101,7 +101,8 @@ pub(crate) fn item_name(trace: &Trace, item: &TracedItem) -> String {
     }
 }
 
-/// Formats a value of an item for reports: as JSON without the key attributes, truncated if it is long.
+/// Formats a value of an item for reports: as JSON without the key attributes, truncated if it is long. Absence is
+/// formatted as `no item`.
 pub(crate) fn value_name(trace: &Trace, item: &TracedItem, value: ValueId) -> String {
     let Some(item_json) = trace.values.text(value) else {
         return "no item".to_owned();

@@ -12,7 +12,8 @@ use crate::trace::{ItemAction, ItemChanges, Trace, TracedItem, read_text};
 const ATTRIBUTES_MAX: usize = 3;
 
 /// Describes how a value differs from the most similar write. `None` if a write matches except for attributes that updates
-/// change: then the read returned the wrong version of the item, not corrupted content.
+/// change: then the read returned the wrong version of the item, not corrupted content. Also `None` if the read returned
+/// no item, or there is no written item to compare with.
 pub(super) fn describe_alteration(
     trace: &Trace,
     item: &TracedItem,

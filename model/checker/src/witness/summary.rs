@@ -132,7 +132,7 @@ fn summary(
              of its {total_ops} operations explains that; the {count} nearest are below."
         );
     }
-    // A core that is not minimal contains irrelevant operations, so naming a cause would be a guess.
+    // A core that is not proven minimal may contain irrelevant operations, so blaming one of them would be a guess.
     if !core.irreducible {
         return format!(
             "No order of the operations explains what {short_reader} shows. {reader} shows {value} for {name}, and the {count} \
@@ -269,7 +269,8 @@ fn summary(
     }
 }
 
-/// The summary when no read shows a whole value: only conditions and `ReturnValues` contradict each other.
+/// The summary when the core has no plain read of the whole item, so that the contradiction lies in other responses: the
+/// outcomes of conditions, `ReturnValues`, projections or index entries.
 fn summary_without_a_value(
     trace: &Trace,
     read_intervals: &[Option<ReadInterval<'_>>],

@@ -166,7 +166,7 @@ fn a_restore_to_the_latest_time_may_report_any_time() {
 }
 
 /// DynamoDB's contract, with the permitted read interval of one kind of backup or restore narrowed to a second on
-/// either side of its nominal time.
+/// either side of the point in time that it represents.
 fn narrowed_contract(kind: &str) -> lookback_checker::Contract {
     let mut contract = lookback_checker::Contract::dynamodb();
     let guarantees = contract.artefacts.get_mut(kind).unwrap();

@@ -1,6 +1,6 @@
 //! A builder for test histories. Times are milliseconds, and each call has its own client by default.
 //!
-//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
+//! An *artefact* is a backup, restore or export; its *anchor* is the point in time that it represents.
 
 use lookback_checker::history::{self, History};
 use lookback_checker::{Contract, Options, Verdict, judge};
@@ -146,7 +146,7 @@ impl Script {
     }
 
     /// Records the content of a backup, restore or export of `t`. `members` are further JSON fields of its entry, such
-    /// as its nominal time `anchor_us`. Returns its id.
+    /// as `anchor_us`, the point in time that it represents. Returns its id.
     pub fn artefact(&mut self, at_ms: i64, kind: &str, items: &[Value], members: Value) -> u64 {
         self.artefact_count += 1;
         let id = self.artefact_count;

@@ -1,6 +1,6 @@
 //! Tables that are deleted and recreated under the same name.
 //!
-//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
+//! An *artefact* is a backup, restore or export; its *anchor* is the point in time that it represents.
 
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! Transactions: their items change, and are read, at one instant.
 //!
-//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
+//! An *artefact* is a backup, restore or export; its *anchor* is the point in time that it represents.
 
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! The highlights and arrows for each kind of contradiction.
 //!
-//! An *artefact* (a backup, restore or export) has a nominal time (its *anchor*) and a permitted read interval.
-//! A *cut* is an instant at which an item may have been read.
+//! An *artefact* (a backup, restore or export) represents a point in time (its *anchor*), and may read its items in an
+//! interval around that time. A *cut* is an instant at which an item may have been read.
 //! A *witness* is a violation's counterexample, and a *fact* is one of its events.
 
 use lookback_checker::Violation;

@@ -1,5 +1,5 @@
 //! Histories of the simulated store are legal: none is a violation, and small ones get a definite pass, not an
-//! unknown verdict.
+//! unknown verdict, unless a backup, restore or export was requested while its table was being replaced.
 
 use lookback_checker::{Options, Outcome, judge};
 use proptest::prelude::*;

@@ -8,7 +8,7 @@
 //! - an illegal history is reported wherever the rules are complete ([`tiny::TinyHistory::checker_is_complete`]).
 //!   They are incomplete for a history with several multi-item atomic operations (transactions or snapshots); with one
 //!   such operation together with counters, conditions, expiry, repeated values or a backup that is checked against
-//!   the writes only; or with an unanswered transaction that only backups show.
+//!   the writes only, not against ordinary reads; or with an unanswered transaction that only backups show.
 //!
 //! Each counterexample about one item must also be minimal.
 
@@ -27,7 +27,7 @@ use tiny::{ArtefactMode, TinyHistory};
 /// Histories per batch.
 const HISTORIES: u64 = 20_000;
 
-/// A contract with one kind of backup for each [`ArtefactMode`], each read within a second of its nominal time.
+/// A contract with one kind of backup for each [`ArtefactMode`], each read within a second of the time it represents.
 fn contract() -> Contract {
     let mut contract = Contract::snapshot();
     contract.name = "tiny".to_owned();

@@ -52,7 +52,7 @@ impl PutCondition {
 }
 
 /// Whether a backup, restore or export reads all items at one instant, and whether it is checked against the writes
-/// only.
+/// only, so that it need not agree with ordinary reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ArtefactMode {
     PerItem,
@@ -125,7 +125,7 @@ pub enum Operation {
     TransactGet {
         observed: Vec<(usize, State)>,
     },
-    /// A backup, restore or export whose nominal time is the operation's start. It holds one state for each item.
+    /// A backup, restore or export of the table as of the operation's start. It holds one state for each item.
     Artefact {
         mode: ArtefactMode,
         observed: Vec<State>,

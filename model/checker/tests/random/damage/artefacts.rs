@@ -2,6 +2,9 @@
 //!
 //! An *artefact* is a backup, restore or export; its *anchor* is the point in time that it represents. Each public
 //! function applies one corruption, or returns `None` if it cannot be applied to the scenario.
+//!
+//! A *log position* is a position in the simulated store's commit log. One kind of store reports it for writes, and
+//! identifies snapshots by it instead of by time.
 
 use super::facts::{
     ended_before, is_fully_checkable, is_impossible, is_never_replaced, item_writes, keys, sources,
@@ -353,7 +356,8 @@ pub fn stale_global_index(scenario: &mut Scenario, _: &mut Rng) -> Option<()> {
     corrupt_index(scenario, true)
 }
 
-/// The log positions of an item's writes with the resulting states, ascending; `None` unless all have a position.
+/// The log positions of an item's writes with the resulting states, ascending, without those whose condition failed.
+/// `None` unless all are puts or deletions, and each that may have taken effect did so once, at a known position.
 fn log_of(scenario: &Scenario, key: Key) -> Option<Vec<(u64, State)>> {
     let mut log = Vec::new();
     for call in &scenario.calls {

@@ -299,7 +299,8 @@ fn assert_all_are_detected(corruptions: &[(&str, &[StoreKind], Corruption)]) {
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
-    // Nearly every summary names a cause: lost, too new or never written.
+    // Over 90% of the summaries must name a cause, such as a lost write or a value that is too new or was never
+    // written, instead of saying only that the operations fit into no order.
     assert!(
         reports_without_a_cause.len() * 10 < single_item_violations,
         "{} of {single_item_violations}:\n{}",

@@ -241,7 +241,7 @@ pub fn visible_rejected_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<
     Some(())
 }
 
-/// An acknowledged put is lost: all reads, including a final one, return the previous value.
+/// An acknowledged put is lost: the reads and backups that showed it, and an added final read, show an older state.
 pub fn lost_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let mut candidates = Vec::new();
     for call in scenario

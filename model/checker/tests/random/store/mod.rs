@@ -1,11 +1,11 @@
-//! A simple store with one log and many clients. Each call takes effect at a random instant of its interval, and each
-//! backup, restore or export is read at any instant that its contract permits, so its histories are legal by
+//! A simple store with one commit log and many clients. Each call takes effect at a random instant of its interval, and
+//! each backup, restore or export is read at any instant that its contract permits, so its histories are legal by
 //! construction.
 //!
 //! [`plan`] picks calls, [`run`] executes the writes, [`reads`] answers reads from the log, [`artefacts`] takes backups and
 //! exports, and [`wire`] serialises the history.
 //!
-//! An *artefact* is a backup, restore or export; its *anchor* is its nominal time.
+//! An *artefact* is a backup, restore or export; its *anchor* is the point in time that it represents.
 
 mod artefacts;
 mod plan;
@@ -273,15 +273,15 @@ pub struct Artefact {
     pub table: u8,
     /// The id of the call that requested it.
     pub call: Option<u64>,
-    /// The point in time that it represents, on the target's clock.
+    /// The point in time that it represents, on the clock of the service under test.
     pub anchor_us: Option<i64>,
-    /// The log position that it represents.
+    /// The position in the store's commit log that it represents.
     pub position: Option<u64>,
     /// An id shared by the backups of tables that were backed up together.
     pub group: Option<u64>,
     pub items: Items,
     pub indexes: Vec<Index>,
-    /// An interval on the recorder's clock that contains all its reads, including clock uncertainty.
+    /// An interval on the recorder's clock (see [`Clocks`]) that contains all its reads, including clock uncertainty.
     pub read_interval_us: (i64, i64),
 }
 
@@ -337,7 +337,7 @@ pub struct Scenario {
 }
 
 impl Scenario {
-    /// Executes a plan.
+    /// Generates the calls from the seeds in `plan`, and simulates them on this kind of store.
     pub fn from_plan(plan: &Plan, store_kind: StoreKind) -> Self {
         let mut run = run::Run::new(plan, store_kind);
         run.execute();

@@ -1,4 +1,4 @@
-//! Answers reads from the log.
+//! Answers reads from the simulated store's commit log.
 
 use super::run::Run;
 use super::{Key, Operation, Outcome, State};

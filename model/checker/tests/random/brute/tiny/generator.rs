@@ -7,7 +7,7 @@ use crate::rng::Rng;
 pub(super) struct Generator {
     /// The number of items.
     pub(super) items: usize,
-    /// Whether each write has a distinct value.
+    /// Whether each put has a distinct value. Values that encode an expiry time may still repeat.
     pub(super) unique_values: bool,
     /// Whether increments and conditional puts occur.
     pub(super) counters: bool,
@@ -36,7 +36,7 @@ impl Generator {
         (!deleted).then(|| self.value(rng))
     }
 
-    /// The items of a transaction: all of them, or all but one if there are three.
+    /// The items of a transaction: both if there are two; if there are three, a random two or all of them.
     fn transaction_items(&self, rng: &mut Rng) -> Vec<usize> {
         let excluded_item = rng.below(self.items + 1);
         (0..self.items)
