@@ -43,7 +43,7 @@
 //!
 //! # Time
 //!
-//! Sleeps on the SDK's timer and on [`Rehearsal::sleep`] are in virtual time. The [`Clock`] decides how it advances:
+//! Sleeps on the SDK's timer and on [`Rehearsal::sleep`] use the rehearsal's [`Clock`], which decides how time advances:
 //!
 //! - [`Clock::own`], the default, jumps to the next deadline when all tasks are sleeping. It works with any executor, but
 //!   ignores other timers.

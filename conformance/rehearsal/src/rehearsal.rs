@@ -91,7 +91,7 @@ impl Rehearsal {
     }
 
     /// Advances the time, at most to the end of the year 9998. With [`Clock::own`](crate::Clock::own), this wakes the tasks that
-    /// are due. With other clocks, only the service's time moves.
+    /// are due. With other clocks, the time that the service and the SDK read moves, but sleeping tasks wake no earlier.
     pub fn advance(&self, duration: Duration) {
         self.backend.time.advance(duration);
     }

@@ -27,7 +27,8 @@ pub(crate) struct Timers(Mutex<State>);
 struct State {
     now_us: i64,
     sleepers: BTreeMap<Deadline, Waker>,
-    /// Counts sleeps and calls. The program is considered busy while this grows.
+    /// Counts new sleeps and clock advances, including the advance that each call to the service makes.
+    /// The program is considered busy while this grows.
     activity_count: u64,
 }
 

@@ -10,9 +10,9 @@
 //!
 //! The Authorization header identifies the caller, but **signatures are not verified**.
 //!
-//! One lock protects the model. Restores, exports and imports hold it for one batch at a time (`scheduler`), and a request
-//! waits only for the work that it could observe (`dependencies`). `lookback serve` pins each connection to one of its
-//! `threads`; an embedded server uses its host program's runtime.
+//! One lock protects the model, the in-memory DynamoDB implementation. Restores, exports and imports hold it for one batch at
+//! a time (`scheduler`), and a request waits only for the work that it could observe (`dependencies`). `lookback serve` pins
+//! each connection to one of its `threads`; an embedded server uses its host program's runtime.
 
 pub(crate) mod accounts;
 pub mod backend;

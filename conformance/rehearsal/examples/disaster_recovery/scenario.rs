@@ -13,7 +13,7 @@ const ORDERS_PER_DAY: u32 = 10;
 /// Runs the scenario with `noticed_after_days` between the deploy and the recovery.
 ///
 /// # Errors
-/// The runbook failed or did not recover all orders.
+/// The runbook failed, a recovered order is wrong, or an order was neither recovered nor reported for manual repair.
 pub async fn play(rehearsal: &Rehearsal, noticed_after_days: u32) -> Result<Report, StepError> {
     let client = rehearsal.client();
     let shop = Shop(&client);

@@ -14,15 +14,15 @@ use crate::server::clock::{ClockKind, machine_us};
 use crate::server::scheduler::Scheduler;
 use crate::server::{Config, Error, Running, Server, faults, new_service};
 
-/// The most random faults for one request and its retries. SDKs make three attempts by default, and a correct program must not
-/// run out of them.
+/// The maximum number of random faults for one request and its retries. SDKs make three attempts by default, and a correct
+/// program must not run out of attempts.
 const FAULTS_PER_REQUEST_MAX: u8 = 2;
 /// Elapsed real time is added to the clock in steps of at least this size, so that a quick run sees the same times in every
 /// repetition.
 const REAL_STEP_MIN: Duration = Duration::from_secs(1);
-/// How far a poll for LatestRestorableDateTime moves the clock: the usual lag.
+/// How far a repeated DescribeContinuousBackups moves the clock: the usual lag of LatestRestorableDateTime behind the present.
 const RESTORABLE_STEP_US: i64 = 5 * MINUTE_US;
-/// The most read requests that are remembered. A repeated read counts as a poll.
+/// The maximum number of read requests that are remembered. A repeated read counts as a poll.
 const REMEMBERED_READS_MAX: usize = 10_000;
 
 /// What the clients of a session have done so far.
@@ -211,8 +211,8 @@ impl Session {
         )
     }
 
-    /// Adds to the automatic clock the real time that has elapsed. If the call is a poll (`polled_operation`), also
-    /// skips ahead to the event that the client is probably waiting for.
+    /// Adds to the automatic clock ([`ClockKind::Auto`]) the real time that has elapsed, once that reaches [`REAL_STEP_MIN`].
+    /// If the call is a poll (`polled_operation`), also skips ahead to the event that the client is probably waiting for.
     async fn advance_auto_clock(&self, scheduler: &Scheduler, polled_operation: Option<&str>) {
         let mut model = scheduler.lock().await;
         if model.clock.kind() != ClockKind::Auto {
@@ -227,7 +227,7 @@ impl Session {
         }
         let awaited_us = match polled_operation {
             Some("DescribeContinuousBackups") => Some(now_us + RESTORABLE_STEP_US),
-            // Events more than an hour away are expiries, which polling must not trigger.
+            // Events more than an hour away are expiries (of backups, for example), which polling must not trigger.
             Some(_) => model
                 .backend
                 .next_due(now_us)

@@ -1,4 +1,4 @@
-//! The interface between the HTTP layer and the model.
+//! The interface between the HTTP layer and the model, the in-memory DynamoDB implementation.
 
 use lookback_reference::{Answer, Caller, Service};
 
@@ -10,7 +10,7 @@ pub trait Backend: Send + 'static {
     -> Answer;
 
     /// The next instant after `now_us` at which something that is pending (CREATING, DELETING, ...) changes
-    /// by itself, or `None` if nothing is pending. The automatic clock jumps there.
+    /// by itself, or `None` if nothing is pending. With `--clock auto`, a poll makes the clock jump there.
     fn next_due(&self, now_us: i64) -> Option<i64>;
 
     /// The underlying reference model, if there is one. The server uses it to write export files, read import files and do

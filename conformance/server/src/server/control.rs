@@ -5,8 +5,9 @@
 //! | `GET /_lookback/clock` | `{"now": 1763640000.25}`: epoch seconds |
 //! | `POST /_lookback/clock` with `{"advance_s": 3456000}` | the same shape, after that time has passed |
 //! | `POST /_lookback/clock` with `{"set": 1767096000}` | the same shape; not backwards |
-//! | `POST /_lookback/clock` with `{"mark": "second"}` or `"millisecond"` | an instant between earlier and later calls; used by the test fixtures |
-//! | anything else | HTTP 400 with `{"error": "what to send"}` |
+//! | `POST /_lookback/clock` with `{"mark": "second"}` or `"millisecond"` | an instant between earlier and later calls; used by the Python package |
+//! | any other body | HTTP 400 with `{"error": "what to send"}` |
+//! | any other method | HTTP 405 |
 //!
 //! Requests carry no signature. Numbers may have fractions down to a microsecond; finer ones are rounded.
 
@@ -42,7 +43,8 @@ pub fn show(clock: &mut Clock) -> String {
     time_body(clock.now_us())
 }
 
-/// Answers `POST`: returns the new time like [`show`], or an error message.
+/// Answers `POST`: returns, in the format of [`show`], the new time or (for `mark`) the instant between earlier and later
+/// calls. Returns an error message for an invalid request.
 pub fn apply(clock: &mut Clock, body: &[u8]) -> Result<String, String> {
     let moved = match parse(body)? {
         Move::AdvanceUs(by_us) => clock.advance(by_us),

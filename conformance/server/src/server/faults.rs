@@ -5,7 +5,8 @@
 //! | `GET /_lookback/faults` | `{"faults": [...]}`: the remaining faults, with `nth` counted from now |
 //! | `POST /_lookback/faults` with `[{"operation": "PutItem", "nth": 1, "kind": "lose_answer"}]` | the same list, with these added |
 //! | `DELETE /_lookback/faults` | the same list, now empty |
-//! | anything else | HTTP 400 with `{"error": "what to send"}`; nothing is added |
+//! | any other body | HTTP 400 with `{"error": "what to send"}`; nothing is added |
+//! | any other method | HTTP 405 |
 //!
 //! Requests carry no signature. Each kind is a variant of [`lookback_faults::Fault`].
 
@@ -60,7 +61,7 @@ pub fn show(plan: &Plan) -> String {
     serde_json::json!({ "faults": entries }).to_string()
 }
 
-/// Answers `POST`: adds all faults and returns the plan like [`show`], or adds none and returns an error message.
+/// Answers `POST`: adds all faults and lists the remaining ones like [`show`], or adds none and returns an error message.
 pub fn add(plan: &mut Plan, body: &[u8]) -> Result<String, String> {
     let entries: Vec<Entry> =
         serde_json::from_slice(body).map_err(|error| format!("{error}: {USAGE}"))?;

@@ -1,8 +1,8 @@
 //! Executes one DynamoDB operation.
 //!
 //! An SDK waiter polls immediately and then sleeps for 20 seconds. To spare it that sleep, a `Describe*` call that finds a
-//! transitional status is repeated: after a short wait on the real clock, or after the automatic clock has jumped to the
-//! time at which the status changes.
+//! transitional status is repeated: after a short wait on the real clock, or after the automatic clock
+//! ([`ClockKind::Auto`]) has jumped to the time at which the status changes.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use super::scheduler::{Model, Scheduler};
 
 /// The longest wait of a `Describe*` call on the real clock. It covers the model's default delays.
 const DESCRIBE_WAIT_US_MAX: i64 = 2 * SECOND_US;
-/// The longest jump of the automatic clock. Later events are expiries, which polling must not trigger.
+/// The longest jump of the automatic clock. Later events are expiries (such as a backup's), which polling must not trigger.
 const JUMP_US_MAX: i64 = HOUR_US;
 /// How far the automatic clock advances after a throttled call.
 const THROTTLE_ADVANCE_US: i64 = SECOND_US;
@@ -36,7 +36,7 @@ pub struct OperationRequest {
     pub body: Bytes,
     /// The fault to inject.
     pub fault: Option<Fault>,
-    /// Whether the client sent `X-Lookback-At-Once`, which disables waiting and clock jumps.
+    /// Whether the client sent `X-Lookback-At-Once`, which disables the repetition of `Describe*` calls and clock jumps.
     pub skips_waiting: bool,
 }
 
@@ -46,7 +46,7 @@ pub struct Attempt {
     pub now_us: i64,
     /// `None`: the request never reached the model.
     pub answer: Option<Answer>,
-    /// Set if the response shows a transitional status: the delay after which to try again.
+    /// The delay after which to try again. Set if a `Describe*` response shows a transitional status and a change is due soon.
     pub retry_after: Option<Duration>,
 }
 
@@ -86,7 +86,8 @@ impl OperationRequest {
         self.body.len() <= INLINE_BODY_BYTES_MAX && (describes || ITEM_OPERATIONS.contains(&name))
     }
 
-    /// Executes the request, repeating it while it shows a transitional status. Returns `None` if the model panicked.
+    /// Executes the request. A `Describe*` call is repeated while it shows a transitional status, for at most
+    /// [`DESCRIBE_WAIT_US_MAX`] of real or [`JUMP_US_MAX`] of automatic time. Returns `None` if the model panicked.
     pub async fn execute(&self, scheduler: &Arc<Scheduler>, clock: ClockKind) -> Option<Attempt> {
         let dependencies = Dependencies::new(&self.caller, self.name(), &self.body);
         let is_virtual = clock != ClockKind::Real;
@@ -123,7 +124,7 @@ impl OperationRequest {
                     .ok()??
             };
             if is_virtual && started_worker && self.name() == "ExportTableToPointInTime" {
-                // Programs that read the bucket's folder directly expect the start marker when the call returns.
+                // Programs that read the bucket's folder directly expect the export's `_started` object when the call returns.
                 scheduler.wait_for_all_transfers().await;
             }
             match attempt.retry_after {

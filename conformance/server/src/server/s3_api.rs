@@ -2,7 +2,8 @@
 //!
 //! A request is routed here if it has no X-Amz-Target and is signed for `s3`, in a header or in its URL. Buckets are
 //! addressed by path (`/bucket/key`). Signatures are **not verified**. A new bucket belongs to the account of the request's
-//! access key (see [`lookback_reference::Caller::account_of`]).
+//! access key (see [`lookback_reference::Caller::account_of`]), or to the shared account that [`Accounts`](super::Accounts)
+//! assigns to that key.
 
 mod attributes;
 mod chunked;

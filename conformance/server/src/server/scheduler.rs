@@ -76,7 +76,8 @@ impl Scheduler {
         Arc::clone(&self.model).lock_owned().await
     }
 
-    /// Locks the model once the work that a request depends on is complete.
+    /// Locks the model once the restores and index backfills that a request depends on are complete. With
+    /// `waits_for_transfers`, first waits (up to [`TRANSFER_WAIT_MAX`]) for the due exports and imports that it could observe.
     ///
     /// The request must be answered at the returned clock reading (in microseconds): at any later time, another restore may be
     /// due.
@@ -103,12 +104,12 @@ impl Scheduler {
         }
     }
 
-    /// Waits until all due transfers are complete.
+    /// Waits until all due transfers are complete, for at most [`TRANSFER_WAIT_MAX`].
     pub async fn wait_for_all_transfers(self: &Arc<Self>) {
         self.lock_after_waiting_while(|_, _| true).await;
     }
 
-    /// Waits until the worker has nothing left to do in a bucket.
+    /// Waits until the worker has nothing left to do in a bucket, for at most [`TRANSFER_WAIT_MAX`].
     pub async fn wait_for_bucket(self: &Arc<Self>, bucket: &str) {
         // An export that is not due yet counts too, because its `_started` marker object may not be written yet.
         self.lock_after_waiting_while(|service, _| {
@@ -120,7 +121,7 @@ impl Scheduler {
     }
 
     /// Locks the model and reads the clock, after waiting until the export and import worker is idle or `must_wait` returns
-    /// false.
+    /// false, for at most [`TRANSFER_WAIT_MAX`]. Starts the worker if it has work.
     async fn lock_after_waiting_while(
         self: &Arc<Self>,
         must_wait: impl Fn(&Service, i64) -> bool,

@@ -1,4 +1,4 @@
-//! Malformed requests never cause a 5xx response or stop the server.
+//! Randomly corrupted requests never cause a 5xx response or stop the server.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Polling for a status change, such as CREATING to ACTIVE. The first poll should already see the change, because SDK
-//! waiters sleep for 20 seconds before they poll again.
+//! Polling for a status change, such as CREATING to ACTIVE. The first poll should already see a change that is due soon,
+//! because SDK waiters sleep for 20 seconds before they poll again.
 
 use std::time::{Duration, Instant};
 
