@@ -1,6 +1,7 @@
-//! Generates the request and response types from the API model.
+//! Generates the request and response types from the API model, `corpus/api/shapes.json`. As in AWS's own API
+//! models, a *shape* is a type definition.
 
-// The ban on file access applies to the library, not to its build script.
+// Clippy's ban on file access applies to the library, not to its build script.
 #![allow(clippy::disallowed_methods)]
 
 #[path = "src/shape/file.rs"]

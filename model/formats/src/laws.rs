@@ -12,7 +12,8 @@
 //! | a backup with no writes within 60 s of it = a restore to any time in that interval | [`quiet_backup`] |
 //!
 //! The first two invariants assume exact snapshots. For a service that does not guarantee exact snapshots, the caller
-//! must avoid writes within 60 s, plus the clock uncertainty, of each snapshot time.
+//! must avoid writes within 60 s, plus the clock uncertainty, of each snapshot time. DynamoDB documents that a backup
+//! may or may not contain the writes within 60 s of its request.
 //!
 //! `K` and `V` can be anything that represents a key and an item: their attributes, their text or their digests.
 //! Every invariant is checked per key, so a large table can be checked in parts.
@@ -77,7 +78,8 @@ pub enum Mismatch<V> {
     },
     /// A record's old image differs from the item's previous state.
     OldImage {
-        /// The index of the incremental export, starting at 0.
+        /// The index of the incremental export, starting at 0. [`composed_key`] also uses 0 when the old image in the
+        /// export of the combined period differs from the first old image in its parts.
         change: usize,
         /// The previous state.
         expected: Option<V>,

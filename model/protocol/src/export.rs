@@ -1,4 +1,5 @@
-//! The records and object names of an export, independent of its file format (EXPORT-FORMAT).
+//! The records and object names of an export, independent of its file format (requirements `EXPORT-FORMAT-*` in
+//! `corpus/clauses`).
 
 mod apply;
 mod layout;

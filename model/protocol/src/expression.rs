@@ -5,7 +5,7 @@
 //! [`projection`] and [`key_condition`] work on these trees, and [`legacy`] converts the older parameters to them.
 //!
 //! As in DynamoDB, a syntax error anywhere takes precedence over other errors. The other errors are ranked by
-//! class (`parser::ErrorClass`), and one of the most severe class is reported.
+//! class (`parser::ErrorClass`), and an error of the most severe class is reported.
 
 pub mod apply_update;
 pub mod condition;

@@ -14,11 +14,12 @@ use lookback_checker::verdict::{Fact, Role, Rule, Source, Violation};
 /// The step limit of the linearizability search. It is enough to decide every item in these histories.
 const STEPS_MAX: u64 = 20_000_000;
 
-/// The number of single-item violations, and the event descriptions of those whose summary gives only the generic
-/// explanation that the events fit into no order.
+/// Statistics on the witnesses that were checked.
 #[derive(Clone, Debug, Default)]
 pub struct WitnessStats {
     pub single_item_violations: usize,
+    /// The event descriptions of each violation whose summary says only that the events fit into no order, instead of
+    /// naming a cause such as a lost write.
     pub reports_without_a_cause: Vec<String>,
 }
 

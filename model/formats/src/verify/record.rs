@@ -38,7 +38,8 @@ impl From<ExportKind> for Shape {
     }
 }
 
-/// The types of the key attributes of a record, in the order of [`KeyNames`].
+/// The types of the key attributes of a record, in the order of [`KeyNames`]. The second is `None` if there is no range
+/// attribute, and both are if the names of the key attributes are unknown.
 pub type KeyKinds = [Option<KeyType>; 2];
 
 /// The settings with which each line of a data file is validated.

@@ -1,4 +1,4 @@
-//! Tests of the invariants between exports, on small tables. `model/reference` also checks them against the model.
+//! Tests of the invariants between exports, on small tables. `model/reference` also checks them on the reference model.
 
 #![allow(
     clippy::unwrap_used,

@@ -1,4 +1,4 @@
-//! Fuzzes histories: parsing, round trip, checking, and rendering of violations.
+//! Fuzzes histories (recorded test runs): parsing, round trip, checking, and rendering of violations.
 
 use lookback_checker::history::{History, HistoryError, Reader, read, to_lines};
 use lookback_checker::picture::{self, Glyphs};

@@ -1,5 +1,5 @@
-//! Fuzz targets for the model's parsers. `cargo test` replays the saved inputs; `cargo bolero test` searches for new ones
-//! (docs/CONTRIBUTING.md).
+//! Fuzz targets for the parsers of the crates in `model/`. `cargo test` replays the saved inputs; `cargo bolero test`
+//! searches for new ones (docs/CONTRIBUTING.md).
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

@@ -1,7 +1,7 @@
 //! Evaluates a condition against an item (ITEM-014).
 //!
 //! Missing attributes and values of different types are unequal and unordered. Evaluation cannot fail: invalid literals
-//! were rejected during parsing, and a stored value of the wrong type makes a comparison false.
+//! were rejected during parsing, and a stored value of the wrong type makes every comparison except `<>` false.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;

@@ -15,7 +15,7 @@ pub(super) fn misused_function_message(name: &str) -> String {
     format!("The function is not allowed to be used this way in an expression; function: {name}")
 }
 
-/// The number of operands of a condition function; `None` for any other name.
+/// The number of operands of a function that is allowed in conditions; `None` for any other name.
 pub(super) fn operand_count(name: &str) -> Option<usize> {
     match name {
         "attribute_exists" | "attribute_not_exists" | "size" => Some(1),
@@ -129,7 +129,7 @@ fn attribute_type<'a>(
     }
 }
 
-/// Checks that the operands differ, and that an ordering comparison uses ordered types.
+/// Checks that the operands are not the same path, and that the literals of an ordering comparison have ordered types.
 pub(super) fn check_comparison<'a>(
     parser: &mut Parser<'a, '_>,
     comparator: Comparator,
@@ -142,7 +142,8 @@ pub(super) fn check_comparison<'a>(
     }
 }
 
-/// Checks that the bounds of BETWEEN have the same ordered type and are in ascending order.
+/// Checks that the literals of BETWEEN have ordered types and, if both bounds are literals, that they have the same type
+/// and are in ascending order.
 pub(super) fn check_between<'a>(parser: &mut Parser<'a, '_>, operands: &[Operand<'a>; 3]) {
     check_ordered(parser, "BETWEEN", operands.iter());
     let [_, Operand::Value(lower), Operand::Value(upper)] = operands else {

@@ -1,4 +1,5 @@
-//! Schedules the instant at which each call takes effect, within its interval.
+//! Schedules the instant at which each call takes effect, between its request and its response. An unanswered write may
+//! also take effect later, or never, and a duplicated request may take effect again later.
 
 use super::{Event, Run};
 use crate::rng::Rng;
