@@ -48,8 +48,8 @@ pub(crate) struct SourceTable {
     /// The table's item count and size.
     pub totals: ItemTotals,
     pub ttl_attribute: Option<String>,
-    /// Whether SourceTableFeatureDetails is filled in. It was always empty for SYSTEM backups (SYSTEM-BACKUP-011),
-    /// although restoring one brings the indexes back.
+    /// Whether SourceTableFeatureDetails is filled in. On real DynamoDB it was always empty for SYSTEM backups
+    /// (SYSTEM-BACKUP-011), although restoring one brings the indexes back.
     pub features_recorded: bool,
     /// The keys, indexes, billing and other settings. Shared with the table to avoid a copy.
     pub definition: Arc<Definition>,

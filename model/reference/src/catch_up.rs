@@ -10,8 +10,8 @@ use crate::storage::{Position, Storage};
 use crate::tenant::Tenant;
 
 impl Service {
-    /// Applies everything that has become due in one account and region (a tenant): expiries, SYSTEM backups, table
-    /// deletions and TTL deletions.
+    /// Applies everything that has become due in one account and region (a tenant): SYSTEM backups, table deletions,
+    /// TTL deletions, and the expiry of transaction tokens, imports, exports and SYSTEM backups.
     pub(crate) fn catch_up(&mut self, caller: &Caller) {
         let now = self.position();
         let now_us = now.instant_us;

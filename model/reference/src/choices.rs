@@ -5,7 +5,7 @@
 //! unique number of the table, backup or call, so that each gets its own reproducible value.
 //!
 //! Citations such as "record S8" are observations of real DynamoDB (the live service), in `corpus/records`. Ids such
-//! as A-32 are open questions in `ambiguities.json`.
+//! as A-32 are open questions in `corpus/clauses/ambiguities.json`.
 
 mod durations;
 mod kinds;
@@ -19,7 +19,8 @@ pub use kinds::{ChoiceKind, ChoiceKinds};
 /// How the model behaves where DynamoDB's documentation permits a range of timings and results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
-    /// Idealised behaviour: a backup contains precisely the writes before its request, and delays are short and fixed.
+    /// Idealised behaviour: a backup contains precisely the writes before its request, and delays are fixed and
+    /// mostly short.
     Exact,
     /// The delays and behaviour that were recorded from real DynamoDB (`corpus/records`).
     Typical,
@@ -118,7 +119,7 @@ impl Choices {
 
     /// Whether ExportTime may be later than the latest restorable time. The evidence conflicts: one recorded AWS
     /// response is a rejection, and another source reports success (EXPORT-FULL-007, -008; A-32 in `ambiguities.json`,
-    /// conflict C8).
+    /// C8 in `corpus/records/conflicts.json`).
     pub(crate) fn allows_recent_export_time(&self, serial: u64) -> bool {
         self.choose("recent export", serial, 0, 0, (0, 1)) == 1
     }

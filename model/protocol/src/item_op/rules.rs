@@ -101,7 +101,7 @@ impl ItemRules {
     /// Runs the checks of an update that do not need the existing item.
     ///
     /// # Errors
-    /// It changes the primary key, or writes a wrong type to an index key (ITEM-015).
+    /// It changes the primary key, writes a wrong type to an index key, or writes to a path nested in one (ITEM-015).
     pub(super) fn validate_update(&self, update: &Update<'_>) -> Result<(), ServiceError> {
         for attribute in self.key.attributes() {
             if update.touches(&attribute.name) {

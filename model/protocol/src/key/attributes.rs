@@ -79,8 +79,8 @@ impl<'a> KeyAttributes<'a> {
         self.hash.len() > 1 || self.range.len() > 1
     }
 
-    /// The key of an item in an index: `None` when the item lacks one of the attributes, or holds it with another type,
-    /// and so has no entry there.
+    /// The key of an item in an index: `None` when the item lacks one of the attributes, or its value is of another
+    /// type, empty or too long. Such an item has no entry in the index.
     pub fn index_key_of_item(self, item: &Item) -> Option<Key> {
         let has_key_type = |attribute: &KeyAttribute| {
             item.get(&attribute.name)

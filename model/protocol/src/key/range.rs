@@ -109,7 +109,8 @@ impl KeySchema {
     /// The keys with this hash value whose range value fulfils the condition.
     ///
     /// # Errors
-    /// A value of another type than the schema's, or a range condition on a key without range attribute.
+    /// A value of another type than the schema's, `begins_with` on a number, or a range condition on a key without
+    /// range attribute.
     pub fn key_range(
         &self,
         hash: &AttributeValue,
@@ -125,7 +126,8 @@ impl KeyAttributes<'_> {
     /// `equal` covers all hash attributes, and may cover range attributes except the last.
     ///
     /// # Errors
-    /// A value of another type than the schema's, or more values than the key has attributes.
+    /// A value of another type than the schema's, `begins_with` on a number, or more values than the key has
+    /// attributes.
     pub fn key_range(
         self,
         equal: &[AttributeValue],

@@ -93,8 +93,8 @@ impl KeySchema {
         self.as_attributes().refuse_empty(item)
     }
 
-    /// The key of an item in an index: `None` when the item lacks a key attribute of the index, or holds it
-    /// with another type, and so has no entry there.
+    /// The key of an item in an index: `None` when the item lacks a key attribute of the index, or its value is of
+    /// another type, empty or too long. Such an item has no entry in the index.
     pub fn index_key_of_item(&self, item: &Item) -> Option<Key> {
         self.as_attributes().index_key_of_item(item)
     }

@@ -8,7 +8,7 @@ struct Digits {
     coefficient: u128,
     /// The number of digits since the first non-zero one, including it and trailing zeros.
     significant: i64,
-    /// Zeros at the end that are not in the coefficient yet: they count only if another digit follows.
+    /// Zeros at the end that are not in the coefficient yet: they join it only if a non-zero digit follows.
     pending_zeros: u32,
     /// The number of digits after the point.
     fraction: i64,

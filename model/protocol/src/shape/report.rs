@@ -120,7 +120,8 @@ impl Violation {
     }
 }
 
-/// The special message for a length or range violation that takes precedence over all others.
+/// For requests in which DynamoDB checks a length or range before all other constraints, the message that reports the
+/// first such violation alone. Otherwise `None`.
 fn bounds_message(request: &Shape, violations: &[Violation]) -> Option<String> {
     let is_bound = |violation: &&Violation| {
         let is_bound = matches!(

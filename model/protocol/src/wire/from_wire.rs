@@ -17,7 +17,8 @@ const NAME_BYTES_MAX: usize = 65_535;
 /// Validates an item or a key of a request.
 ///
 /// # Errors
-/// ValidationException as for [`WireValue::into_value`], for the first bad attribute in the order of names.
+/// ValidationException for the first bad attribute in the order of names: its name is empty or too long, or its value
+/// is invalid (see [`WireValue::into_value`]).
 pub fn item_from_wire(item: WireItem) -> Result<Item, ServiceError> {
     convert_attributes(item, 1)
 }
@@ -27,7 +28,8 @@ impl WireValue {
     ///
     /// # Errors
     /// ValidationException: no type or several (ITEM-001), an invalid number (ITEM-007), an empty set or a duplicate
-    /// in a set (ITEM-008), `NULL` that is false, or more than 32 levels of nesting (ITEM-009).
+    /// in a set (ITEM-008), `NULL` that is false, an empty or overlong name in a map, or more than 32 levels of
+    /// nesting (ITEM-009).
     pub fn into_value(self) -> Result<AttributeValue, ServiceError> {
         convert_value(self, 1)
     }

@@ -1,6 +1,6 @@
 //! The structures of the API model as types, written by `build.rs`.
 
-// Some structures have one member, and two requests have none.
+// The generated code matches on the member index, which triggers lints for structures with one member or none.
 #![allow(missing_docs, unused_variables)]
 #![allow(clippy::single_match, clippy::match_single_binding)]
 

@@ -151,8 +151,8 @@ impl Choices {
     }
 
     /// The duration of an export. The live service took 125 to 155 s for empty tables and 706 to 740 s for three items,
-    /// and clients should allow 30 minutes (EXPORT-FULL-018, record 4.23). An export lasts at least as long as the time
-    /// after a request during which items may still be read.
+    /// and clients should allow 30 minutes (EXPORT-FULL-018, record 4.23). Items may be read up to
+    /// [`Self::read_tolerance_us`] after the request, so an export lasts at least that long.
     pub(crate) fn export_us(&self, serial: u64, is_table_empty: bool) -> i64 {
         let typical_s = if is_table_empty { 140 } else { 720 };
         let permitted_us = (BAND_US, 1_800 * SECOND_US);
@@ -167,7 +167,7 @@ impl Choices {
         let appears_us = self.choose(
             "import table",
             serial,
-            // Not zero, because the table name must remain available for a while (IMPORT-038).
+            // Not zero, because accepting an import does not yet reserve its table name (IMPORT-038).
             SECOND_US,
             30 * SECOND_US,
             (0, 60 * SECOND_US),
@@ -189,8 +189,8 @@ impl Choices {
     }
 
     /// The time from DeleteTable until the SYSTEM backup is listed: 5 to 10 s on the live service, whether or not the
-    /// table is gone by then (SYSTEM-BACKUP-001). The backup is never listed while point-in-time recovery can still be
-    /// disabled (SYSTEM-BACKUP-010).
+    /// table is gone by then (SYSTEM-BACKUP-001). Disabling point-in-time recovery just after DeleteTable prevents the
+    /// backup, so DeleteTable extends this delay until that is no longer possible (SYSTEM-BACKUP-010).
     pub(crate) fn system_backup_us(&self, serial: u64) -> i64 {
         let permitted_us = (5 * SECOND_US, 10 * SECOND_US);
         self.choose("system backup", serial, 0, 8 * SECOND_US, permitted_us)
