@@ -21,7 +21,8 @@ pub struct SearchResult {
     pub small: ShrinkResult,
 }
 
-/// Returns the first failing seed, shrunk with at most `runs_max` runs; `None` if all seeds pass.
+/// Returns the first failing seed, shrunk with at most `runs_max` runs; `None` if all seeds pass. A failing seed
+/// for which [`shrink()`] returns an error, such as one whose run panics, is skipped.
 pub fn search(
     system: &dyn System,
     plan_for_seed: impl Fn(u64) -> Plan,

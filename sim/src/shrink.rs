@@ -76,7 +76,7 @@ pub struct Budget<'a> {
 /// Shrinks a plan whose run has this finding.
 ///
 /// # Errors
-/// A run of the plan with its steps listed does not have the finding.
+/// The plan's run panics, a run of the plan with its steps listed does not have the finding, or the budget allows no run.
 pub fn shrink(
     system: &dyn System,
     plan: &Plan,

@@ -41,7 +41,7 @@ use crate::sometimes::Sometimes;
 const HEARTBEAT_US: i64 = 150_000;
 /// Minimum and maximum election timeout.
 const ELECTION_TIMEOUT_RANGE_US: (i64, i64) = (500_000, 1_000_000);
-/// How long a group stays awake after its last work, in microseconds.
+/// The longest time that a group stays awake after its last work, in microseconds. An idle group sleeps sooner.
 const AWAKE_US: i64 = 3_000_000;
 /// How many zero bytes a crash leaves at the end of a file under [`Bug::TornRecordAccepted`].
 const ZEROED_TAIL_BYTES: usize = 4_096;

@@ -364,6 +364,7 @@ impl World {
 }
 
 /// A node's name in the event log: `c` for a client, `r` for a router or `n` for a storage node, and its number.
+/// No node has the id 0; it is shown as `g0`, the control plane's Raft group.
 pub fn node_name(id: NodeId) -> String {
     if id >= FIRST_CLIENT {
         format!("c{}", id - FIRST_CLIENT)

@@ -10,7 +10,8 @@ use crate::message::Outcome;
 const PREMATURE_EXPIRY_S: i64 = 5;
 
 impl Partition {
-    /// Deletes each of these items if it is still expired at `now_s`: a write may have extended its TTL since it was listed.
+    /// Deletes each of these items if it is still expired at `now_s`: a write may have extended its TTL since the
+    /// leader selected it for deletion.
     pub(super) fn expire(
         &mut self,
         at_us: i64,
@@ -62,7 +63,7 @@ impl Partition {
         }
     }
 
-    /// The storage key and expiry time, in seconds, of each item with a TTL.
+    /// The storage key and expiry time, in seconds, of each item with a TTL. Empty unless the partition is open.
     fn expiries(&self) -> impl Iterator<Item = (&String, i64)> {
         let attribute = self.meta.ttl_attribute.as_ref();
         let attribute = attribute.filter(|_| matches!(self.status, PartitionStatus::Open));

@@ -50,7 +50,7 @@ pub struct Profile {
     pub object_us: (i64, i64),
     /// The number of log records between archived snapshots of a partition.
     pub snapshot_every: u64,
-    /// After how many records a partition is split.
+    /// After how many log records a partition is split.
     pub split_after: u64,
     /// Fault frequencies.
     pub rates: Rates,
@@ -62,7 +62,7 @@ pub struct Profile {
 pub struct Rates {
     /// A storage node or a router crashes and comes back.
     pub crash_us: Option<i64>,
-    /// The leader of some group crashes.
+    /// The leader of some Raft group crashes.
     pub leader_loss_us: Option<i64>,
     /// A node is partitioned from the network, in one direction or both.
     pub cut_us: Option<i64>,

@@ -219,7 +219,9 @@ impl Client {
         Some(restored_table)
     }
 
-    /// Starts a point-in-time restore or an export. It may be rejected only if the time is outside the table's recovery window.
+    /// Starts a point-in-time restore or an export. It may be rejected only if the table has no point-in-time recovery,
+    /// or if `at_us` precedes its recovery window. A rejected time may just be too recent, so it is retried once it is
+    /// old enough.
     pub async fn start_at_point_in_time(
         &self,
         operation: Operation,
@@ -301,8 +303,8 @@ impl Client {
         Some(())
     }
 
-    /// Restores and lists the remaining backups and lists the tables, so that the checker sees lost backups and
-    /// the effects of throttled calls.
+    /// Restores the remaining USER backups if the scenario asks for it, then lists all backups and tables, so that the
+    /// checker sees lost backups and the effects of throttled calls.
     pub async fn record_final_state(&self) {
         let backups = self.driver.state.borrow().backups.clone();
         for backup in backups

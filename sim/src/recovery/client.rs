@@ -19,8 +19,8 @@ use crate::system::CallResult;
 const TIMEOUT_US: i64 = 8 * SECOND_US;
 /// The longest delay of a write. It exceeds the minute by which a backup's content may differ from the backup's time.
 const WRITE_DELAY_US_MAX: i64 = 90 * SECOND_US;
-/// How long a client retries or polls before it reports the operation as unfinished: four times the longest export
-/// that the contract allows (EXPORT-FULL-018).
+/// How long a client retries or polls before it reports the operation as unfinished: four times the 30 minutes
+/// that an export on DynamoDB must be given (EXPORT-FULL-018).
 const DEADLINE_US: i64 = 2 * HOUR_US;
 
 /// Errors that a later retry can resolve.

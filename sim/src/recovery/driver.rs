@@ -20,7 +20,8 @@ use crate::run::WorkloadResult;
 use crate::runtime::{self, EPOCH_US, Sleep, now_us, sleep_us};
 use crate::{AdminStats, BrokenPromise, RunContext, Store};
 
-/// The minimum virtual duration of a run: longer than every retention period of the contract.
+/// The minimum virtual duration of a run: longer than the 35 days for which DynamoDB keeps SYSTEM backups and
+/// point-in-time recovery data.
 const DURATION_US_MIN: i64 = 40 * DAY_US;
 
 /// The store under test, and the state that all clients of a recovery run share.

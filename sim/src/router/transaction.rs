@@ -208,7 +208,7 @@ impl Router {
         participants.retain(|group, _| *group == decider.group);
     }
 
-    /// Aborts the transaction and releases its locks.
+    /// Asks the decider to abort the transaction and, if it confirms, releases the transaction's locks.
     async fn abort(
         &self,
         id: &str,

@@ -230,8 +230,9 @@ impl Replica {
             || self.applied < self.raft.commit_index().get()
     }
 
-    /// Whether a leader has brought this replica up to date: it has every entry sent since the node started, and an entry of the
-    /// current term is committed. Its own recovered log is no proof, because it may have led that term itself.
+    /// Whether this replica is `untrusted` and a leader has brought it up to date: it has the last entry that a leader has sent
+    /// since the node started, and an entry of the current term is committed. Its own recovered log is no proof, because it may
+    /// have led that term itself.
     pub fn has_caught_up_after_data_loss(&self) -> bool {
         let log = self.raft.log().entries();
         let has_leaders_entries = self

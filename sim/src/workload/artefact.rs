@@ -121,7 +121,8 @@ impl Admin for Caller {
     }
 
     /// Cross-checks an incremental export against `before`, the items of the preceding full export. If the old images
-    /// of `changes` disagree with `before`, returns the items that they imply.
+    /// of `changes` disagree with `before`, returns the items that they imply. Reports a violation if a key occurs
+    /// twice in `changes`.
     fn doubted(
         &self,
         table: &str,

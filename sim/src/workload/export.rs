@@ -47,7 +47,8 @@ impl Caller {
         artefact::export(self, &admin_step.table, request, (from_us, to_us)).await
     }
 
-    /// Reads the records of all files in a manifest; `None` if a read fails.
+    /// Reads the records of all files in a manifest; `None` if a file cannot be read or parsed. Reports a violation if
+    /// a file's checksum or item count differs from the manifest.
     pub(super) async fn read_export_records(
         &self,
         table: &str,

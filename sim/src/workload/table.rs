@@ -34,7 +34,7 @@ impl Workload {
         self.traffic.tables().into_iter().nth(index)
     }
 
-    /// Scans every table at the end of the run, unless the plan disables these scans.
+    /// Scans every table except the TTL table at the end of the run, unless the plan disables these scans.
     pub async fn scan_all_tables(self: &Rc<Self>) {
         if !self.scans_tables_at_end() {
             return;

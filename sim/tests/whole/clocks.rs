@@ -6,7 +6,7 @@ use lookback_sim::{Plan, Profile, run};
 
 fn plan_with_skew(seed: u64, skew_us: i64) -> Plan {
     let mut profile = Profile::quick(seed).skewed(skew_us);
-    // Long enough for writes to fall outside the one-minute tolerance.
+    // Shorter than the one-minute tolerance: it is the clock skew that can put a write outside it.
     profile.load_us = 20_000_000;
     profile.rates = lookback_sim::Rates::default();
     Plan::new(seed, profile)
