@@ -139,7 +139,8 @@ pub(crate) fn table_not_found(name: &str) -> ServiceError {
 }
 
 /// Validates a table name or ARN and returns the name (VALIDATION-003, -004, -030). `parameter_name` names the
-/// parameter in error messages, in lower camel case.
+/// parameter in error messages, in lower camel case. An ARN of another account is denied access, and one of another
+/// region is invalid.
 pub(crate) fn table_name<'a>(
     text: &'a str,
     parameter_name: &str,

@@ -145,6 +145,7 @@ fn a_one_day_window_retains_one_day_of_updates() {
     assert!(versions_at_end >= 1_440, "{versions_at_end}");
 }
 
+/// The table is used as a queue: each key is written once and deleted ten minutes later.
 #[test]
 fn a_queue_table_retains_only_items_deleted_within_the_window() {
     let mut aws = Aws::new();

@@ -54,8 +54,9 @@ pub(crate) fn table_throughput(
     }
 }
 
-/// Validates OnDemandThroughput: -1 removes a limit, and other values must be positive. `resource` names the table or
-/// index in error messages. Restores pass `None`, because their messages name neither (record 2.18).
+/// Validates OnDemandThroughput and returns it if it sets a limit. -1 removes a limit, other values must be positive,
+/// and a provisioned table accepts no value at all. `resource` names the table or index in error messages. Restores
+/// pass `None`, because their messages name neither (record 2.18).
 pub(crate) fn on_demand_limits(
     resource: Option<&str>,
     billing: Billing,

@@ -17,10 +17,10 @@ pub(crate) struct PointInTimeRecovery {
 /// The range of times to which a table can be restored.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Window {
-    /// The lower bound of the window: when recovery was enabled, or later if the period was shortened.
+    /// The lower bound of the window: the whole second in which recovery was enabled, or later if the period changed.
     since_us: i64,
-    /// The exact position at which recovery was enabled. The window starts on the preceding whole second, but no
-    /// history before this position is kept.
+    /// The position in the commit log at which recovery was enabled. The window starts on the preceding whole second,
+    /// but no history before this position is kept.
     enabled_at: Position,
     /// How far the latest restorable time is behind the present (PITR-CFG-014).
     lag_us: i64,

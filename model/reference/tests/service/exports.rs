@@ -179,8 +179,8 @@ fn an_unchanged_rewrite_may_or_may_not_be_exported() {
     assert!(counts.contains(&0) && counts.contains(&1), "{counts:?}");
 }
 
-/// Observations of AWS disagree (C8 in `corpus/records/conflicts.json`): one source saw such export times accepted, so
-/// adversarial mode accepts them for some seeds.
+/// Observations of AWS disagree (C8 in `corpus/records/conflicts.json`): one source saw an ExportTime after the latest
+/// restorable time accepted, so adversarial mode accepts one for some seeds.
 #[test]
 fn an_export_time_in_the_last_five_minutes_may_be_accepted() {
     let is_accepted = |seed: &u64| {

@@ -1,5 +1,6 @@
-//! Quotas that AWS documents but was not seen to enforce, or enforces without documenting. The model enforces them only
-//! with the matching `Throttling` mode.
+//! Quotas. Those that AWS documents but was not seen to enforce apply only with `Throttling::Documented`, and those
+//! that it enforces without documenting only with `Throttling::Observed`. The limits on table class changes and on
+//! concurrent restores always apply.
 
 use lookback_reference::Throttling;
 use serde_json::{Value, json};

@@ -136,8 +136,8 @@ fn restores_of_two_tables_to_one_instant_agree_on_a_transaction_over_both() {
     }
 }
 
-/// A transaction committed exactly at the restore time may be included or not (A-05 in `ambiguities.json`), but never
-/// in part.
+/// A transaction committed exactly at the restore time may be included or not (A-05 in
+/// `corpus/clauses/ambiguities.json`), but never in part.
 #[test]
 fn a_restore_to_the_commit_instant_splits_no_transaction() {
     let mut aws = World::exact();

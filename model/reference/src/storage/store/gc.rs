@@ -14,7 +14,7 @@ use super::expiry::Expiry;
 use super::index::IndexStore;
 use super::snapshot::Snapshot;
 
-/// A structure that is waiting to be freed.
+/// A dropped index or TTL queue that is waiting to be freed, one entry at a time.
 #[derive(Debug)]
 pub(super) enum Discarded {
     Index(IndexStore),
@@ -59,7 +59,9 @@ impl ScanProgress {
 }
 
 impl Store {
-    /// Examines a few superseded versions and frees those that are not needed. Returns at once if none is due.
+    /// Advances each index backfill by one step, then does up to `versions_max` steps of garbage collection. A step
+    /// frees one entry of a [`Discarded`] structure or, if there is none, examines at most one version of a live key
+    /// and one of a deleted item, and frees them unless they are still needed. Stops early when nothing is due.
     pub(in crate::storage) fn sweep(&mut self, now_us: i64, versions_max: usize) {
         self.backfill_step();
         let horizon_us = self.retention.horizon_us(now_us);
@@ -160,7 +162,8 @@ impl Store {
         true
     }
 
-    /// Examines one superseded version of a live key. Returns `false` if none is due.
+    /// Examines one version of a live key that was superseded at or before `horizon_us`. Returns `false` if none is
+    /// due.
     fn collect_superseded(&mut self, horizon_us: i64) -> bool {
         let Some((superseded_at, key)) = self.gc_queue.due(horizon_us) else {
             return false;

@@ -222,7 +222,8 @@ impl IndexStore {
             match forward {
                 true if inside => start = Bound::Excluded(after.clone()),
                 false if inside => end = Bound::Excluded(after.clone()),
-                // A cursor before the range has no effect. One beyond it leaves no entries.
+                // In the direction of iteration, a cursor before the range has no effect, and one beyond it leaves no
+                // entries.
                 _ if (after.0.as_bytes() < range.start()) != forward => {
                     return Box::new(std::iter::empty());
                 }

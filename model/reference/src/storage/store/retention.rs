@@ -12,7 +12,7 @@ use crate::table::Window;
 /// A store's pins, and how far back future backups and restores may read.
 #[derive(Debug, Default)]
 pub(crate) struct Retention {
-    /// Pin counts of snapshots at a log position, by the sequence number of the first excluded commit.
+    /// Pin counts of snapshots at a position in the commit log, by the sequence number of the first excluded commit.
     position_pins: BTreeMap<u64, u32>,
     /// Pin counts of time-based snapshots, by instant. Each protects `tolerance_us` on both sides.
     instant_pins: BTreeMap<i64, u32>,

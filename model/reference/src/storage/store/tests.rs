@@ -86,7 +86,7 @@ impl StoreWithClock {
         snapshot
     }
 
-    /// Collects all garbage. Sweeps twice, because one pass stops at the last key.
+    /// Collects all garbage that is due at `now_us`. Two sweeps of 1,000 steps are enough for these tests.
     fn sweep_all(&mut self, now_us: i64) {
         for _ in 0..2 {
             self.store.sweep(now_us, 1_000);

@@ -117,7 +117,7 @@ impl TableHistory {
         self.snapshots.len()
     }
 
-    /// The times of the snapshots.
+    /// The times of the writes and TTL deletions, oldest first: one for each snapshot except the initial one.
     pub fn commits_us(&self) -> Vec<i64> {
         self.snapshots
             .iter()
@@ -147,8 +147,8 @@ impl TableHistory {
         });
     }
 
-    /// When an item expires (TTL-005), or `None` if it never does. An expiry time more than five years in the past is
-    /// ignored.
+    /// When an item expires (TTL-005), or `None` if it never does. An item expires no earlier than its last write
+    /// and the enabling of TTL. An expiry time more than five years before the later of those two is ignored.
     fn expiry_us(&self, key: &str, item: &Value) -> Option<i64> {
         let expires_us = item.get("ttl")?.as_i64()? * SECOND_US;
         let from_us = self.ttl_enabled_us?.max(self.written_us[key]);

@@ -26,7 +26,7 @@ pub struct Tally {
     /// Calls rejected because a backup was CREATING or being restored.
     pub backups_in_use: usize,
     pub deleted_backups: usize,
-    /// Backups restored under the name of their source table.
+    /// On-demand backups restored under the name of their source table.
     pub restores_into_original: usize,
 }
 

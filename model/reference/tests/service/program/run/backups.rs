@@ -121,8 +121,8 @@ impl Run {
         self.restore_backup(number, true);
     }
 
-    /// Asserts that a restored backup has the items of its request time, or, where a tolerance applies, that each item
-    /// is from within that tolerance.
+    /// Asserts that a restored backup has the items of its request time, or, in adversarial mode, that each item is
+    /// from within `tolerance_us` of that time.
     pub(super) fn check_backup(&mut self, number: usize, observed: &Items) {
         let backup = &self.backups[number];
         let differs = observed != &backup.snapshot;
