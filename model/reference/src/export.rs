@@ -1,4 +1,4 @@
-//! The state and description of an export (EXPORT-FULL, EXPORT-INCR).
+//! The state and description of an export (requirements `EXPORT-FULL-*` and `EXPORT-INCR-*` in `corpus/clauses`).
 
 mod content;
 mod filter;
@@ -63,7 +63,8 @@ pub(crate) struct Export {
     /// Distinguishes tables that had the same name (EXPORT-API-016).
     pub table_id: String,
     pub schema: KeySchema,
-    /// StartTime: the request in whole milliseconds, or in whole seconds for an incremental export (VALIDATION-007).
+    /// StartTime: the time of the request in whole milliseconds, or in whole seconds for an incremental export
+    /// (VALIDATION-007).
     pub started_us: i64,
     /// ExportTime: the instant whose data a full export contains (EXPORT-FULL-006).
     pub export_time_us: i64,

@@ -1,4 +1,4 @@
-//! The state and description of an import (IMPORT).
+//! The state and description of an import (requirements `IMPORT-*` in `corpus/clauses`).
 
 mod input;
 mod registry;

@@ -1,5 +1,5 @@
-//! Derives the settings of a restored table from its source and the request's overrides (RESTORE-017..027,
-//! RESTORED-SETTINGS).
+//! Derives the settings of a restored table from its source and the request's overrides (requirements RESTORE-017..027
+//! and `RESTORED-SETTINGS-*` in `corpus/clauses`).
 
 mod indexes;
 mod settings;

@@ -151,7 +151,8 @@ impl Service {
         op::dispatch(self, &call, request)
     }
 
-    /// Runs the steps that precede every operation: advances time and applies the rate limit.
+    /// Runs the steps that precede every operation: advances time, does the work that has come due, and applies the
+    /// rate limit. With [`Buckets::Absent`] it first rejects export and import operations.
     pub(crate) fn begin_call<'a>(
         &mut self,
         now_us: i64,
@@ -283,14 +284,14 @@ impl Service {
         )
     }
 
-    /// Allocates the log position (time and sequence number) of a commit.
+    /// Allocates the next position (time and sequence number) in the service-wide order of commits.
     pub(crate) fn next_position(&mut self) -> Position {
         let position = self.position();
         self.sequence += 1;
         position
     }
 
-    /// The current end of the commit log. All commits so far precede it.
+    /// The position that a commit would get now. All commits so far precede it.
     pub(crate) fn position(&self) -> Position {
         Position {
             instant_us: self.now_us,

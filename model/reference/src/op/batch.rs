@@ -197,7 +197,8 @@ pub(crate) fn batch_get_item(
         for (parsed_key, wire_key) in parsed_keys.iter().zip(&table_request.keys) {
             let key = get::admit(&target.rules, parsed_key)?;
             if !keys.insert(key.clone()) {
-                // Two spellings of one number are accepted, and the item is returned once (record 17.7).
+                // A key that is repeated exactly is rejected. Keys that differ only in the spelling of a number, such
+                // as 1 and 1.0, are accepted, and the item is returned once (record 17.7).
                 if table_request
                     .keys
                     .iter()

@@ -1,7 +1,8 @@
 //! Computes ConsumedCapacity as documented.
 //!
 //! Reads are counted in 4 KB blocks and writes in 1 KB blocks, with a minimum of one. Eventually consistent reads cost
-//! half, and transactions double. Each changed index entry costs another write, or two if its key changes.
+//! half, and transactions double. Each changed index entry costs another write, or two if its key changes; a
+//! transaction does not double these.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! DescribeContinuousBackups and UpdateContinuousBackups (PITR-CFG).
+//! DescribeContinuousBackups and UpdateContinuousBackups (requirements `PITR-CFG-*` in `corpus/clauses`).
 
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::Timestamp;

@@ -1,4 +1,4 @@
-//! Update-, Describe- and ListContributorInsights (INSIGHTS).
+//! Update-, Describe- and ListContributorInsights (requirements `INSIGHTS-*` in `corpus/clauses`).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::MILLISECOND_US;
@@ -189,8 +189,8 @@ fn global_index<'a>(
     }
 }
 
-/// The names of the CloudWatch rules that DynamoDB would create. Each has a code for the partition key (PK) or sort key
-/// (SK), followed by C for consumed capacity or T for throttling.
+/// The names of the CloudWatch rules that DynamoDB would create. Each contains a code: PK (by partition key) or SK (by
+/// partition and sort key), followed by C for the most accessed keys or T for the most throttled keys.
 fn rule_names(table: &Table, index: Option<&GlobalIndex>, insights: &Insights) -> Vec<String> {
     let (resource, has_sort_key) = match index {
         Some(GlobalIndex { index, .. }) => (

@@ -1,5 +1,5 @@
-//! ExportTableToPointInTime (EXPORT-FULL, EXPORT-INCR). Problems with buckets, permissions and keys are reported
-//! asynchronously (EXPORT-FULL-013).
+//! ExportTableToPointInTime (requirements `EXPORT-FULL-*` and `EXPORT-INCR-*` in `corpus/clauses`). Problems with
+//! buckets, permissions and keys are reported asynchronously (EXPORT-FULL-013).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::export::{

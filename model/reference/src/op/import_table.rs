@@ -1,4 +1,5 @@
-//! ImportTable (IMPORT). Problems with the source are reported asynchronously (IMPORT-023).
+//! ImportTable (requirements `IMPORT-*` in `corpus/clauses`). Problems with the source are reported asynchronously
+//! (IMPORT-023).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::import::{ImportTableInput, ImportTableOutput};

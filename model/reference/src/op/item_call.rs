@@ -31,7 +31,7 @@ pub(super) struct Target {
 }
 
 impl Target {
-    /// Finds an active table.
+    /// Finds a table by name or ARN. A CREATING table is not found, but an UPDATING or DELETING one is.
     pub fn find(service: &mut Service, call: &Call<'_>, table: &str) -> Result<Self, ServiceError> {
         let name = table_name(table, "tableName", call.caller)?;
         // Avoids `Service::tenant`, which would clone the caller on this hot path.

@@ -1,4 +1,4 @@
-//! ListBackups (LIST-BACKUPS).
+//! ListBackups (requirements `LIST-BACKUPS-*` in `corpus/clauses`).
 
 use std::ops::Bound;
 

@@ -22,7 +22,8 @@ impl NextTokens {
         }
     }
 
-    /// Encodes a checksum and the zero-padded ARN in hexadecimal.
+    /// Encodes a checksum and the zero-padded `arn` in hexadecimal. `arn` marks where the listing resumes;
+    /// ListContributorInsights passes a table name and an index name instead of an ARN.
     pub fn encode(&self, arn: &str) -> String {
         let mut bytes = arn.as_bytes().to_vec();
         let bytes_min = TOKEN_CHARS_MIN / 2 - BLOCK_BYTES;
@@ -32,7 +33,7 @@ impl NextTokens {
         all.map(|byte| format!("{byte:02x}")).collect()
     }
 
-    /// Decodes a token to its ARN.
+    /// Decodes a token to the text that was passed to [`Self::encode`].
     ///
     /// # Errors
     /// The token was not issued by this operation.

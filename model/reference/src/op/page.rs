@@ -231,7 +231,8 @@ pub(super) struct Page {
     pub count: i32,
     pub scanned_count: i32,
     pub consumed_capacity: Option<ConsumedCapacity>,
-    /// The key to resume from, or `None` at the end (ITEM-022).
+    /// The key to resume from if the page reached Limit or the size limit, even if no items follow. Otherwise `None`
+    /// (ITEM-022).
     pub last_evaluated_key: Option<AnswerItem>,
 }
 

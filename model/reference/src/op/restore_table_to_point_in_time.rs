@@ -1,5 +1,5 @@
-//! RestoreTableToPointInTime (PITR-RESTORE). It combines past items with the table's current settings (AWS record S6 in
-//! `corpus/records`).
+//! RestoreTableToPointInTime (requirements `PITR-RESTORE-*` in `corpus/clauses`). It combines past items with the
+//! table's current settings (AWS record S6 in `corpus/records`).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::restore::{

@@ -19,7 +19,7 @@ use crate::service::{Call, Service};
 /// The bytes that one transaction may read or write.
 pub(super) const TRANSACTION_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// A transaction costs twice what its writes cost alone.
+/// A write to a table costs twice as much in a transaction. The factor does not apply to index writes.
 const TRANSACTION_COST_FACTOR: f64 = 2.0;
 
 pub(crate) fn transact_write_items(

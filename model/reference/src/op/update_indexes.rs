@@ -49,7 +49,8 @@ pub(super) fn check_single_online_change(
 }
 
 /// Whether the updates are allowed while the table is UPDATING. The only such update is deleting the index that is
-/// being created (TABLE-010).
+/// being created (TABLE-010). Any other creation or deletion of an index while one is in progress fails with
+/// LimitExceededException.
 pub(super) fn is_allowed_while_updating(
     table: &Table,
     updates: &[GlobalSecondaryIndexUpdate],

@@ -193,7 +193,8 @@ fn check_change_quotas(
     Ok(())
 }
 
-/// Records the change times that DescribeTable reports.
+/// Records what changed and when, for DescribeTable and for the quotas on changes. A newly enabled stream starts
+/// without tags or a policy.
 fn record_setting_changes(table: &mut Table, definition: &Definition, now_us: i64) {
     if definition.billing != table.definition.billing {
         table.clear_on_demand_history();

@@ -19,7 +19,7 @@ use crate::caller::Caller;
 /// concurrent restores (RATE-007).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Throttling {
-    /// No throttling, which emulators need not implement.
+    /// No throttling. Emulators need not implement rate limits.
     #[default]
     Off,
     /// The documented requests per second, and the documented quotas that AWS was never seen to enforce: concurrent

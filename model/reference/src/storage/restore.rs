@@ -1,6 +1,7 @@
 //! Copies the items of a restore in small steps.
 //!
-//! This is not observable: the copy is completed before the table becomes ACTIVE or its statistics are read.
+//! This is not observable: the copy is completed before any request sees the table as ACTIVE, and before its statistics
+//! are refreshed.
 
 use std::sync::Arc;
 
@@ -20,7 +21,7 @@ pub(crate) struct Restore {
     pub source: StoreId,
     /// The versions to copy.
     pub snapshot: Snapshot,
-    /// The position of the restore request in the commit log.
+    /// The position of the restore request in the service-wide order of commits.
     pub request_position: Position,
     /// When the new table turns ACTIVE.
     pub active_us: i64,
@@ -29,8 +30,9 @@ pub(crate) struct Restore {
 }
 
 impl Storage {
-    /// Starts a restore. If the snapshot reads some key later than the request, all items are copied immediately, so
-    /// that later commits cannot leak into the copy.
+    /// Starts a restore. Later commits must not leak into the copy. A snapshot that lies wholly after the request is
+    /// therefore moved back to the request. If it may read some keys before the request and others after it, all items
+    /// are copied immediately.
     pub fn restore(&mut self, mut restore: Restore) {
         if restore.snapshot.cutoff_range().0 > restore.request_position {
             // Even the earliest cutoff follows the request, so this is a restore to the present instant. Excluding

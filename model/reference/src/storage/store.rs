@@ -2,7 +2,7 @@
 //!
 //! A write appends a version. A deletion moves the key's versions to the deleted items. A backup is a [`Snapshot`] of
 //! this history, so later writes cannot change it. Versions that neither a pin (a hold by a backup, export or restore)
-//! nor the recovery window needs are freed incrementally (`gc`).
+//! nor the point-in-time recovery window needs are freed incrementally (`gc`).
 
 mod backfill;
 mod chain;
@@ -164,8 +164,8 @@ impl Store {
         })
     }
 
-    /// Writes an item at the log position `at`, or deletes it if `item` is `None`. If an index lags, returns the time
-    /// at which all indexes will show the write.
+    /// Writes an item, or deletes it if `item` is `None`. `at` is the position of this commit. If an index is updated
+    /// with a delay, returns the time at which all indexes will show the write.
     pub fn commit(&mut self, at: Position, key: &Key, item: Option<Arc<Item>>) -> Option<i64> {
         assert!(self.table_deletion.is_none(), "write to a deleted table");
         self.finish_backfills_before_refresh(at.instant_us);

@@ -7,7 +7,8 @@ use lookback_protocol::value::Item;
 
 use super::Retention;
 
-/// A position in the commit log: an instant, and a number that orders the commits of one instant.
+/// A position in the service-wide order of commits (the commit log): an instant, and a number that orders the commits
+/// of one instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Position {
     /// Microseconds since the Unix epoch.

@@ -32,8 +32,8 @@ struct ChangeBuilder<'a> {
 }
 
 impl<'a> ChangeBuilder<'a> {
-    /// Adds one chain, which ends at `deleted_at` if the item was deleted. `from` and `to` are the log positions of the
-    /// two snapshots.
+    /// Adds one chain, which ends at `deleted_at` if the item was deleted. `from` and `to` are the positions of the two
+    /// snapshots in the order of commits.
     fn add_chain(
         &mut self,
         chain: &'a VersionChain,

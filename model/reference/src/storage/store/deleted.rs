@@ -50,7 +50,7 @@ fn lifetime_limit(level: u32) -> u64 {
 }
 
 impl DeletedItems {
-    /// Adds an item that was deleted at the log position `deleted_at`.
+    /// Adds an item that was deleted by the commit at `deleted_at`.
     pub fn insert(&mut self, key: Key, chain: VersionChain, deleted_at: Position) {
         let commits = deleted_at
             .sequence
@@ -81,7 +81,8 @@ impl DeletedItems {
         found
     }
 
-    /// A superset of the items that existed between two log positions, each with the position of its deletion.
+    /// A superset of the items that existed between two positions in the order of commits, each with the position of
+    /// its deletion.
     pub fn alive_between(
         &self,
         earliest: Position,

@@ -35,7 +35,7 @@ impl Expiry {
         }
     }
 
-    /// Frees one entry; `true` when nothing is left.
+    /// Frees one entry. Returns `true` if the queue was already empty.
     pub fn free_one(&mut self) -> bool {
         self.queue.pop_first().is_none()
     }
@@ -60,7 +60,8 @@ impl Expiry {
         (*due_us <= now_us).then(|| (*due_us, key.clone()))
     }
 
-    /// When this version will be deleted, or `None` if its TTL attribute is not a usable integer.
+    /// When this version will be deleted, or `None` if its TTL attribute is missing, is not a usable integer, or was
+    /// more than five years in the past when the version was written or TTL was enabled.
     fn due_us(&self, key: &Key, at: Position, item: &Item) -> Option<i64> {
         let Some(AttributeValue::N(number)) = item.get(&self.attribute) else {
             return None;
