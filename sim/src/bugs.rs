@@ -1,4 +1,4 @@
-//! Bugs that can be planted in the simulated store. Each is a switch that is read in one place.
+//! Bugs that can be planted in the simulated store. Each is a switch that the affected code reads.
 //!
 //! To add one, add a line to the table and `plan.has(Bug::...)` at the faulty code. The checker or the liveness phase
 //! (the fault-free end of a run) must catch each bug, and must find nothing when all are off.

@@ -67,12 +67,12 @@ impl Bus {
         change(&mut self.links.borrow_mut());
     }
 
-    /// How many messages were sent so far.
+    /// How many messages have been queued so far, including duplicates but not dropped messages.
     pub fn sent(&self) -> u64 {
         self.sent.get()
     }
 
-    /// Sends a message. Only Raft messages are duplicated; the others stand for connections, which suppress duplicates.
+    /// Sends a message. Only Raft messages are duplicated; the others model TCP traffic, which has no duplicates.
     pub fn send(&self, envelope: Envelope) -> SendResult {
         let links = self.links.borrow();
         let link = (envelope.from, envelope.to);

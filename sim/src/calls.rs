@@ -87,7 +87,8 @@ impl GroupClient {
         None
     }
 
-    /// Fetches a table's partition map. `Some(None)` if the table does not exist.
+    /// Fetches a table's partition map. `Some(None)` if the table does not exist or is not active; `None` if the
+    /// control plane does not answer.
     pub async fn table_map(&self, name: &str) -> Option<Option<Rc<TableMap>>> {
         let read = ControlRead::Map(name.to_owned());
         match self.read_control(read).await? {

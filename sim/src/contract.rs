@@ -1,6 +1,7 @@
 //! The contract (the guarantees that the checker verifies) of the built-in simulated store, for each profile.
 //!
-//! The store does not enforce DynamoDB's one-minute backup tolerance. It stays within it because its clock skew is smaller.
+//! DynamoDB allows the data of a backup to be up to a minute older or newer than the request (CONSISTENCY-001). The store
+//! does not enforce that limit: it stays within it as long as its clock skew is below a minute.
 
 use lookback_checker::Contract;
 use lookback_checker::contract::{Scope, TimeMargins};

@@ -391,7 +391,7 @@ impl Table {
 }
 
 impl PartitionInfo {
-    /// Whether it has not been split.
+    /// Whether it has not been split. A split that is only planned does not count.
     pub fn is_serving(&self) -> bool {
         !matches!(self.split, Some((_, _, Some(_))))
     }

@@ -148,7 +148,7 @@ impl<W: Encode> Disk<W> {
         }
     }
 
-    /// Waits until all earlier writes are durable.
+    /// Waits until all earlier writes are synced. That makes them durable, except while [`Self::set_lying`] is in effect.
     pub async fn sync(&self, rng: &SeededRng) {
         // The sync does not cover writes made while it is in progress.
         // For each dirty file: its name, the number of unsynced appends, and whether it was replaced.

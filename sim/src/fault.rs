@@ -221,7 +221,7 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
     planned
 }
 
-/// Injects a fault, and removes it after its duration.
+/// Injects a fault, and removes it after its duration. A clock keeps the offset that a jump or a drift gave it.
 pub async fn inject(world: Rc<World>, planned: ScheduledFault) {
     let lasts_us = planned.lasts_us;
     match planned.fault {

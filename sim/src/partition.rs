@@ -57,7 +57,7 @@ pub struct Slot {
 /// A record of the change log: the effect of one command.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Record {
-    /// Its number: 1, 2, 3, ...
+    /// Its number: 1, 2, 3, ... After a split, both children continue the numbering of their parent.
     pub number: u64,
     /// Its timestamp, by the clock of the leader that proposed it.
     pub at_us: i64,

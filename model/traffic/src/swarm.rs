@@ -73,7 +73,8 @@ fn random_table(rng: &mut SeededRng) -> TableShape {
     }
 }
 
-/// Random operation weights. They always include an operation that writes unique values and a strongly consistent read.
+/// Random operation weights. They always include an operation that writes unique values, and a read that can be strongly
+/// consistent.
 fn random_mix(rng: &mut SeededRng) -> Mix {
     let balanced = Mix::balanced();
     let mut mix = Mix::default();

@@ -80,7 +80,8 @@ impl Storage {
         }
     }
 
-    /// Uploads the pending records and returns whether to retry. `None` if this node does not lead the partition.
+    /// Uploads the pending records and returns whether to retry. `None` if this node does not lead the partition, or
+    /// cannot confirm that the upload was recorded in the partition's Raft log.
     async fn archive(&self, group: GroupId) -> Option<bool> {
         if !self.inspect(group, |replica| replica.is_leader())? {
             return None;

@@ -22,7 +22,7 @@ use super::{Backup, Control, Origin, Table, TableState};
 use crate::bugs::Bug;
 use crate::partition::rules;
 
-/// The default point-in-time recovery period (PITR-CONFIG).
+/// The default point-in-time recovery period (PITR-CFG-009).
 const RECOVERY_DAYS: i32 = 35;
 /// Planted bug: how far ahead an unsynchronised clock is.
 const FAST_CLOCK_AHEAD_US: i64 = 20_000_000;

@@ -6,7 +6,8 @@ use super::{Control, Origin, Table, TableState};
 const COLLECTION_THRESHOLD_US: i64 = 8_000_000;
 
 impl Control {
-    /// The earliest time that the recovery window or a pending backup, export or restore of the table needs.
+    /// The earliest time that the table's recovery window or a pending on-demand backup, export or point-in-time restore
+    /// needs. If there is none, the time of the latest command.
     pub fn oldest_needed_us(&self, id: u64) -> i64 {
         let window = self
             .tables

@@ -1,4 +1,5 @@
-//! Removes a deleted table's replicas, once its log is archived and no backup of it is being built.
+//! Removes a deleted table's replicas, once its partitions' change logs are archived and no backup, export or point-in-time
+//! restore of it is in progress.
 
 use super::Job;
 use crate::control::ControlCommand;

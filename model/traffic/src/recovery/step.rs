@@ -1,4 +1,4 @@
-//! The steps of a recovery program.
+//! The steps of a recovery program: a test that writes to tables, and backs up, restores, exports and imports them.
 
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value, json};
@@ -33,7 +33,7 @@ pub enum Step {
     },
     /// Sends the next round of writes from the table's dataset.
     Write { table: Id },
-    /// Puts items whose time to live has ended into a table that does not expire items.
+    /// Puts items whose expiry time has passed. Time to live is still disabled on the table, so they stay until it is enabled.
     WriteExpiring { table: Id },
     /// Reads a table again.
     Read { table: Id },

@@ -5,9 +5,11 @@
 
 pub const HOUR_S: u64 = 3_600;
 pub const DAY_S: u64 = 24 * HOUR_S;
-/// Just over the time by which the data of a backup or an export may differ from its nominal time (CONSISTENCY-001).
+/// Just over the minute by which the data of a backup or an export may be older or newer than the requested time
+/// (CONSISTENCY-001).
 pub const BACKUP_TOLERANCE_S: u64 = 61;
-/// The same for a point-in-time restore: its resolution (PITR-RESTORE-011) plus the error of the estimated clock.
+/// The same for a point-in-time restore: its resolution (PITR-RESTORE-011) plus the error in the client's estimate of the
+/// service's clock.
 pub const PITR_TOLERANCE_S: u64 = 5;
 /// The latest restorable time is typically five minutes behind (PITR-CFG-014); twice as much is tolerated.
 pub const RESTORABLE_LAG_S_MAX: u64 = 600;

@@ -29,7 +29,7 @@ pub fn seed_options(config: &Kind, seed: u64) -> Vec<String> {
     options.into_iter().map(str::to_owned).collect()
 }
 
-/// The command that runs a saved plan.
+/// The command that runs a saved plan: a file with the complete input of one run.
 pub fn for_plan(path: &std::path::Path) -> String {
     let file = lookback_command::quote(&path.display().to_string());
     format!("{} simulate --plan {file}", program())

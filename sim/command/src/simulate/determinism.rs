@@ -1,4 +1,4 @@
-//! `--meta`: checks determinism by running every seed in two processes and comparing the logs.
+//! `--meta`: checks determinism by running every seed in two processes and comparing their event logs.
 
 use std::path::Path;
 use std::process::{Command, Stdio};

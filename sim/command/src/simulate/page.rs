@@ -6,7 +6,7 @@ use lookback_checker::picture;
 use lookback_sim::Report;
 use maud::{PreEscaped, html};
 
-/// Renders a self-contained page. The report must include its log.
+/// Renders a self-contained page. The report must include the text of the event log (`RunOptions::keep_log`).
 pub fn render(report: &Report, reproduce_command: &str) -> String {
     let (plan, stats) = (&report.plan, &report.stats);
     let title = format!("Seed {} of {}", plan.seed, plan.profile.name);

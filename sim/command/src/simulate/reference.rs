@@ -1,4 +1,5 @@
-//! The reference model as a simulated system. Only this program depends on both the model and the simulation library.
+//! The reference model (an in-memory implementation of DynamoDB) as a simulated system. Only this program depends on both
+//! the model and the simulation library.
 
 mod bucket;
 mod bugs;

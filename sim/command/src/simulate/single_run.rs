@@ -19,7 +19,7 @@ const COLUMNS: usize = 110;
 /// How many violations are reported.
 const VIOLATIONS_SHOWN_MAX: usize = 3;
 
-/// Runs the plan and returns the exit status. With `--trace`, standard output has only the log.
+/// Runs the plan and returns the exit status. With `--trace`, standard output has only the event log.
 pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     let options = RunOptions {
         level: if args.trace {

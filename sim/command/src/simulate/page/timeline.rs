@@ -29,7 +29,7 @@ pub fn render(report: &Report) -> Markup {
     timeline.render("Nodes, faults and the calls of each client")
 }
 
-/// Adds the lifetimes and elections of the nodes, from the log.
+/// Adds the lifetimes and elections of the nodes, from the run's event log.
 fn add_nodes(report: &Report, timeline: &mut Timeline) {
     let mut started_us = BTreeMap::new();
     let mut bars = Vec::new();
