@@ -68,7 +68,8 @@ impl AdminOperationKind {
     }
 }
 
-/// An endless stream of a profile's admin operations, with a pause before each.
+/// An endless stream of a profile's admin operations. If the profile includes [`AdminOperationKind::RecoveryOn`], the
+/// stream starts with one for each table. Random operations follow, with a pause before each.
 #[derive(Clone, Debug)]
 pub struct AdminOperations {
     rng: SeededRng,
@@ -79,7 +80,7 @@ pub struct AdminOperations {
     /// Operations that run before the random ones, in reverse order.
     initial_operations: Vec<AdminOperation>,
     last_step_was_pause: bool,
-    /// The first drawn operation is always a backup, so that even a short run checks one.
+    /// If the profile includes backups, the first random operation is one, so that even a short run checks a backup.
     needs_first_backup: bool,
 }
 

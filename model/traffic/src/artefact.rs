@@ -196,8 +196,8 @@ pub async fn restore_to_point_in_time<A: Admin>(
     admin.read(&target, history_entry).await
 }
 
-/// Takes a full export at `from_us` (default: now). With `to_us`, an incremental export of that period follows.
-/// `request` names the table, the bucket and the format.
+/// Takes a full export at `from_us` (default: now). If both `from_us` and `to_us` are given, an incremental export of
+/// that period follows. `request` names the table, the bucket and the format.
 ///
 /// The checker judges whole tables, so the incremental export is applied to the full one and the result is recorded.
 ///
@@ -226,6 +226,7 @@ pub async fn export<A: Admin>(
         ExportRecord::Change(_) => None,
     };
     let before: Vec<Arc<Item>> = records.into_iter().filter_map(as_item).collect();
+    // The history calls an export of the present state `export`, and one as of a requested time `export-at`.
     let kind = from_us.map_or("export", |_| "export-at");
     record_export(kind, &response, response.at_us.or(from_us), &before);
     let (Some(from_us), Some(to_us)) = (from_us, to_us) else {

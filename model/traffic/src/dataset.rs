@@ -84,7 +84,7 @@ pub struct Dataset {
     kind: Kind,
     #[serde(default)]
     seed: u64,
-    /// The number of random values, items or versions, according to the kind.
+    /// According to the kind: the number of generated values or items, or of item versions or random writes per round.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     count: Option<usize>,
     /// The seed of the keys and indexes of a mixed dataset. Without it, the table has one key and no index.

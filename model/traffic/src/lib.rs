@@ -4,6 +4,7 @@
 //! - [`artefact`] has the call sequences of backups, restores and exports.
 //! - [`dataset`] generates data that storage layers and serialisers tend to get wrong ("hard" data).
 //! - [`program`] generates sequential programs, for comparing two services step by step.
+//! - [`recovery`] generates sequential programs of writes, backups, restores, exports and imports.
 //!
 //! [`Profile::drawn`] implements swarm testing: each seed disables some families of operations and boosts others, which
 //! finds defects that a balanced mix hides. Requests never depend on responses.

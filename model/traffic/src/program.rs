@@ -2,7 +2,7 @@
 //!
 //! A [`Program`] has one or two tables of its own, so programs can run concurrently. Its steps come from a weighted grammar.
 //! Most are valid; some have a malformed detail, such as an extra operand; some are corrupted as a whole, such as a truncated
-//! body. Each program draws its own weights, and half of the programs have nothing malformed.
+//! body. Each program draws its own weights, and three programs in seven have no malformed details.
 //!
 //! [`Programs`] is a proptest strategy. [`ProgramValueTree`] shrinks steps, members of requests, expressions, values and waits.
 

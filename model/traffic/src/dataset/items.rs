@@ -15,7 +15,8 @@ use crate::rng::SeededRng;
 const HASH_BYTES_MAX: usize = 2048;
 const RANGE_BYTES_MAX: usize = 1024;
 
-/// The items after the first round of writes, in the order in which they are written.
+/// The items that the first round of writes loads in bulk, in the order in which they are written. A mixed dataset has
+/// none.
 pub(super) fn initial_items(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
     let (schema, count) = (&dataset.schema(), dataset.count());
     let rng = &mut SeededRng::new(dataset.seed, 0);

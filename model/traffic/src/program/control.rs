@@ -129,7 +129,8 @@ impl Generator<'_> {
         ProgramStep::new("UpdateTable", body)
     }
 
-    /// A CreateTable request for an existing name or with an invalid definition.
+    /// A CreateTable request for an existing name, or for another name with one parameter replaced. The replacement is
+    /// invalid, except that a few billing modes and throughputs are valid for a provisioned table.
     fn invalid_create_table(&mut self, table: &TablePlan) -> Value {
         let mut body = table.create.clone();
         if self.chance(150) {

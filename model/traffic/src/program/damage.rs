@@ -54,7 +54,7 @@ impl Generator<'_> {
         }
     }
 
-    /// A body that is not valid JSON, or has trailing text.
+    /// A body that is not valid JSON, has trailing text, or is JSON but not an object.
     fn invalid_json(&mut self, text: &str) -> String {
         let truncated_length = self.between(0, text.len() as u64) as usize;
         match self.between(0, 5) {

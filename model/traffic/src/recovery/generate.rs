@@ -1,5 +1,5 @@
-//! Generates random recovery programs. Each program has its own weights, so that some activities are absent and
-//! others frequent.
+//! Generates random recovery programs from *activities*: short sequences of steps, such as a write, a backup and its
+//! restore. Each program has its own weights, so that some activities are absent and others frequent.
 
 use proptest::prelude::Rng;
 use proptest::strategy::{NewTree, Strategy};
@@ -21,7 +21,8 @@ pub struct Programs {
     pub length: usize,
     /// The maximum total wait. The default stays below the 90 days for which export descriptions are retained.
     pub wait_s_max: u64,
-    /// Whether every table has just a few items. Otherwise all kinds of datasets occur, up to 10,000 items and 400 KB.
+    /// Whether every table has just a few items. Otherwise all kinds of datasets occur, with up to about 10,000 items
+    /// or items of up to 400 KB.
     pub has_small_data: bool,
 }
 
@@ -187,7 +188,7 @@ impl Generator {
             Kind::Mixed => data
                 .with_count(self.rng.pick(3, &[6, 12, 24]))
                 .with_layout(self.rng.below(1_000)),
-            // The count is that of the items of nearly 400 KB, which are left out.
+            // Only the fixed large items: the count would add further items of nearly 400 KB each.
             Kind::Large => data.with_count(0),
             _ => data,
         }

@@ -1,4 +1,5 @@
-//! Programs whose steps race with each other: none waits for a status, and times have a resolution of a microsecond.
+//! Programs whose steps race with each other: a step does not wait for the previous operation to complete, and times
+//! have a resolution of a microsecond.
 //!
 //! DynamoDB's documentation determines few of their results, so they need a test oracle that shares the clock of the
 //! service. The reference model's own property tests have such an oracle.
@@ -26,8 +27,8 @@ impl Step {
     }
 }
 
-/// The action of a step. Tables, backups and commits are indexes modulo the number that exist, so any subsequence of a
-/// program is valid.
+/// The action of a step. Tables, backups and committed writes are selected by an index modulo the number that exist,
+/// so any subsequence of a program is valid.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 #[expect(
@@ -123,7 +124,7 @@ pub enum When {
     Earliest,
     /// A position in the recovery window, from 0 (its start) to `u16::MAX` (its end).
     Inside(u16),
-    /// An offset from a commit, in milliseconds.
+    /// `after_ms` milliseconds after one of the table's committed writes. `commit` counts backwards from the latest.
     NearCommit {
         commit: usize,
         after_ms: i64,

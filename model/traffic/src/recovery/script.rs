@@ -200,7 +200,8 @@ impl Writer<'_> {
         self.script.steps.push(step);
     }
 
-    /// Starts a restore or an export. Returns `None` if the service has to reject it.
+    /// Appends the `call` that starts a restore or an export. If the service has to reject it, the appended step
+    /// expects the error, and the result is `None`.
     ///
     /// A call for a recently saved time is repeated while it fails with `time_error`: that time need not be restorable yet.
     fn start_restore_or_export(
@@ -309,8 +310,8 @@ fn dataset_variable(version: Version) -> String {
     format!("${{{}}}", version_name(version))
 }
 
-/// The expected items (docs/generated-data.md). With `or_since`, each item may be as it was at any time since that
-/// older version.
+/// The expected items (docs/generated-data.md): those of the newest version. For a range of several versions, the
+/// member `or_since` also allows each item to be as it was at any time since the oldest one.
 fn expected_items(versions: VersionRange) -> Value {
     let newest = json!({ "$data": dataset_variable(versions.newest) });
     if versions.is_single_version() {

@@ -1,4 +1,5 @@
-//! The state machine: which steps are possible, and what the contract says about their results.
+//! The state machine: which steps are possible, and what the contract (the requirements in `corpus/clauses`) says about
+//! their results.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,8 @@ use crate::dataset::Kind;
 pub enum Prediction {
     Succeeds,
     Rejected(Reason),
-    /// The outcome depends on how long earlier steps took. No later step uses its result.
+    /// More than one outcome is correct, usually because it depends on how long earlier steps took. No later step uses
+    /// the step's result.
     Indeterminate,
 }
 
@@ -23,7 +25,9 @@ pub enum Reason {
     BackupExpired,
     RecoveryDisabled,
     OutsideWindow,
+    /// The period of an incremental export is under 15 minutes.
     PeriodTooShort,
+    /// The period of an incremental export is over 24 hours.
     PeriodTooLong,
 }
 
@@ -428,7 +432,7 @@ impl State {
     fn exported_versions(&mut self, table: Id, scope: Scope) -> StepResult<VersionRange> {
         if let Scope::Incremental { from, to, .. } = scope {
             require(from < to && self.saved_times.contains_key(&to))?;
-            // Where both the period and the table are invalid, either error is correct.
+            // Without point-in-time recovery, the service may reject either the table or the period.
             indeterminate_unless(self.usable_table(table)?.recovery.is_some())?;
         }
         let mut versions_around = |saved_time_id| {
