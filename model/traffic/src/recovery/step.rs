@@ -33,7 +33,7 @@ pub enum Step {
     },
     /// Sends the next round of writes from the table's dataset.
     Write { table: Id },
-    /// Puts items whose expiry time has passed. Time to live is still disabled on the table, so they stay until it is enabled.
+    /// Puts items whose expiry time has passed. They stay in the table until a later step enables time to live.
     WriteExpiring { table: Id },
     /// Reads a table again.
     Read { table: Id },
