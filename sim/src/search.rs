@@ -5,7 +5,7 @@ use std::fmt;
 use crate::finding::Finding;
 use crate::plan::{Plan, Steps};
 use crate::run::{RunOptions, run_on};
-use crate::shrink::{Budget, ShrinkResult, shrink};
+use crate::shrink::{Budget, ShrinkResult, Size, shrink};
 use crate::system::System;
 
 /// A failure that [`search`] found, and the smallest plan that reproduces it.
@@ -17,12 +17,13 @@ pub struct SearchResult {
     pub finding: Finding,
     /// A description of the failure.
     pub told: String,
-    /// The shrunk plan.
+    /// The shrunk plan, or the original one if it could not be shrunk.
     pub small: ShrinkResult,
 }
 
-/// Returns the first failing seed, shrunk with at most `runs_max` runs; `None` if all seeds pass. A failing seed
-/// for which [`shrink()`] returns an error, such as one whose run panics, is skipped.
+/// Returns the first failing seed, shrunk with at most `runs_max` runs; `None` if no seed has a [`Finding`].
+///
+/// If the plan cannot be shrunk, for example because its run panics, it is returned unchanged.
 pub fn search(
     system: &dyn System,
     plan_for_seed: impl Fn(u64) -> Plan,
@@ -37,10 +38,17 @@ pub fn search(
             runs_max,
             go_on: &mut |_, _| true,
         };
+        let small = shrink(system, &plan, &finding, budget).unwrap_or_else(|_| ShrinkResult {
+            before: Size::of(&plan),
+            after: Size::of(&plan),
+            plan,
+            runs: 0,
+            finished: false,
+        });
         Some(SearchResult {
             seed,
-            told: Finding::describe(&result)?,
-            small: shrink(system, &plan, &finding, budget).ok()?,
+            told: Finding::describe(&result).unwrap_or_else(|| finding.to_string()),
+            small,
             finding,
         })
     })
@@ -50,6 +58,9 @@ impl fmt::Display for SearchResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (before, after) = (self.small.before.steps, self.small.after.steps);
         writeln!(f, "seed {}: {}", self.seed, self.told)?;
+        if self.small.runs == 0 {
+            return writeln!(f, "The plan was not shrunk; the seed reproduces it.");
+        }
         writeln!(f, "{after} of {before} steps reproduce it:")?;
         if let Steps::Listed(step_list) = &self.small.plan.steps {
             for step in &step_list.steps {

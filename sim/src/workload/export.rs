@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use lookback_protocol::export::{Change, ExportRecord};
+use lookback_protocol::time::MILLISECOND_US;
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::export::ExportTableToPointInTimeInput;
 use lookback_traffic::artefact;
@@ -13,8 +14,6 @@ use super::admin::AdminError;
 use crate::archive::{self, Manifest};
 use crate::object_store::checksum;
 use crate::plan::AdminStep;
-
-const MILLISECOND_US: i64 = 1_000;
 
 impl Caller {
     /// Runs a full export, of the current or a past time, sometimes followed by an incremental one.

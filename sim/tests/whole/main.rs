@@ -13,5 +13,6 @@ mod clocks;
 mod determinism;
 mod documents;
 mod plans;
+mod search;
 mod seeds;
 mod sometimes;
