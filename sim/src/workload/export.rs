@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use lookback_protocol::export::{Change, ExportRecord};
+use lookback_protocol::time::MILLISECOND_US;
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::export::ExportTableToPointInTimeInput;
 use lookback_traffic::artefact;
@@ -13,8 +14,6 @@ use super::admin::AdminError;
 use crate::archive::{self, Manifest};
 use crate::object_store::checksum;
 use crate::plan::AdminStep;
-
-const MILLISECOND_US: i64 = 1_000;
 
 impl Caller {
     /// Runs a full export, of the current or a past time, sometimes followed by an incremental one.
@@ -47,7 +46,8 @@ impl Caller {
         artefact::export(self, &admin_step.table, request, (from_us, to_us)).await
     }
 
-    /// Reads the records of all files in a manifest; `None` if a read fails.
+    /// Reads the records of all files in a manifest; `None` if a file cannot be read or parsed. Reports a violation if
+    /// a file's checksum or item count differs from the manifest.
     pub(super) async fn read_export_records(
         &self,
         table: &str,
