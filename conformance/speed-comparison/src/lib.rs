@@ -8,8 +8,8 @@
 //! - [`ratio`] computes throughput ratios with confidence intervals.
 //! - [`run`] runs a whole comparison, [`report`] holds the results, and [`table`] formats them.
 //!
-//! Create each [`service::Service`], pass them to [`run::compare`], and render a [`report::Report`] with [`table`]. The
-//! load generator uses one thread, to leave as much CPU as possible to the services.
+//! Create each [`service::Service`], pass them to [`run::compare`], and render a [`report::Report`] with [`table`] or
+//! [`report::Report::html`]. The load generator uses one thread, to leave as much CPU as possible to the services.
 
 pub mod artefacts;
 pub mod call;
@@ -17,6 +17,7 @@ mod compat;
 pub mod field;
 pub mod item;
 pub mod load;
+mod page;
 pub mod process;
 pub mod ratio;
 pub mod report;

@@ -130,6 +130,11 @@ impl Report {
         text
     }
 
+    /// The report as a self-contained HTML page.
+    pub fn html(&self) -> String {
+        crate::page::render(self)
+    }
+
     /// Parses the output of [`Self::json`].
     ///
     /// # Errors

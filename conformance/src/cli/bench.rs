@@ -1,7 +1,6 @@
 //! `lookback bench`: compares the speed of services.
 
 pub mod args;
-mod page;
 mod services;
 
 use std::io::IsTerminal as _;
@@ -41,7 +40,7 @@ pub async fn run(args: &BenchArgs) -> Result<u8, CommandError> {
         write(path, &report.json())?;
     }
     if let Some(path) = &args.html {
-        write(path, &page::text(&report))?;
+        write(path, &report.html())?;
     }
     for path in &args.into {
         update_tables(path, &report)?;

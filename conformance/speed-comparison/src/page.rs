@@ -1,10 +1,10 @@
 //! Renders a report as a self-contained HTML page: charts, then all tables.
 
-use lookback_bench::report::{Curve, Report};
-use lookback_bench::table;
+use lookback_runner::report::page::document;
 use maud::{Markup, html};
 
-use crate::report::page::document;
+use crate::report::{Curve, Report};
+use crate::table;
 
 /// The chart's size and margins, in SVG units.
 const WIDTH: f64 = 520.0;
@@ -14,7 +14,7 @@ const MARGIN_RIGHT: f64 = 40.0;
 const MARGIN_BOTTOM: f64 = 30.0;
 
 /// The HTML of the page.
-pub fn text(report: &Report) -> String {
+pub(crate) fn render(report: &Report) -> String {
     let plottable_curves: Vec<&Curve> = report
         .curves
         .iter()
