@@ -8,6 +8,7 @@
 mod answer;
 mod cases;
 mod head;
+pub mod history;
 mod matrix;
 
 use lookback_checker::picture;

@@ -14,6 +14,7 @@ use super::args::CheckHistoryArgs;
 use super::conclusion::Conclusion;
 use super::{file, verdict};
 use crate::cli::{CommandError, print};
+use crate::report::page;
 
 /// Checks the history and returns the exit status: 0 for a pass, 1 for a violation, 3 for unknown.
 ///
@@ -31,7 +32,8 @@ pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
         };
         lookback_command::write(path, &picture::html(violation, &meta))?;
     } else if let Some(path) = &args.html {
-        lookback_command::write(path, &verdict::page(&checked, &conclusion))?;
+        let details = verdict::text(&checked, &conclusion, 0, false);
+        lookback_command::write(path, &page::history::render(&conclusion, &details))?;
     }
     print(&if args.json {
         verdict::json(&checked, &conclusion)

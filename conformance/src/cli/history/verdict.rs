@@ -1,4 +1,4 @@
-//! Prints a verdict as text, HTML or JSON.
+//! Prints a verdict as text or JSON.
 
 use std::fmt::Write;
 
@@ -75,17 +75,6 @@ pub fn text(
     }
     line("verdict", &conclusion.sentence());
     text
-}
-
-/// The HTML page for a verdict that has no violation to draw.
-pub fn page(checked: &CheckedHistory, conclusion: &Conclusion) -> String {
-    let body = maud::html! {
-        main {
-            h1 { (conclusion.sentence()) }
-            pre tabindex="0" { (text(checked, conclusion, 0, false)) }
-        }
-    };
-    crate::report::page::document(&format!("Lookback: {}", conclusion.word()), "", &body)
 }
 
 /// Writes at most [`PRINTED_MAX`] entries, each labelled with `name`, and then the number of omitted ones.
