@@ -1,6 +1,8 @@
 //! Support for test runs against real DynamoDB, where resources cost money.
 //!
 //! - [`cost`] estimates the bill of a run, so that the user can agree to it; [`consent`] only counts resources.
+//! - `plan` (feature `embedded`) computes that estimate for cases and for a soak run.
+//! - [`propagation_delay`] waits for eventual consistency between a write and a read.
 //! - [`shared_bucket`] keeps the files of a run under a prefix of an existing bucket.
 //! - [`guard`] runs cases and cleans up at the end, on Ctrl-C and on SIGTERM.
 //! - [`clean`] finds and deletes the resources of runs; [`names`] recognises them by name.
@@ -15,6 +17,9 @@ pub mod cost;
 pub mod guard;
 pub(crate) mod listing;
 pub mod names;
+#[cfg(feature = "embedded")]
+pub mod plan;
+pub mod propagation_delay;
 mod removal;
 pub mod shared_bucket;
 

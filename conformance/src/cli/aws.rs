@@ -2,19 +2,18 @@
 //! credentials, and the final clean-up.
 
 pub mod args;
-pub mod plan;
-pub mod propagation_delay;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_command::print_diagnostic;
 
-use super::args::AwsArgs;
+use super::args::{AwsArgs, BudgetArgs};
 use super::at::At;
 use super::progress::Progress;
-use super::{CommandError, EXIT_ERROR, INTERRUPTED};
+use super::{CommandError, EXIT_ERROR, INTERRUPTED, print};
 use crate::aws::clean::CleanupReport;
+use crate::aws::cost::Estimate;
 use crate::aws::guard::{self, RunEnd};
 use crate::case::Case;
 use crate::explain::quote;
@@ -64,6 +63,36 @@ impl Completion {
             } => report_status.max(1),
             _ => report_status,
         }
+    }
+}
+
+/// With `--aws`, lets a run start only with consent and within the budget. `plan` yields the run's name and cost estimate;
+/// that takes seconds, so it is skipped if the user has agreed without a budget.
+///
+/// # Errors
+/// The estimate is above `--budget`, or `--i-accept-costs` is missing.
+pub async fn confirm_cost(
+    args: &AwsArgs,
+    BudgetArgs { budget }: BudgetArgs,
+    region: &str,
+    plan: impl Future<Output = Result<(String, Estimate), CommandError>>,
+) -> Result<(), CommandError> {
+    if !args.aws || (args.i_accept_costs && budget.is_none()) {
+        return Ok(());
+    }
+    eprintln!("estimating the cost on the reference model");
+    let (name, estimate) = plan.await?;
+    print(&format!("plan for {name} in {region}\n{estimate}"));
+    let total = estimate.total();
+    match budget {
+        Some(budget) if total > budget => Err(CommandError(format!(
+            "the estimate of {total} is above --budget {}; nothing was created. Raise the budget, or choose a smaller run",
+            budget.0
+        ))),
+        _ if args.i_accept_costs => Ok(()),
+        _ => Err(CommandError(format!(
+            "--aws creates real tables in {region}, and AWS bills about {total} for this run; add --i-accept-costs to go on (docs/aws.md)"
+        ))),
     }
 }
 

@@ -106,11 +106,11 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
         }
     }
 
-    aws::plan::confirm_cost(
+    aws::confirm_cost(
         &args.aws,
         args.budget,
         &args.at.region,
-        aws::plan::estimate_cases(args, &corpus.cases, &cases),
+        args.estimate_cost(&corpus.cases, &cases),
     )
     .await?;
     let mut signals = listen()?;

@@ -20,11 +20,12 @@ use lookback_command::print_diagnostic;
 use lookback_traffic::Profile;
 use serde_json::{Value, json};
 
-use super::aws::{Completion, plan};
+use super::aws::{Completion, confirm_cost};
 use super::history::check::contract;
 use super::{CommandError, listen, print};
 use crate::aws::clean::clean;
 use crate::aws::names::{ResourceFilter, now_ms};
+use crate::aws::plan;
 use crate::serve::ChoiceMode;
 use crate::signals::Signals;
 use crate::soak::run::Progress;
@@ -82,7 +83,7 @@ pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
         }
         Ok((format!("a soak with --seed {seed}"), estimate))
     };
-    plan::confirm_cost(&args.aws, args.budget, &args.at.region, cost_estimate).await?;
+    confirm_cost(&args.aws, args.budget, &args.at.region, cost_estimate).await?;
     let mut worst_status = 0;
     for (path, run) in regressions {
         let load = LoadSettings::from_saved(&run, &path, args.choices);

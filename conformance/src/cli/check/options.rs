@@ -7,7 +7,9 @@ use lookback_reference::Settings;
 use lookback_runner::check::{ExpectationFile, ExpectationFileError, Selection, add_case_file};
 
 use super::output::Output;
-use crate::case::lint;
+use crate::aws::cost::Estimate;
+use crate::aws::plan::estimate_cases;
+use crate::case::{Case, lint};
 use crate::cli::CommandError;
 use crate::cli::args::{CheckArgs, Profile};
 use crate::cli::aws;
@@ -18,7 +20,7 @@ use crate::expectations::{OWN, Policy};
 use crate::report::file::ReportFile;
 use crate::report::{RunInfo, TargetReport};
 use crate::resume::{ResumeStore, TargetIdentity};
-use crate::run::Options;
+use crate::run::{Options, UnsupportedCapabilities};
 use crate::serve::ChoiceMode;
 
 /// The default number of concurrent cases on a real clock.
@@ -122,6 +124,24 @@ impl CheckArgs {
     pub(super) fn resumed_target_name(&self) -> String {
         let default = if self.aws.aws { "aws" } else { "endpoint" };
         self.target.as_deref().unwrap_or(default).to_owned()
+    }
+
+    /// Describes the run and estimates its cost on AWS.
+    pub(super) async fn estimate_cost(
+        &self,
+        all_cases: &[Case],
+        selected: &[&Case],
+    ) -> Result<(String, Estimate), CommandError> {
+        let unsupported =
+            UnsupportedCapabilities::declare(&self.lacks, all_cases).map_err(CommandError)?;
+        let cases = selected
+            .iter()
+            .copied()
+            .filter(|case| self.resume.is_some() || case.waits_s() <= self.wait_s_max());
+        let estimate = estimate_cases(cases, unsupported).await;
+        let estimate = estimate.map_err(|error| CommandError(error.to_string()))?;
+        let plural = if selected.len() == 1 { "" } else { "s" };
+        Ok((format!("{} case{plural}", selected.len()), estimate))
     }
 
     /// The settings of the embedded model.

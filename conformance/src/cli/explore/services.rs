@@ -7,11 +7,12 @@ use lookback_reference::Settings;
 use super::Session;
 use super::args::{Focus, MODEL};
 use crate::aws::cost::Estimate;
+use crate::aws::plan;
+use crate::aws::propagation_delay::PropagationDelayTarget;
 use crate::case::Case;
 use crate::cli::CommandError;
 use crate::cli::at::At;
-use crate::cli::aws::propagation_delay::PropagationDelayTarget;
-use crate::cli::aws::{AwsRun, plan};
+use crate::cli::aws::{AwsRun, confirm_cost};
 use crate::explore::campaign::{CampaignControl, TargetFactory, explore_shard};
 use crate::explore::known::Matchers;
 use crate::explore::recovery::{Explorer, Summary};
@@ -114,7 +115,7 @@ impl Session<'_> {
     ) -> Result<u8, CommandError> {
         let (args, mut connection) = (self.args, self.args.at.clone());
         crate::cli::resolve_connection(&mut connection, &args.aws).await?;
-        plan::confirm_cost(
+        confirm_cost(
             &args.aws,
             args.budget,
             &connection.region,

@@ -17,12 +17,14 @@ const POLL_FACTOR: u32 = 25;
 
 /// Wraps the target of one item program: delays an eventually consistent read that follows a write,
 /// and lengthens waits.
+#[non_exhaustive]
 pub struct PropagationDelayTarget {
     inner: Arc<dyn Target>,
     has_recent_write: AtomicBool,
 }
 
 impl PropagationDelayTarget {
+    /// Wraps `inner`, which is assumed to have no recent write.
     pub fn new(inner: Arc<dyn Target>) -> Self {
         Self {
             inner,

@@ -1,16 +1,13 @@
-//! The plan of a run on AWS: its estimate, the budget and the user's consent. Nothing here contacts a service.
+//! Estimates the cost of a planned run by running it on the reference model. Nothing here contacts a service.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_traffic::{Pause, Profile, Step, Traffic};
 
-use super::args::{AwsArgs, BudgetArgs};
-use crate::aws::cost::Estimate;
+use super::cost::Estimate;
 use crate::case::Case;
-use crate::cli::args::CheckArgs;
-use crate::cli::{CommandError, print};
-use crate::run::{Options, Shared, UnsupportedCapabilities, run_case};
+use crate::run::{Options, Shared, TargetLost, UnsupportedCapabilities, run_case};
 use crate::target::model::Model;
 use crate::target::{Request, Target};
 
@@ -23,65 +20,29 @@ const SECOND_BOUNDARY_WAIT_US: u64 = 500_000;
 /// The number of checks at the end of a soak run, in addition to one Scan of each table.
 const FINAL_CHECKS: usize = 2;
 
-/// With `--aws`, lets a run start only with consent and within the budget. `plan` yields the run's name and cost estimate;
-/// that takes seconds, so it is skipped if the user has agreed without a budget.
-///
-/// # Errors
-/// The estimate is above `--budget`, or `--i-accept-costs` is missing.
-pub async fn confirm_cost(
-    args: &AwsArgs,
-    BudgetArgs { budget }: BudgetArgs,
-    region: &str,
-    plan: impl Future<Output = Result<(String, Estimate), CommandError>>,
-) -> Result<(), CommandError> {
-    if !args.aws || (args.i_accept_costs && budget.is_none()) {
-        return Ok(());
-    }
-    eprintln!("estimating the cost on the reference model");
-    let (name, estimate) = plan.await?;
-    print(&format!("plan for {name} in {region}\n{estimate}"));
-    let total = estimate.total();
-    match budget {
-        Some(budget) if total > budget => Err(CommandError(format!(
-            "the estimate of {total} is above --budget {}; nothing was created. Raise the budget, or choose a smaller run",
-            budget.0
-        ))),
-        _ if args.i_accept_costs => Ok(()),
-        _ => Err(CommandError(format!(
-            "--aws creates real tables in {region}, and AWS bills about {total} for this run; add --i-accept-costs to go on (docs/aws.md)"
-        ))),
-    }
-}
-
 /// A fresh in-process reference model that adds the cost of each call to `estimate`.
 pub fn metered_model(estimate: &Estimate) -> Arc<dyn Target> {
     estimate.meter(Model::new(Default::default()))
 }
 
-/// Describes a `check` run and estimates its cost by running the cases on the model.
+/// Estimates the cost of running `cases` to their end on a service that lacks the `unsupported` capabilities.
+///
+/// # Errors
+/// The model did not answer a request.
 pub async fn estimate_cases(
-    args: &CheckArgs,
-    all_cases: &[Case],
-    selected: &[&Case],
-) -> Result<(String, Estimate), CommandError> {
+    cases: impl IntoIterator<Item = &Case>,
+    unsupported: UnsupportedCapabilities,
+) -> Result<Estimate, TargetLost> {
     let options = Options {
         wait_s_max: f64::INFINITY,
-        shared: Arc::new(Shared::with_unsupported(
-            UnsupportedCapabilities::declare(&args.lacks, all_cases).map_err(CommandError)?,
-        )),
+        shared: Arc::new(Shared::with_unsupported(unsupported)),
         ..Options::new()
     };
     let estimate = Estimate::default();
-    for case in selected
-        .iter()
-        .filter(|case| args.resume.is_some() || case.waits_s() <= args.wait_s_max())
-    {
-        run_case(metered_model(&estimate).as_ref(), case, 0, &options)
-            .await
-            .map_err(|error| CommandError(error.to_string()))?;
+    for case in cases {
+        run_case(metered_model(&estimate).as_ref(), case, 0, &options).await?;
     }
-    let plural = if selected.len() == 1 { "" } else { "s" };
-    Ok((format!("{} case{plural}", selected.len()), estimate))
+    Ok(estimate)
 }
 
 /// Adds the cost of a soak run to `estimate`: a sample of its calls, scaled to all clients and the
