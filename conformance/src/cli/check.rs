@@ -115,7 +115,7 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
     .await?;
     let mut signals = listen()?;
     let setup = tokio::select! {
-        setup = setup::target(args, missing_capabilities) => setup?,
+        setup = args.set_up_target(missing_capabilities) => setup?,
         () = signals.next() => {
             eprintln!("interrupted: nothing was begun");
             return Ok(INTERRUPTED);

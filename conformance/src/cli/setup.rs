@@ -1,14 +1,15 @@
-//! Chooses the target of `lookback check`: an endpoint, AWS, the embedded server or the in-process model.
+//! Sets up the target of `lookback check`: an endpoint, AWS, the embedded server or the in-process model.
 
 use std::sync::Arc;
 
+use lookback_client::Identities;
 use lookback_client::account::describe_account;
 use lookback_client::connect::{ConnectError, connect_paced};
 use lookback_client::credentials::credentials;
 use lookback_reference::Settings;
 
 use super::CommandError;
-use super::args::{AwsArgs, CheckArgs};
+use super::args::AwsArgs;
 use super::at::At;
 use crate::aws::shared_bucket::SharedBucket;
 use crate::case::Need;
@@ -36,6 +37,63 @@ pub struct Setup {
 }
 
 impl Setup {
+    /// Connects to real DynamoDB.
+    ///
+    /// # Errors
+    /// See [`connect_to_aws`].
+    pub async fn on_aws(
+        args: &AwsArgs,
+        at: &At,
+        missing_capabilities: impl IntoIterator<Item = Need>,
+    ) -> Result<Self, CommandError> {
+        let (target, account_description) = connect_to_aws(args, at, missing_capabilities).await?;
+        let shared = target.clone();
+        Ok(Self {
+            description: target.describe().clone(),
+            factory: Box::new(move || shared.clone()),
+            is_reference: false,
+            aws: Some(target),
+            account_description,
+            embedded_server: None,
+        })
+    }
+
+    /// Uses a service that is already connected.
+    pub fn on_endpoint(endpoint: Endpoint) -> Self {
+        Self::with_shared_endpoint(endpoint, false, None)
+    }
+
+    /// Gives each case a fresh model, which isolates it from the others.
+    pub fn in_process(settings: Settings) -> Self {
+        let factory = move || -> Arc<dyn Target> { Arc::new(Model::new(settings.clone())) };
+        let description = factory().describe().clone();
+        Self {
+            factory: Box::new(factory),
+            description,
+            is_reference: true,
+            aws: None,
+            embedded_server: None,
+            account_description: String::new(),
+        }
+    }
+
+    /// Starts the reference server.
+    ///
+    /// # Errors
+    /// The server cannot start.
+    pub async fn on_embedded_server(
+        settings: Settings,
+        identities: Identities,
+    ) -> Result<Self, CommandError> {
+        let started = reference::start(settings, identities).await;
+        let started = started.map_err(|error| CommandError(error.to_string()))?;
+        Ok(Self::with_shared_endpoint(
+            started.endpoint,
+            true,
+            Some(started.running),
+        ))
+    }
+
     /// The target on which to run one test case: a fresh model with `--in-process`, otherwise the shared connection.
     pub fn target(&self) -> Arc<dyn Target> {
         (self.factory)()
@@ -85,64 +143,6 @@ pub(super) fn require_address(target: Option<&str>, has_address: bool) -> Result
             "--target {name} names a service, but not its address; add --endpoint URL"
         ))),
         _ => Ok(()),
-    }
-}
-
-/// Connects to the service that the options name, or starts the reference model if they name none.
-///
-/// # Errors
-/// The service does not answer.
-pub async fn target(
-    args: &CheckArgs,
-    missing_capabilities: impl IntoIterator<Item = Need>,
-) -> Result<Setup, CommandError> {
-    let settings = args.model_settings();
-    if args.aws.aws {
-        let (target, account_description) =
-            connect_to_aws(&args.aws, &args.at, missing_capabilities).await?;
-        let shared = target.clone();
-        return Ok(Setup {
-            description: target.describe().clone(),
-            factory: Box::new(move || shared.clone()),
-            is_reference: false,
-            aws: Some(target),
-            account_description,
-            embedded_server: None,
-        });
-    }
-    match &args.at.endpoint {
-        Some(url) => {
-            let name = args.target.as_deref().unwrap_or("endpoint");
-            let endpoint = args
-                .at
-                .connect(url, name)
-                .await?
-                .without(missing_capabilities);
-            Ok(Setup::with_shared_endpoint(endpoint, false, None))
-        }
-        // Each case gets a fresh model, which isolates it from the others.
-        None if args.in_process => {
-            let factory = move || -> Arc<dyn Target> { Arc::new(Model::new(settings.clone())) };
-            let description = factory().describe().clone();
-            Ok(Setup {
-                factory: Box::new(factory),
-                description,
-                is_reference: true,
-                aws: None,
-                embedded_server: None,
-                account_description: String::new(),
-            })
-        }
-        None => {
-            let identities = args.at.identities();
-            let started = reference::start(settings, identities).await;
-            let started = started.map_err(|error| CommandError(error.to_string()))?;
-            Ok(Setup::with_shared_endpoint(
-                started.endpoint,
-                true,
-                Some(started.running),
-            ))
-        }
     }
 }
 

@@ -9,7 +9,7 @@ use lookback_runner::check::{ExpectationFile, ExpectationFileError, Selection, a
 use super::output::Output;
 use crate::aws::cost::Estimate;
 use crate::aws::plan::estimate_cases;
-use crate::case::{Case, lint};
+use crate::case::{Case, Need, lint};
 use crate::cli::CommandError;
 use crate::cli::args::{CheckArgs, Profile};
 use crate::cli::aws;
@@ -144,8 +144,27 @@ impl CheckArgs {
         Ok((format!("{} case{plural}", selected.len()), estimate))
     }
 
+    /// Connects to the service that the options name, or starts the reference model if they name none.
+    pub(super) async fn set_up_target(
+        &self,
+        missing_capabilities: impl IntoIterator<Item = Need>,
+    ) -> Result<Setup, CommandError> {
+        if self.aws.aws {
+            return Setup::on_aws(&self.aws, &self.at, missing_capabilities).await;
+        }
+        match &self.at.endpoint {
+            Some(url) => {
+                let name = self.target.as_deref().unwrap_or("endpoint");
+                let endpoint = self.at.connect(url, name).await?;
+                Ok(Setup::on_endpoint(endpoint.without(missing_capabilities)))
+            }
+            None if self.in_process => Ok(Setup::in_process(self.model_settings())),
+            None => Setup::on_embedded_server(self.model_settings(), self.at.identities()).await,
+        }
+    }
+
     /// The settings of the embedded model.
-    pub(in crate::cli) fn model_settings(&self) -> Settings {
+    pub(super) fn model_settings(&self) -> Settings {
         model_settings(
             self.choices.unwrap_or(ChoiceMode::Exact),
             self.seed.unwrap_or(0),
