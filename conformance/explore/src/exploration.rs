@@ -1,10 +1,13 @@
 //! The report of a whole `lookback explore` run. Its exit status, text and JSON all derive from one outcome.
 
+use std::path::Path;
+
+use lookback_command::CommandError;
 use serde::{Deserialize, Serialize};
 
 use crate::known::{KnownCauses, Matchers};
 use crate::recovery::Summary;
-use crate::report::Report;
+use crate::report::{Report, VERSION};
 
 /// The results of both kinds of random request sequences (programs): item operations, and backups and restores. A kind that
 /// did not run has a program count of zero.
@@ -24,6 +27,21 @@ impl Exploration {
     pub fn new(mut items: Report, recovery: Summary) -> Self {
         items.interrupted |= recovery.interrupted;
         Self { items, recovery }
+    }
+
+    /// Reads a file that holds the output of [`Self::json`].
+    ///
+    /// # Errors
+    /// The file is missing or has another format.
+    pub fn read(path: &Path) -> Result<Self, CommandError> {
+        let to_error = |reason: String| {
+            CommandError(format!(
+                "{}: {reason}; give what --json wrote",
+                path.display()
+            ))
+        };
+        let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
+        lookback_files::read(&text, VERSION).map_err(|error| to_error(error.to_string()))
     }
 
     /// Decides again which differences are known and which are new.

@@ -4,12 +4,14 @@
 //! - [`campaign::explore`] runs programs of item operations on two services and compares every answer; [`shrink::shrink`]
 //!   minimises one, and [`assertion`] or [`case_file`] turns it into a test case.
 //! - [`exploration::Exploration`] is the report of both. [`expectations`] and [`known`] decide which differences fail a run.
+//! - [`save`] shrinks the new findings of a run and saves them as cases; [`corpus`] maintains the files of known differences.
 
 pub mod agreement;
 pub mod assertion;
 pub mod campaign;
 pub mod case_file;
 mod compat;
+pub mod corpus;
 pub mod coverage;
 pub mod difference;
 mod essential;
@@ -21,6 +23,7 @@ pub mod message;
 pub mod normalise;
 pub mod recovery;
 pub mod report;
+pub mod save;
 pub mod sdk;
 pub mod shrink;
 pub mod side;

@@ -2,12 +2,10 @@
 //! Item programs read and write items; recovery programs back up, restore, export and import tables.
 
 pub mod args;
-mod corpus;
 mod monitor;
-mod save;
 mod services;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -26,10 +24,11 @@ use crate::explore::known::{KnownCauses, Matchers};
 use crate::explore::message::EquivalentMessages;
 use crate::explore::recovery::{Explorer, Summary, load_regressions};
 use crate::explore::report::{Report, RunInfo};
+use crate::explore::save::{Event, Saver};
 use crate::explore::sdk::SdkCheck;
+use crate::explore::{corpus, table};
 use args::{ExploreArgs, Focus};
 use monitor::Monitor;
-use save::Saver;
 use services::Service;
 
 /// Runs the command, and returns its exit status.
@@ -39,12 +38,12 @@ use services::Service;
 pub async fn run(args: &ExploreArgs) -> Result<u8, CommandError> {
     let source = Source::find(args.corpus.as_deref())?;
     if args.known {
-        return corpus::print_known(&source, args).map(|()| 0);
+        return print_known(&source, args.into.as_deref()).map(|()| 0);
     }
     if !args.agree.is_empty() {
-        return corpus::print_agreement(&source, args).map(|()| 0);
+        return print_agreements(&source, &args.agree).map(|()| 0);
     }
-    let (known, matchers) = corpus::load(&source, args)?;
+    let (known, matchers) = corpus::load(&source, args.target.as_deref())?;
     let file = args
         .expectations
         .as_deref()
@@ -62,7 +61,7 @@ pub async fn run(args: &ExploreArgs) -> Result<u8, CommandError> {
     };
     match &args.report {
         Some(path) => {
-            let mut run = read_report(path)?;
+            let mut run = Exploration::read(path)?;
             run.classify(&matchers);
             session.report(&mut run)
         }
@@ -194,8 +193,9 @@ impl Session<'_> {
         let mut run = Exploration::new(Report::new(run_info, item_results), summary);
         let status = self.report(&mut run)?;
         if !run.items.interrupted {
-            let saver = Saver::new(args, &self.source, &run);
-            let saving = saver.save(&explorer, &pair, &plan, &control.ended);
+            let options = args.save_options();
+            let saver = Saver::new(&options, &self.source, &run);
+            let saving = saver.save(&explorer, &pair, &plan, &control.ended, |event| print_save_event(args, event));
             monitor
                 .run("findings shrunk", &saver.done, saver.total(), saving)
                 .await
@@ -255,7 +255,7 @@ impl Session<'_> {
                 let updated = self.expectations.updated(run);
                 lookback_command::write(path, &updated.text())?;
                 run.classify(
-                    &corpus::load(&self.source, args)?
+                    &corpus::load(&self.source, args.target.as_deref())?
                         .1
                         .with_gate(updated.gate(args.tier)),
                 );
@@ -282,20 +282,42 @@ impl Session<'_> {
             && run.items.programs > 0
             && (!run.items.interrupted || args.report.is_some())
         {
-            corpus::update(args, &self.source, &mut self.known, &run.items)?;
+            corpus::update(&self.source, &mut self.known, &run.items, &args.target_version)?;
         }
         Ok(run.exit_status())
     }
 }
 
-fn read_report(path: &Path) -> Result<Exploration, CommandError> {
-    let to_error = |reason: String| {
-        CommandError(format!(
-            "{}: {reason}; give what --json wrote",
-            path.display()
-        ))
-    };
-    let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
-    lookback_files::read(&text, lookback_explore::report::VERSION)
-        .map_err(|error| to_error(error.to_string()))
+/// `--known`: prints the known differences of all targets as Markdown, or writes them into the file `into`.
+fn print_known(source: &Source, into: Option<&Path>) -> Result<(), CommandError> {
+    let section = table::markdown(&KnownCauses::all(source)?);
+    match into {
+        Some(path) => corpus::write_section(path, &section)?,
+        None => print(&section),
+    }
+    Ok(())
+}
+
+/// `--agree`: prints the responses on which several targets agree with each other but not with the model.
+fn print_agreements(source: &Source, report_files: &[PathBuf]) -> Result<(), CommandError> {
+    let reports = report_files
+        .iter()
+        .map(|path| Exploration::read(path).map(|run| run.items))
+        .collect::<Result<_, _>>()?;
+    print(&corpus::describe_agreements(source, reports)?);
+    Ok(())
+}
+
+/// Prints what became of a finding, with the command that runs its saved case.
+fn print_save_event(args: &ExploreArgs, event: Event<'_>) {
+    match event {
+        Event::Saved { cause, path, steps, .. } => print(&format!(
+            "\nshrunk to {steps} steps: {cause}\n  {}\n",
+            args.check_command(path)
+        )),
+        Event::NotReproduced { cause, program, .. } => print(&format!(
+            "\nprogram {program} does not show this again: {cause}\n"
+        )),
+        _ => {}
+    }
 }

@@ -13,7 +13,7 @@ use crate::cli::CommandError;
 use crate::cli::args::{AwsArgs, BudgetArgs};
 use crate::cli::at::At;
 use crate::explain::quote;
-use crate::explore::recovery;
+use crate::explore::{recovery, save};
 use crate::run::{Shared, UnsupportedCapabilities};
 use crate::serve::ChoiceMode;
 use crate::tier::Tier;
@@ -217,13 +217,20 @@ impl ExploreArgs {
         self.steps.unwrap_or(10_000)
     }
 
-    /// How many findings are minimised and saved as cases.
-    pub(super) fn shrink_count(&self) -> usize {
-        self.shrink.unwrap_or(if self.regressions.is_some() {
+    /// Which findings are minimised and saved as cases, and where.
+    pub(super) fn save_options(&self) -> save::Options {
+        let mut options = save::Options::default();
+        options.folder = self.regressions.clone().or_else(|| self.traces.clone());
+        options.target.clone_from(&self.target);
+        options.findings_max = self.shrink.unwrap_or(if self.regressions.is_some() {
             8
         } else {
             usize::from(!self.keep_going)
-        })
+        });
+        options.repeats_kinds = self.shrink.is_some();
+        options.keeps_going = self.keep_going;
+        options.tries_max = self.shrink_tries;
+        options
     }
 
     /// The settings of the reference model, if it is the service under test. They decide undocumented behaviour.

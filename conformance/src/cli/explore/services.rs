@@ -14,6 +14,7 @@ use crate::cli::CommandError;
 use crate::cli::at::At;
 use crate::cli::aws::{AwsRun, confirm_cost};
 use crate::explore::campaign::{CampaignControl, TargetFactory, explore_shard};
+use crate::explore::corpus;
 use crate::explore::known::Matchers;
 use crate::explore::recovery::{Explorer, Summary};
 use crate::server::Running;
@@ -168,7 +169,7 @@ impl Session<'_> {
             let (pair, mut item_plan) = self.plan_item_programs(
                 &metered,
                 &model,
-                super::corpus::load(&self.source, args)?.1,
+                corpus::load(&self.source, args.target.as_deref())?.1,
                 seed,
             )?;
             item_plan.keeps_going = true;

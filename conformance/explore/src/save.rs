@@ -1,25 +1,69 @@
 //! Shrinks the random request sequences (programs) that showed new differences, and saves each as a test case.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use futures::StreamExt as _;
+use lookback_command::CommandError;
+use lookback_runner::corpus::Source;
 
-use super::args::ExploreArgs;
-use crate::cli::{CommandError, print};
-use crate::corpus::Source;
-use crate::explore::assertion::asserting_case;
-use crate::explore::campaign::{Pair, Plan};
-use crate::explore::case_file;
-use crate::explore::exploration::Exploration;
-use crate::explore::recovery::{Explorer, Finding};
-use crate::explore::report::CauseReport;
-use crate::explore::shrink::shrink;
+use crate::assertion::asserting_case;
+use crate::campaign::{Pair, Plan};
+use crate::case_file;
+use crate::difference::Cause;
+use crate::exploration::Exploration;
+use crate::recovery::{Explorer, Finding};
+use crate::report::CauseReport;
+use crate::shrink::shrink;
+
+/// Which findings are saved, and where.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The folder for the cases. The default is `traces` in the corpus folder, or else in the working directory.
+    pub folder: Option<PathBuf>,
+    /// The name of the explored service, for the file names of item programs. The default is `explored`.
+    pub target: Option<String>,
+    /// The maximum number of findings to save. Those of backup and restore programs come first.
+    pub findings_max: usize,
+    /// Whether several findings may be saved for one kind of backup, restore or export.
+    pub repeats_kinds: bool,
+    /// Whether the run continued after its first new difference. If not, the first difference of the item programs is saved
+    /// regardless of `findings_max`.
+    pub keeps_going: bool,
+    /// The maximum number of attempts to shrink one program.
+    pub tries_max: u32,
+}
+
+/// What became of one finding.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum Event<'a> {
+    /// Its program was shrunk and saved as a case.
+    #[non_exhaustive]
+    Saved {
+        /// The description of the difference.
+        cause: &'a str,
+        /// The file of the case.
+        path: &'a Path,
+        /// The number of steps of the shrunk program.
+        steps: usize,
+    },
+    /// Its item program did not show the difference again, so nothing was saved.
+    #[non_exhaustive]
+    NotReproduced {
+        /// The difference.
+        cause: &'a Cause,
+        /// The number of the program.
+        program: u64,
+    },
+}
 
 /// Shrinks and saves the selected findings of a run.
+#[non_exhaustive]
 pub struct Saver<'a> {
-    args: &'a ExploreArgs,
+    options: &'a Options,
     run: &'a Exploration,
     folder: PathBuf,
     /// The findings of backup and restore programs.
@@ -31,8 +75,9 @@ pub struct Saver<'a> {
 }
 
 impl<'a> Saver<'a> {
-    pub fn new(args: &'a ExploreArgs, source: &Source, run: &'a Exploration) -> Self {
-        let folder = match (args.regressions.as_ref().or(args.traces.as_ref()), source) {
+    /// Selects the findings of `run` to save. `source` is the corpus, which determines the default folder.
+    pub fn new(options: &'a Options, source: &Source, run: &'a Exploration) -> Self {
+        let folder = match (&options.folder, source) {
             (Some(folder), _) => folder.clone(),
             (None, Source::Folder(root)) => root.join("traces"),
             (None, Source::BuiltIn) => PathBuf::from("traces"),
@@ -50,16 +95,16 @@ impl<'a> Saver<'a> {
         recovery.extend(
             same_kind_findings
                 .into_iter()
-                .filter(|_| args.shrink.is_some()),
+                .filter(|_| options.repeats_kinds),
         );
-        recovery.truncate(args.shrink_count());
-        let items_max = if args.keep_going {
-            args.shrink_count() - recovery.len()
+        recovery.truncate(options.findings_max);
+        let items_max = if options.keeps_going {
+            options.findings_max - recovery.len()
         } else {
             1
         };
         Self {
-            args,
+            options,
             run,
             folder,
             recovery,
@@ -68,19 +113,25 @@ impl<'a> Saver<'a> {
         }
     }
 
+    /// The number of selected findings.
     pub fn total(&self) -> u64 {
         (self.recovery.len() + self.items.len()) as u64
     }
 
-    /// Shrinks and saves each finding. `pair` and `plan` rerun item programs; `stop` is set by Ctrl-C.
+    /// Shrinks and saves each finding, and reports it to `observe`. `pair` and `plan` rerun item programs; no further one
+    /// is shrunk once `stop` is set.
+    ///
+    /// # Errors
+    /// A case cannot be written.
     pub async fn save(
         &self,
         explorer: &Explorer,
         pair: &Pair,
         plan: &Plan,
-        stop: &std::sync::atomic::AtomicBool,
+        stop: &AtomicBool,
+        observe: impl Fn(Event<'_>),
     ) -> Result<(), CommandError> {
-        let (command, tries_max) = (&self.run.items.command, self.args.shrink_tries);
+        let (command, tries_max) = (&self.run.items.command, self.options.tries_max);
         let shrinks = self.recovery.iter().map(|finding| async move {
             (finding, explorer.shrink(finding, tries_max, command).await)
         });
@@ -92,6 +143,7 @@ impl<'a> Saver<'a> {
                 &finding.file_name(),
                 &shrunk.case_file,
                 shrunk.program.steps().len(),
+                &observe,
             )?;
         }
         // `first().0` is the number of the first program that showed the difference.
@@ -109,11 +161,10 @@ impl<'a> Saver<'a> {
             )
             .await
             else {
-                print(&format!(
-                    "\nprogram {} does not show this again: {}\n",
-                    cause_report.first().0,
-                    cause_report.cause
-                ));
+                observe(Event::NotReproduced {
+                    cause: &cause_report.cause,
+                    program: cause_report.first().0,
+                });
                 continue;
             };
             let (text, note) = match asserting_case(pair, &shrunk, command).await {
@@ -123,18 +174,19 @@ impl<'a> Saver<'a> {
                     " (no clause is known to decide this: the case only observes)",
                 ),
             };
-            let name = case_file::name(self.args.target.as_deref().unwrap_or("explored"), &shrunk);
+            let name = case_file::name(self.options.target.as_deref().unwrap_or("explored"), &shrunk);
             self.write(
                 &format!("{}{note}", cause_report.cause),
                 &name,
                 &text,
                 shrunk.program.steps.len(),
+                &observe,
             )?;
         }
         Ok(())
     }
 
-    fn write(&self, cause: &str, name: &str, text: &str, steps: usize) -> Result<(), CommandError> {
+    fn write(&self, cause: &str, name: &str, text: &str, steps: usize, observe: impl Fn(Event<'_>)) -> Result<(), CommandError> {
         // Never overwrite a saved case: even if it passes now, it is a regression test.
         let mut path = self.folder.join(format!("{name}.json"));
         for number in 2.. {
@@ -148,10 +200,7 @@ impl<'a> Saver<'a> {
         }
         lookback_command::write(&path, text)?;
         self.done.fetch_add(1, Ordering::Relaxed);
-        print(&format!(
-            "\nshrunk to {steps} steps: {cause}\n  {}\n",
-            self.args.check_command(&path)
-        ));
+        observe(Event::Saved { cause, path: &path, steps });
         Ok(())
     }
 }

@@ -1,53 +1,59 @@
-//! Loads the known differences between each service and the reference model from `corpus/exploration`, and implements the
-//! maintainers' options that update and print them.
+//! Loads, updates and tabulates the known differences between each service and the reference model, which are kept in
+//! `corpus/exploration`.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use jiff::Timestamp;
+use lookback_command::CommandError;
+use lookback_runner::corpus::Source;
+use lookback_runner::report::compare::replace_section;
 
-use super::args::ExploreArgs;
-use super::read_report;
-use crate::cli::{CommandError, print};
-use crate::corpus::Source;
-use crate::explore::known::{KnownCauses, Matchers, Measurement};
-use crate::explore::report::Report;
-use crate::explore::{agreement, table};
-use crate::report::compare::replace_section;
+use crate::known::{KnownCauses, Matchers, Measurement};
+use crate::report::Report;
+use crate::{agreement, table};
 
-/// The known differences of `--target`, and their compiled patterns.
-pub fn load(source: &Source, args: &ExploreArgs) -> Result<(KnownCauses, Matchers), CommandError> {
-    let name = args.target.clone().unwrap_or_default();
-    let known = match &args.target {
+/// The known differences of a target, and their compiled patterns. Both are empty if there is no target, or it has no file.
+///
+/// # Errors
+/// The file is unreadable or malformed, or contains an invalid regular expression.
+pub fn load(source: &Source, target: Option<&str>) -> Result<(KnownCauses, Matchers), CommandError> {
+    let name = target.unwrap_or_default();
+    let known = match target {
         Some(name) => KnownCauses::load(source, name)?,
         None => None,
     };
     let known = known.unwrap_or_else(|| KnownCauses {
-        target: name.clone(),
+        target: name.to_owned(),
         ..KnownCauses::default()
     });
     let matchers = Matchers::new(&known).map_err(|error| {
         CommandError(format!(
             "{}: {error}; fix the expression",
-            KnownCauses::path(&name)
+            KnownCauses::path(name)
         ))
     })?;
     Ok((known, matchers))
 }
 
-/// `--update`: writes the counts of this run into the target's file in the corpus.
+/// Writes the counts of a run and today's date into the target's file in the corpus. `versions` replaces the recorded
+/// software versions, unless it is empty.
+///
+/// # Errors
+/// The corpus is not a folder, or the file cannot be written.
 pub fn update(
-    args: &ExploreArgs,
     source: &Source,
     known: &mut KnownCauses,
     report: &Report,
+    versions: &[String],
 ) -> Result<(), CommandError> {
     let Source::Folder(root) = source else {
         return Err(CommandError(
             "there is no corpus/ folder to write to; give one by --corpus".to_owned(),
         ));
     };
-    if !args.target_version.is_empty() {
-        known.versions.clone_from(&args.target_version);
+    if !versions.is_empty() {
+        known.versions = versions.to_vec();
     }
     let measured = Measurement {
         on: Timestamp::now().strftime("%Y-%m-%d").to_string(),
@@ -60,28 +66,24 @@ pub fn update(
     lookback_command::write(&root.join(KnownCauses::path(&known.target)), &known.text())
 }
 
-/// `--known`: prints the known differences of all targets as Markdown, or writes them into `--into`.
-pub fn print_known(source: &Source, args: &ExploreArgs) -> Result<(), CommandError> {
-    let section = table::markdown(&KnownCauses::all(source)?);
-    let Some(path) = &args.into else {
-        print(&section);
-        return Ok(());
-    };
+/// Replaces the text between [`table::MARKS`] in a Markdown file with `section`.
+///
+/// # Errors
+/// The file cannot be read or written, or lacks the markers.
+pub fn write_section(path: &Path, section: &str) -> Result<(), CommandError> {
     let to_error = |reason: String| CommandError(format!("{}: {reason}", path.display()));
     let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
-    let text = replace_section(&text, table::MARKS, &section).ok_or_else(|| {
+    let text = replace_section(&text, table::MARKS, section).ok_or_else(|| {
         to_error("has no place for it; put <!-- exploration:begin --> and <!-- exploration:end --> on lines of their own".to_owned())
     })?;
     lookback_command::write(path, &text)
 }
 
-/// `--agree`: prints the responses on which several targets agree with each other but not with the model.
-pub fn print_agreement(source: &Source, args: &ExploreArgs) -> Result<(), CommandError> {
-    let reports: Vec<Report> = args
-        .agree
-        .iter()
-        .map(|path| read_report(path).map(|run| run.items))
-        .collect::<Result<_, _>>()?;
+/// Describes the responses on which the targets of `reports` agree with each other but not with the model.
+///
+/// # Errors
+/// The reports are of fewer than two targets or have different seeds, or the known differences cannot be loaded.
+pub fn describe_agreements(source: &Source, reports: Vec<Report>) -> Result<String, CommandError> {
     let targets: BTreeSet<&str> = reports.iter().map(|report| &*report.target).collect();
     let count = targets.len();
     if count < 2 {
@@ -93,6 +95,5 @@ pub fn print_agreement(source: &Source, args: &ExploreArgs) -> Result<(), Comman
     let agreeing_targets_min = count.min(agreement::SIDES);
     let found = agreement::agreements(reports, &KnownCauses::all(source)?, agreeing_targets_min)
         .map_err(CommandError)?;
-    print(&agreement::text(&found, agreeing_targets_min, count));
-    Ok(())
+    Ok(agreement::text(&found, agreeing_targets_min, count))
 }
