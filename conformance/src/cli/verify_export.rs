@@ -10,17 +10,14 @@ use std::time::Duration;
 
 use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
-use lookback_client::credentials::{CredentialCache, SharedCredentialsProvider, credentials};
-use lookback_client::endpoint::Endpoint;
 use lookback_client::environment::Environment;
-use lookback_client::{Caller, Identities};
 use lookback_command::Shard;
 use lookback_formats::laws::KeyNames;
-use object_store::aws::AwsCredentialProvider;
 use tokio::runtime::Handle;
 
 use super::at::trust_ca_bundle;
 use super::{CommandError, print};
+use crate::verify_export::access::{s3_credentials, table_client};
 use crate::verify_export::place::S3;
 use crate::verify_export::table::{SCHEME, TableScan};
 use crate::verify_export::text::text;
@@ -182,7 +179,9 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         || (!args.table_names().is_empty() && !table_endpoint.as_ref().is_some_and(is_plain_http));
     trust_ca_bundle(args.ca_bundle.as_deref(), uses_tls, &environment)?;
     let provider = if in_s3 {
-        s3_credentials(args, s3_endpoint.is_some()).await?
+        let profile = args.profile_name.as_deref();
+        let found = s3_credentials(&args.region, profile, s3_endpoint.as_deref()).await;
+        found.map_err(|error| CommandError(error.to_string()))?
     } else {
         None
     };
@@ -236,7 +235,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     })
 }
 
-/// Opens the tables that the arguments name. A custom endpoint gets dummy keys if there are no credentials.
+/// Opens the tables that the arguments name.
 async fn open_tables(
     args: &VerifyExportArgs,
     endpoint: Option<&str>,
@@ -251,14 +250,8 @@ async fn open_tables(
         }
         _ => {}
     }
-    let provider = match credentials(&args.region, args.profile_name.as_deref()).await {
-        Ok(provider) => provider,
-        Err(_) if endpoint.is_some() && args.profile_name.is_none() => {
-            SharedCredentialsProvider::new(Identities::default().credentials(Caller::Own))
-        }
-        Err(error) => return Err(CommandError(error.to_string())),
-    };
-    let target = Arc::new(Endpoint::aws(provider, &args.region, endpoint));
+    let target = table_client(&args.region, args.profile_name.as_deref(), endpoint).await;
+    let target = target.map_err(|error| CommandError(error.to_string()))?;
     for name in names {
         let mut table = TableScan::open(target.clone(), name, args.segments).await?;
         table.units_per_s = args.read_rate;
@@ -272,18 +265,6 @@ fn thread_count(requested: Option<u16>) -> NonZero<usize> {
     requested
         .and_then(|requested| NonZero::new(usize::from(requested)))
         .unwrap_or(cores)
-}
-
-/// Finds S3 credentials. They are optional at a custom endpoint, which may allow anonymous access.
-async fn s3_credentials(
-    args: &VerifyExportArgs,
-    is_custom_endpoint: bool,
-) -> Result<Option<AwsCredentialProvider>, CommandError> {
-    match credentials(&args.region, args.profile_name.as_deref()).await {
-        Ok(provider) => Ok(Some(Arc::new(CredentialCache::new(provider)))),
-        Err(_) if is_custom_endpoint => Ok(None),
-        Err(error) => Err(CommandError(error.to_string())),
-    }
 }
 
 /// A progress bar of bytes read or a count of scanned items, hidden unless stderr is a terminal.

@@ -8,7 +8,8 @@
 //! 4. [`compare`] finds duplicate keys and differences between exports; [`lookup`] rereads the records to report.
 //!
 //! [`verify_with`] also accepts a live [`table`] on either side of the comparison. [`band`] checks whether writes within a
-//! restore's allowed time window explain the differences of the restored table.
+//! restore's allowed time window explain the differences of the restored table. [`access`] finds the credentials for
+//! tables and buckets.
 //!
 //! A record's digests take 32 bytes, or 64 when exports are compared. They overflow to disk, so memory use is bounded.
 
@@ -24,6 +25,7 @@ mod reformatted;
 mod repair;
 mod sides;
 
+pub mod access;
 pub mod band;
 pub mod compare;
 pub mod finding;
