@@ -50,6 +50,7 @@ pub const MODEL: &str = "model";
 
 /// Which programs run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[non_exhaustive]
 pub enum Focus {
     /// Recovery programs, then item programs
     All,

@@ -26,6 +26,7 @@ pub struct HistoryArgs {
 
 /// What to do with a history.
 #[derive(Clone, Debug, Subcommand)]
+#[non_exhaustive]
 pub enum HistoryCommand {
     /// Judge a history by a contract
     #[command(after_help = CHECK_EXAMPLES)]
