@@ -106,16 +106,16 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
         }
     }
 
-    aws::plan::confirm_cost(
+    aws::confirm_cost(
         &args.aws,
         args.budget,
         &args.at.region,
-        aws::plan::estimate_cases(args, &corpus.cases, &cases),
+        args.estimate_cost(&corpus.cases, &cases),
     )
     .await?;
     let mut signals = listen()?;
     let setup = tokio::select! {
-        setup = setup::target(args, missing_capabilities) => setup?,
+        setup = args.set_up_target(missing_capabilities) => setup?,
         () = signals.next() => {
             eprintln!("interrupted: nothing was begun");
             return Ok(INTERRUPTED);

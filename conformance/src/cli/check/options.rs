@@ -7,7 +7,9 @@ use lookback_reference::Settings;
 use lookback_runner::check::{ExpectationFile, ExpectationFileError, Selection, add_case_file};
 
 use super::output::Output;
-use crate::case::lint;
+use crate::aws::cost::Estimate;
+use crate::aws::plan::estimate_cases;
+use crate::case::{Case, Need, lint};
 use crate::cli::CommandError;
 use crate::cli::args::{CheckArgs, Profile};
 use crate::cli::aws;
@@ -18,7 +20,7 @@ use crate::expectations::{OWN, Policy};
 use crate::report::file::ReportFile;
 use crate::report::{RunInfo, TargetReport};
 use crate::resume::{ResumeStore, TargetIdentity};
-use crate::run::Options;
+use crate::run::{Options, UnsupportedCapabilities};
 use crate::serve::ChoiceMode;
 
 /// The default number of concurrent cases on a real clock.
@@ -124,8 +126,45 @@ impl CheckArgs {
         self.target.as_deref().unwrap_or(default).to_owned()
     }
 
+    /// Describes the run and estimates its cost on AWS.
+    pub(super) async fn estimate_cost(
+        &self,
+        all_cases: &[Case],
+        selected: &[&Case],
+    ) -> Result<(String, Estimate), CommandError> {
+        let unsupported =
+            UnsupportedCapabilities::declare(&self.lacks, all_cases).map_err(CommandError)?;
+        let cases = selected
+            .iter()
+            .copied()
+            .filter(|case| self.resume.is_some() || case.waits_s() <= self.wait_s_max());
+        let estimate = estimate_cases(cases, unsupported).await;
+        let estimate = estimate.map_err(|error| CommandError(error.to_string()))?;
+        let plural = if selected.len() == 1 { "" } else { "s" };
+        Ok((format!("{} case{plural}", selected.len()), estimate))
+    }
+
+    /// Connects to the service that the options name, or starts the reference model if they name none.
+    pub(super) async fn set_up_target(
+        &self,
+        missing_capabilities: impl IntoIterator<Item = Need>,
+    ) -> Result<Setup, CommandError> {
+        if self.aws.aws {
+            return Setup::on_aws(&self.aws, &self.at, missing_capabilities).await;
+        }
+        match &self.at.endpoint {
+            Some(url) => {
+                let name = self.target.as_deref().unwrap_or("endpoint");
+                let endpoint = self.at.connect(url, name).await?;
+                Ok(Setup::on_endpoint(endpoint.without(missing_capabilities)))
+            }
+            None if self.in_process => Ok(Setup::in_process(self.model_settings())),
+            None => Setup::on_embedded_server(self.model_settings(), self.at.identities()).await,
+        }
+    }
+
     /// The settings of the embedded model.
-    pub(in crate::cli) fn model_settings(&self) -> Settings {
+    pub(super) fn model_settings(&self) -> Settings {
         model_settings(
             self.choices.unwrap_or(ChoiceMode::Exact),
             self.seed.unwrap_or(0),

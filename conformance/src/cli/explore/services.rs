@@ -7,12 +7,14 @@ use lookback_reference::Settings;
 use super::Session;
 use super::args::{Focus, MODEL};
 use crate::aws::cost::Estimate;
+use crate::aws::plan;
+use crate::aws::propagation_delay::PropagationDelayTarget;
 use crate::case::Case;
 use crate::cli::CommandError;
 use crate::cli::at::At;
-use crate::cli::aws::propagation_delay::PropagationDelayTarget;
-use crate::cli::aws::{AwsRun, plan};
+use crate::cli::aws::{AwsRun, confirm_cost};
 use crate::explore::campaign::{CampaignControl, TargetFactory, explore_shard};
+use crate::explore::corpus;
 use crate::explore::known::Matchers;
 use crate::explore::recovery::{Explorer, Summary};
 use crate::server::Running;
@@ -114,7 +116,7 @@ impl Session<'_> {
     ) -> Result<u8, CommandError> {
         let (args, mut connection) = (self.args, self.args.at.clone());
         crate::cli::resolve_connection(&mut connection, &args.aws).await?;
-        plan::confirm_cost(
+        confirm_cost(
             &args.aws,
             args.budget,
             &connection.region,
@@ -167,7 +169,7 @@ impl Session<'_> {
             let (pair, mut item_plan) = self.plan_item_programs(
                 &metered,
                 &model,
-                super::corpus::load(&self.source, args)?.1,
+                corpus::load(&self.source, args.target.as_deref())?.1,
                 seed,
             )?;
             item_plan.keeps_going = true;
