@@ -75,7 +75,7 @@ impl RateLimitedTarget {
         let why = match self.expiry() {
             Some(why) => why.to_owned(),
             None => match self.call_detached(request).await {
-                Err(error) if let Some(why) = error.as_missing_credentials() => why.to_owned(),
+                Err(ref error) if let Some(why) = error.as_missing_credentials() => why.to_owned(),
                 Ok(raw) if rejects_credentials(request, &raw) => Answer::new(raw).outline(),
                 other => return other,
             },
