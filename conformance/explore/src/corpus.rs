@@ -17,7 +17,10 @@ use crate::{agreement, table};
 ///
 /// # Errors
 /// The file is unreadable or malformed, or contains an invalid regular expression.
-pub fn load(source: &Source, target: Option<&str>) -> Result<(KnownCauses, Matchers), CommandError> {
+pub fn load(
+    source: &Source,
+    target: Option<&str>,
+) -> Result<(KnownCauses, Matchers), CommandError> {
     let name = target.unwrap_or_default();
     let known = match target {
         Some(name) => KnownCauses::load(source, name)?,

@@ -174,7 +174,10 @@ impl<'a> Saver<'a> {
                     " (no clause is known to decide this: the case only observes)",
                 ),
             };
-            let name = case_file::name(self.options.target.as_deref().unwrap_or("explored"), &shrunk);
+            let name = case_file::name(
+                self.options.target.as_deref().unwrap_or("explored"),
+                &shrunk,
+            );
             self.write(
                 &format!("{}{note}", cause_report.cause),
                 &name,
@@ -186,7 +189,14 @@ impl<'a> Saver<'a> {
         Ok(())
     }
 
-    fn write(&self, cause: &str, name: &str, text: &str, steps: usize, observe: impl Fn(Event<'_>)) -> Result<(), CommandError> {
+    fn write(
+        &self,
+        cause: &str,
+        name: &str,
+        text: &str,
+        steps: usize,
+        observe: impl Fn(Event<'_>),
+    ) -> Result<(), CommandError> {
         // Never overwrite a saved case: even if it passes now, it is a regression test.
         let mut path = self.folder.join(format!("{name}.json"));
         for number in 2.. {
@@ -200,7 +210,11 @@ impl<'a> Saver<'a> {
         }
         lookback_command::write(&path, text)?;
         self.done.fetch_add(1, Ordering::Relaxed);
-        observe(Event::Saved { cause, path: &path, steps });
+        observe(Event::Saved {
+            cause,
+            path: &path,
+            steps,
+        });
         Ok(())
     }
 }

@@ -195,7 +195,9 @@ impl Session<'_> {
         if !run.items.interrupted {
             let options = args.save_options();
             let saver = Saver::new(&options, &self.source, &run);
-            let saving = saver.save(&explorer, &pair, &plan, &control.ended, |event| print_save_event(args, event));
+            let saving = saver.save(&explorer, &pair, &plan, &control.ended, |event| {
+                print_save_event(args, event)
+            });
             monitor
                 .run("findings shrunk", &saver.done, saver.total(), saving)
                 .await
@@ -282,7 +284,12 @@ impl Session<'_> {
             && run.items.programs > 0
             && (!run.items.interrupted || args.report.is_some())
         {
-            corpus::update(&self.source, &mut self.known, &run.items, &args.target_version)?;
+            corpus::update(
+                &self.source,
+                &mut self.known,
+                &run.items,
+                &args.target_version,
+            )?;
         }
         Ok(run.exit_status())
     }
@@ -311,7 +318,9 @@ fn print_agreements(source: &Source, report_files: &[PathBuf]) -> Result<(), Com
 /// Prints what became of a finding, with the command that runs its saved case.
 fn print_save_event(args: &ExploreArgs, event: Event<'_>) {
     match event {
-        Event::Saved { cause, path, steps, .. } => print(&format!(
+        Event::Saved {
+            cause, path, steps, ..
+        } => print(&format!(
             "\nshrunk to {steps} steps: {cause}\n  {}\n",
             args.check_command(path)
         )),
