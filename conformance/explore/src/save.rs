@@ -137,7 +137,9 @@ impl<'a> Saver<'a> {
         });
         let mut shrinks =
             futures::stream::iter(shrinks).buffer_unordered(explorer.concurrent_shrinks());
-        while let Some((finding, Some(shrunk))) = shrinks.next().await {
+        while let Some((finding, shrunk)) = shrinks.next().await {
+            // A finding without a program cannot be saved as a case.
+            let Some(shrunk) = shrunk else { continue };
             self.write(
                 &finding.cause,
                 &finding.file_name(),
