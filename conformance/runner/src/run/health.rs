@@ -126,7 +126,7 @@ impl Health {
         }
         let mut suspects = self.suspects();
         suspects.running.remove(&case.id);
-        // A case that passed is a suspect only until the next one ends.
+        // A case after which the target was not probed, such as one that passed, is a suspect only until the next one ends.
         suspects.ended = [case.id.clone()].into();
         match self.broken.get().cloned() {
             reason @ Some(_) if is_only_suspect && run.verdict == Verdict::Fail => {

@@ -61,6 +61,7 @@ impl Session<'_> {
         Ok(())
     }
 
+    /// Creates a table and parses its ARN. If no valid ARN is returned, guesses from the configured region and access key.
     async fn identity_from_probe_table(&mut self) -> Result<Identity, Stop> {
         let spec: TableSpec = serde_json::from_value(json!({}))
             .map_err(|error| Stop::Indeterminate(error.to_string()))?;

@@ -94,7 +94,7 @@ impl Session<'_> {
         self.mismatches.failures.push(failure);
     }
 
-    /// Skips a step that needs a value from a failed one. Ends the case unless the step is a single read.
+    /// Skips a step that needs a value from a failed one. Ends the case unless the step is read-only and is not a polled call.
     fn skip_dependent_step(&mut self, step: &Step) -> Result<(), Stop> {
         let continues = is_read(step) && !is_poll(step);
         if !continues || compares_data(step) {
@@ -150,7 +150,7 @@ impl Session<'_> {
         }
     }
 
-    /// The kind of backup, export or import that the case has most recently started.
+    /// The kind of restore, export or import that the case has most recently started.
     fn recovery_path(&self) -> Option<RecoveryPath> {
         RecoveryPath::last_started(self.case, *self.path.first()?)
     }
@@ -339,7 +339,8 @@ fn can_continue_after(step: &Step, findings: &[Finding<'_>], answer: Option<&Ans
         }
         Step::Call(_) | Step::Pages(_) if is_read(step) => !findings
             .any(|it| TRANSIENT_STATUSES.contains(&it.got.trim_matches('"')) || has_failed(it)),
-        // The `$write` pseudo-operation sends many generated writes, and fails only if too few of them took effect.
+        // The `$write` pseudo-operation sends many generated writes. It records a few wrong answers itself, and fails only if
+        // the data cannot be used: for example, too many writes had an unexpected result, or the table does not exist.
         Step::Call(call) if call.call.starts_with('$') => false,
         Step::Call(_) => {
             // After a server error it is unknown whether the write took effect.

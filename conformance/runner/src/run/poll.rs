@@ -224,7 +224,7 @@ impl Poll {
         self.allowed_s < self.within_s - self.earlier_invocations_s
     }
 
-    /// Pauses; `false` if there is no time left.
+    /// Pauses before the next request. Returns `false` instead if no time is left, or if more polling cannot change the result.
     pub async fn pause(&mut self, session: &Session<'_>) -> Result<bool, Stop> {
         session.check_interrupted()?;
         let is_bounded_by_the_run = !self.is_virtual

@@ -17,7 +17,8 @@ const ACTIVE_WITHIN_S: f64 = 300.0;
 const BACKUPS_AVAILABLE_WITHIN_S: f64 = 20.0;
 
 impl Session<'_> {
-    /// Creates every table of the case and stores its name, ARN, id and creation time in `${name}` variables.
+    /// Creates the buckets and tables of the case, writes the initial items, and stores each table's name, ARN, id and creation
+    /// time in `${name}` variables. Ends the case as unsupported if it needs a capability that is declared missing (`--lacks`).
     pub(super) async fn prepare(&mut self) -> Result<(), Stop> {
         if let Some(why) = self.options.shared.lacks.reason_to_skip(self.case) {
             return Err(Stop::Unsupported(why));
@@ -107,7 +108,8 @@ impl Session<'_> {
         Err(self.fail(vec![Difference::words("", expected, answer.outline())]))
     }
 
-    /// Waits until backups can be taken. After one time-out, the rest of the run skips this wait.
+    /// Waits until backups can be taken. The rest of the run skips this wait after one time-out, or if the target does not
+    /// implement DescribeContinuousBackups.
     async fn wait_for_backups(&mut self, name: &str) -> Result<(), Stop> {
         let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": name }));
         // Do not wait if the target is declared not to offer this request.

@@ -58,7 +58,8 @@ impl Options {
     }
 }
 
-/// Reruns the suspect cases, shortest first, and replaces their results.
+/// Reruns the suspect cases, shortest first, and replaces their results. The remaining ones keep their first result once the run
+/// is interrupted, the target is broken, the time budget is spent or enough failures are confirmed.
 pub(super) async fn rerun_suspects(
     target: &impl Fn() -> Arc<dyn Target>,
     cases: &[&Case],

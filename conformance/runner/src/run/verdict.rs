@@ -90,7 +90,8 @@ pub struct CaseRun {
     pub id: String,
     /// The verdict.
     pub verdict: Verdict,
-    /// The reason for a verdict other than pass or fail.
+    /// The reason for a verdict other than pass or fail. Also notes that a case passed only when it was rerun, or that a failed
+    /// case broke the target.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// The details of a failure.

@@ -135,7 +135,8 @@ impl<'a> Finding<'a> {
         label.split(' ').next().unwrap_or_default()
     }
 
-    /// The severity: data, behaviour or wording. `None` for a check that could not be made.
+    /// The severity: data, behaviour or wording. `None` for a check that could not be made, except that [`NOT_RETURNED`] counts
+    /// as data.
     pub fn tier(&self) -> Option<Tier> {
         match self.location {
             NOT_RETURNED => Some(Tier::Data),

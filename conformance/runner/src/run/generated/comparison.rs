@@ -21,7 +21,9 @@ pub enum Mismatch {
     Extra,
     Changed,
     Repeated,
+    /// An item or export record is malformed, or the read itself returned an error or never ended.
     Unreadable,
+    /// A Query returned items out of sort-key order.
     Misordered,
 }
 

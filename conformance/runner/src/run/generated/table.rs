@@ -1,4 +1,5 @@
-//! Reads a table in every way that an application can, and compares each read with the dataset.
+//! Reads a table by Scan, parallel Scan, Query, GetItem and BatchGetItem, and through its indexes, and compares each read with
+//! the generated dataset.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -138,6 +139,7 @@ impl View<'_> {
         Ok(comparison.finish(self.index.map_or("", |index| index.name)))
     }
 
+    /// Runs a parallel Scan with small pages. Checks nothing if more than [`SAMPLE_MAX`] items are expected.
     async fn scan_in_segments(&self, session: &mut Session<'_>) -> Differences {
         if self.items.len() > SAMPLE_MAX {
             return Ok(Vec::new());
@@ -290,7 +292,8 @@ impl View<'_> {
                 .query(session)
                 .await?;
             }
-            // Waiting helps against index lag, but not against a wrong sort order or a persistent server error.
+            // Stop if nothing differs, or if waiting cannot help: it helps against index lag, but not against a wrong sort order
+            // or a persistent server error.
             if differences
                 .iter()
                 .all(|it| it.at.starts_with("/Items/misordered") || it.got.starts_with("HTTP 500"))

@@ -56,8 +56,8 @@ impl Session<'_> {
                 round.send(self, &write).await?;
             }
         }
-        // The case continues only if at most a quarter of the item writes had an unexpected result: comparing a table that holds
-        // little of the data would prove nothing.
+        // After a wrong answer, the case continues only if at most a quarter of the item writes had an unexpected result:
+        // comparing a table that holds little of the data would prove nothing.
         let were_most_writes_as_expected = round.unexpected_effects.len() * 4 <= round.effect_count;
         match round.failure {
             Some(Stop::Fail(failure))
