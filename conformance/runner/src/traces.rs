@@ -22,7 +22,7 @@ pub struct Replayed {
 /// Checks every recorded history of the corpus again, in the order of their names.
 ///
 /// # Errors
-/// A file is unreadable, or a verdict has no history.
+/// A file is unreadable or malformed, or a verdict file has no history or names a contract that is not built in.
 pub fn replay(source: &Source) -> Result<Vec<Replayed>, CorpusError> {
     let mut results = Vec::new();
     for (path, text) in source.files("traces")? {

@@ -74,7 +74,7 @@ impl Kind {
     }
 }
 
-/// The median duration of the attempts, or the first failure.
+/// The median duration of the attempts or, if any of them failed, the first failure.
 pub fn summarize(mut attempts: Vec<Result<f64, Failure>>) -> Duration {
     let failure = attempts
         .iter()

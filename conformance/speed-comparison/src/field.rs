@@ -15,7 +15,7 @@ use crate::work::{BATCH, fill};
 #[allow(deprecated)]
 pub use crate::compat::Player;
 
-/// How long a table may take to become ACTIVE.
+/// How long a table may take to become ACTIVE, or to disappear after its deletion.
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// The interval between status polls.
 pub const POLL: Duration = Duration::from_millis(2);
@@ -167,7 +167,8 @@ impl Participant {
         self.tables.retain(|table| table != name);
     }
 
-    /// Waits until a table is no longer there, so that its name can be used again.
+    /// Waits until a table is no longer there, so that its name can be used again. Any failure of DescribeTable ends the
+    /// wait, and so does a timeout; neither is reported.
     pub async fn wait_until_deleted(&mut self, name: &str) {
         let started = Instant::now();
         while started.elapsed() < TIMEOUT {

@@ -104,7 +104,7 @@ pub async fn once(
     join_all(clients).await.into_iter().collect()
 }
 
-/// Like `timeout`, but a late request is completed before the time-out is reported.
+/// Like `timeout`, but a late request gets up to [`DRAIN_TIMEOUT`] to complete before the time-out is reported.
 async fn timeout_and_drain<T>(
     limit: Duration,
     request: impl Future<Output = T>,

@@ -78,7 +78,8 @@ impl Samples {
     }
 }
 
-/// Measures until `deadline`, which the minimum number of rounds may exceed slightly.
+/// Measures until the ratios are precise enough or `deadline` passes. To reach [`PAIRS_MIN`] rounds, it continues for a
+/// grace period after the deadline.
 pub async fn measure(
     participants: &mut [Participant],
     workload: &Workload,

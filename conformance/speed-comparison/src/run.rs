@@ -147,7 +147,8 @@ pub async fn compare(
     measurements
 }
 
-/// Fills the tables, and measures memory before any other operation affects it.
+/// Fills the tables, and measures memory before any other operation affects it. Then tries to enable point-in-time
+/// recovery on the tables of [`SIZES`], and to advance the service's clock.
 async fn fill(
     participants: &mut [Participant],
     deadline: Instant,

@@ -74,12 +74,12 @@ mod linux {
     }
 }
 
-/// Processor time of a service and its processes.
+/// Processor time of a service and its processes. `pid` is that of the shell that supervises it.
 pub fn cpu_ms(pid: u32) -> Option<CpuMs> {
     linux::service_usage(pid).map(|(cpu_ms, _)| cpu_ms)
 }
 
-/// Resident memory of a service and its processes.
+/// Resident memory of a service and its processes. `pid` is that of the shell that supervises it.
 pub fn memory_bytes(pid: u32) -> Option<u64> {
     linux::service_usage(pid).map(|(_, bytes)| bytes)
 }

@@ -112,7 +112,7 @@ impl Connection {
     pub async fn send(&mut self, request: &[u8]) -> Result<u16> {
         if self.stream.is_some() {
             match self.exchange(request).await {
-                // The service closed the idle connection, so the request did not reach it.
+                // No response arrived: assume that the service had closed the idle connection, and retry on a new one.
                 Err(_) if self.buffer.is_empty() => {}
                 result => return result,
             }

@@ -296,7 +296,8 @@ impl CheckArgs {
         self.max_wait.as_ref().map_or(default, |seconds| seconds.0)
     }
 
-    /// A separate, shorter time limit for polling a status, in seconds: on emulators a status changes either quickly or never.
+    /// The quick profile's shorter time limit for polling a status, in seconds: on emulators a status changes either quickly or
+    /// never. `None` in the full profile, with `--aws` and with `--max-wait`; then [`Self::wait_s_max`] applies.
     pub fn poll_s_max(&self) -> Option<f64> {
         let is_quick = self.profile == Profile::Quick && !self.aws.aws;
         (is_quick && self.max_wait.is_none()).then_some(QUICK_POLLS_S)

@@ -249,7 +249,8 @@ pub async fn run_cases(
     }
 }
 
-/// Prints the problems of a clean-up, and returns whether everything was deleted. `report` is `None` if it was interrupted.
+/// Prints the problems of a clean-up, and returns whether it finished and deleted everything that it found, apart from SYSTEM
+/// backups, which cannot be deleted. `report` is `None` if it was interrupted.
 fn print_cleanup_problems(report: Option<Result<CleanupReport, String>>) -> bool {
     match report {
         None => {

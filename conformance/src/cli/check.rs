@@ -39,7 +39,7 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
         return replay::run(args, path, &source, &corpus, &selection).await;
     }
 
-    // Everything that can be checked without the target is checked first: a run may take long.
+    // Options and files are validated before the target is contacted, because a run may take long.
     setup::require_address(
         args.target.as_deref(),
         args.is_external() || args.in_process,

@@ -5,7 +5,8 @@ use super::{CommandError, load_corpus, print};
 
 use crate::corpus::coverage;
 
-/// Prints the coverage of each group of requirements or, with `--open`, the requirements that have no test case.
+/// Prints the coverage of each group of requirements. With `--open`, prints instead the observable requirements that have
+/// neither a test case nor a stated exemption, in the groups marked as fully covered.
 ///
 /// # Errors
 /// The corpus cannot be read.

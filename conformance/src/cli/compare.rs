@@ -39,7 +39,7 @@ pub struct CompareArgs {
 /// Prints the changes and returns the exit status.
 ///
 /// # Errors
-/// A report cannot be read.
+/// A report cannot be read or, with `--html`, the corpus cannot be loaded or the page cannot be written.
 pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
     let newer = ReportFile::read(&args.now)?.report;
     let older = ReportFile::read_baseline(&args.before, newer.tier())?;

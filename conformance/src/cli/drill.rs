@@ -22,10 +22,12 @@ use args::DrillArgs;
 /// The interval between progress lines during a step, when the output is not a terminal.
 const LOG_PERIOD: Duration = Duration::from_secs(60);
 
-/// Runs the command, and returns the exit status of the drill's verdict.
+/// Prints the drill's [`Plan`] (its steps and estimated cost), runs it, and returns the exit status of its verdict. With
+/// `--dry-run`, or with `--aws` but without `--i-accept-costs`, it stops after the plan and returns 0.
 ///
 /// # Errors
-/// The plan cannot be made or exceeds the budget, or a report cannot be written.
+/// The plan cannot be made or exceeds the budget, or a report cannot be written. A missing `--i-accept-costs` is an error
+/// too if a report or a restore time limit is requested without `--dry-run`.
 pub async fn run(mut args: DrillArgs) -> Result<u8, CommandError> {
     let reports = [&args.json, &args.junit, &args.html];
     check_report_paths(reports.into_iter().flatten(), None)?;
@@ -139,8 +141,8 @@ async fn connect(args: &DrillArgs) -> Result<(Arc<dyn Target>, Options), Command
     Ok((target, options))
 }
 
-/// Runs the drill and cleans up, even after a signal. Returns the report and whether a signal
-/// arrived.
+/// Runs the drill and, unless `keep_resources` is set, cleans up, even after a signal. Returns the report and whether a
+/// signal arrived. `sweep` is the command that is printed for a manual clean-up.
 async fn execute(
     drill: &Drill,
     keep_resources: bool,

@@ -31,7 +31,8 @@ use args::{ExploreArgs, Focus};
 use monitor::Monitor;
 use services::Service;
 
-/// Runs the command, and returns its exit status.
+/// Runs the command, and returns its exit status: 0 no new difference, 1 a new difference, 3 not everything was compared,
+/// 130 interrupted.
 ///
 /// # Errors
 /// An option, a file or a service is unusable.

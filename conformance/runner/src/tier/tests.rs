@@ -307,7 +307,7 @@ async fn items_that_were_not_compared_neither_pass_nor_fail() {
             *body = json!({ "__type": "x#UnknownOperationException" });
         }
     };
-    // The restore takes effect, so its repetition is rejected.
+    // The restore takes effect but is answered with a server error, so the runner's retry is rejected.
     let lost_answer: Defect = |operation, body| {
         if operation == "RestoreTableFromBackup" && body.get("__type").is_none() {
             *body = json!({ "__type": "x#InternalServerError" });

@@ -234,7 +234,7 @@ impl ExploreArgs {
         options
     }
 
-    /// The settings of the reference model, if it is the service under test. They decide undocumented behaviour.
+    /// The settings that the reference model gets when it is the service under test. They decide undocumented behaviour.
     pub(super) fn model_settings(&self, seed: u64) -> Settings {
         Settings {
             choices: self

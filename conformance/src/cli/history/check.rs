@@ -86,7 +86,7 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
     };
     let verdict = judge_trace(&trace, &contract, &options);
     let mut conclusion = Conclusion::of(&verdict);
-    // A history that never reads back its restores and exports is inconclusive.
+    // A history that requests restores or exports but records the content of none must not pass.
     if trace.has_only_unread_artefacts() {
         conclusion
             .unjudged
