@@ -53,7 +53,7 @@ impl Bindings {
         self.values.remove(name)
     }
 
-    /// The value of a name, including the built-in `repeat:` and `base64:` forms.
+    /// The value of a name. Two forms need no binding: `repeat:TEXT:COUNT` repeats the text, and `base64:TEXT` encodes it.
     pub fn get(&self, name: &str) -> Option<Value> {
         if let Some((text, count)) = name
             .strip_prefix("repeat:")

@@ -1,4 +1,4 @@
-//! Released names that have been replaced.
+//! Aliases that keep the public names of earlier releases working after a rename.
 
 pub(crate) mod client;
 mod sdk;

@@ -55,7 +55,8 @@ pub struct Expectations {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Expected {
-    /// Fail, unsupported or indeterminate. Earlier releases wrote unspecified if the tested state was never reached.
+    /// `fail`, `unsupported` or `indeterminate`. Files of earlier releases have `unspecified` for a case in which the target
+    /// never reached the state under test.
     pub verdict: Verdict,
     /// What the target does instead.
     #[serde(default)]

@@ -234,6 +234,7 @@ impl Meter {
         Ok(answer)
     }
 
+    /// Charges for a successful call that creates a table, backup, restore, export or import, or updates a table.
     async fn charge_resources(&self, request: &Request, answer: &RawAnswer) {
         let (charge, price_per_gb) = match request.operation.as_str() {
             "CreateTable" => (Charge::Tables, 0.0),

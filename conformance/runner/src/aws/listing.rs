@@ -11,7 +11,7 @@ use lookback_client::pagination::Cursors;
 /// The listed resources that test runs have created.
 #[derive(Debug, Default)]
 pub(super) struct Inventory {
-    /// Tables, USER backups and buckets to delete; backups first.
+    /// Tables, USER backups and buckets to delete, and running exports to wait for; backups first.
     pub resources: Vec<Resource>,
     /// The number of tables, USER backups and buckets that are kept because their run started too recently.
     pub young: usize,
@@ -25,7 +25,7 @@ pub(super) struct Inventory {
 
 /// Lists the selected resources, in the run's region and in the second region that cases use.
 ///
-/// Errors: the run's own region cannot be listed.
+/// Errors: the run's own region cannot be listed or, with `--bucket`, its exports or the folders in that bucket.
 pub(super) async fn list(
     target: &dyn Target,
     filter: &ResourceFilter,
@@ -63,7 +63,8 @@ pub(super) async fn list(
     Ok(inventory)
 }
 
-/// Adds the exports that are still running: a shared bucket is not deleted, so their files would appear after the clean-up.
+/// Adds the exports that are still running. The user's bucket (`--bucket`) is not deleted, so their files would appear in it
+/// after the clean-up.
 async fn list_running_exports(
     target: &dyn Target,
     filter: &ResourceFilter,

@@ -70,14 +70,14 @@ pub struct ResourceFilter {
     pub now_ms: u64,
     /// The `--resume` runs (`lb-r<run id>`) to include.
     pub resumable: BTreeSet<String>,
-    /// The name prefixes of suspended cases, whose resources are kept.
+    /// The name prefixes of the cases that are suspended until a later `--resume` invocation. Their resources are kept.
     pub held: BTreeSet<String>,
 }
 
 /// How a clean-up treats a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Disposition {
-    /// Ignored: not created by Lookback, or outside the prefix.
+    /// Ignored: not created by Lookback, possibly named by a person, or outside the prefix.
     Foreign,
     /// Kept: its run started too recently.
     Young,

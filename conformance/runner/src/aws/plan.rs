@@ -13,9 +13,9 @@ use crate::target::{Request, Target};
 
 /// How many steps of one client are sampled to extrapolate the whole workload.
 const SAMPLE_STEPS: usize = 2_000;
-/// The assumed duration of a call. A slower service gets fewer calls.
+/// The assumed duration of a call. A slower service gets fewer calls in the same time, and so costs less.
 const CALL_US: u64 = 2_000;
-/// The mean wait for the next whole second.
+/// The mean length of a client's pause until the next whole second.
 const SECOND_BOUNDARY_WAIT_US: u64 = 500_000;
 /// The number of checks at the end of a soak run, in addition to one Scan of each table.
 const FINAL_CHECKS: usize = 2;
@@ -45,8 +45,8 @@ pub async fn estimate_cases(
     Ok(estimate)
 }
 
-/// Adds the cost of a soak run to `estimate`: a sample of its calls, scaled to all clients and the
-/// whole time, and a restore for each admin operation.
+/// Adds the cost of a soak run to `estimate`: a sample of its calls, scaled to all clients and the whole time, and a restore
+/// for each admin operation (such as a backup) and for each check at the end of the run.
 pub async fn add_soak_cost(
     estimate: &Estimate,
     seed: u64,

@@ -9,7 +9,7 @@ use futures::future::BoxFuture;
 
 use crate::target::{Description, RawAnswer, Request, Target, Unreachable};
 
-/// The usual bound on the delay of replicas and global indexes. It is not guaranteed.
+/// The time within which a write usually reaches replicas and global indexes. DynamoDB does not guarantee it.
 const PROPAGATION: Duration = Duration::from_secs(1);
 /// The factor by which waits are lengthened. It extends polling for an ACTIVE table from about a minute to half an hour,
 /// which a new index may need.
@@ -44,7 +44,7 @@ impl Target for PropagationDelayTarget {
             let is_read = ["Get", "Query", "Scan", "List", "Describe"]
                 .iter()
                 .any(|it| operation.contains(it));
-            // Each table of a batch has its own setting.
+            // BatchGetItem sets ConsistentRead for each table separately, so it is treated as eventually consistent.
             let is_consistent = operation != "BatchGetItem"
                 && String::from_utf8_lossy(&request.body).contains(r#""ConsistentRead":true"#);
             if is_read && !is_consistent && self.has_recent_write.swap(false, Ordering::Relaxed) {

@@ -38,7 +38,8 @@ pub(super) enum Outcome {
     Accepted,
     /// The resource no longer exists.
     Gone,
-    /// Retry later: the resource is CREATING or in use by a restore, or a limit is reached.
+    /// Retry later: the resource is CREATING or in use by a restore or an export, its deletion protection has just been
+    /// disabled, or a limit is reached.
     Busy(String),
     /// A failure that waiting is unlikely to fix.
     Refused(String),

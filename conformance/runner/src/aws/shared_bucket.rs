@@ -20,7 +20,7 @@ use crate::target::{Description, RawAnswer, Request, Target, Unreachable, adapt_
 
 /// The key of the empty object that marks a folder as created. It is stored in S3, so a later invocation finds it too.
 const FOLDER_MARKER: &str = ".lookback";
-/// The longest prefix of `--bucket`. It leaves room for the longest valid prefix that a case sends.
+/// The longest PREFIX in `--bucket NAME/PREFIX`. It leaves room for the longest valid S3 key prefix that a case sends.
 const ROOT_BYTES_MAX: usize = 200;
 /// The shortest S3Prefix that DynamoDB accepts.
 const EXPORT_PREFIX_CHARS_MIN: usize = 3;

@@ -9,7 +9,8 @@ use super::generated::{self, Indexes};
 use super::walk::{Problem, deserialize_at};
 
 const DATASETS_MEMBER: &str = "datasets";
-/// The JSON member that, if false, leaves a slow dataset out of quick runs. It is copied into the source of the expanded case.
+/// The JSON member that, if false, leaves a slow dataset out of runs with `--profile quick`. It is copied into the source of
+/// the expanded case.
 pub(super) const QUICK: &str = "quick";
 /// The JSON member that is replaced by the key schema and the indexes of the dataset.
 const DEFINITION: &str = "$definition";

@@ -128,7 +128,7 @@ pub fn dataset(value: &Value) -> Result<Dataset, String> {
 }
 
 impl Case {
-    /// Whether the case's dataset is marked as too slow for quick runs.
+    /// Whether the case's dataset is marked as too slow for runs with `--profile quick`.
     pub fn is_slow(&self) -> bool {
         self.source.get(super::datasets::QUICK) == Some(&Value::Bool(false))
     }

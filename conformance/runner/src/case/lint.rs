@@ -68,7 +68,8 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
     findings
 }
 
-/// Finds observable clauses (requirements) that have neither a case nor an exemption, in the groups marked as complete.
+/// Finds observable clauses (requirements) that have neither a case nor a stated exemption, in the groups marked as fully
+/// covered.
 pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
     let cited: BTreeSet<&str> = corpus
         .cases

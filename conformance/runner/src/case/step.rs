@@ -187,6 +187,7 @@ pub struct PagesStep {
 #[serde(deny_unknown_fields)]
 pub struct LetStep {
     /// Name -> value, with `$add`, `$replace`, `$last`, `$first`.
+    // `$apply` and `$compose` are available too.
     #[serde(rename = "let")]
     pub values: BTreeMap<String, Value>,
     /// A comment; it has no effect.

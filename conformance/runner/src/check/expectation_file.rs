@@ -23,7 +23,7 @@ pub enum ExpectationFileError {
     /// The file does not exist.
     #[error("there is no {0}; --update-expectations makes one")]
     Missing(String),
-    /// The corpus lacks this file, but has those of the listed targets.
+    /// The corpus lacks this expectation file. The list names the targets for which it has one.
     #[error("there is no {0} (known targets: {names}); --update-expectations makes one", names = .1.join(", "))]
     UnknownTarget(String, Vec<String>),
     /// The file is compiled into the program.

@@ -28,7 +28,7 @@ pub async fn run_on_two_servers(
     mut on_result: impl FnMut(&CaseRun),
 ) -> Result<Vec<CaseRun>, TargetLost> {
     let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
-    // The receiver outlives both senders.
+    // Sending cannot fail: the receiver outlives both senders.
     let send_result = move |run: &CaseRun| drop(sender.send(run.clone()));
     let [first_cases, second_cases] = divide(cases);
     let second_cases: Vec<Case> = second_cases.into_iter().cloned().collect();

@@ -1,4 +1,4 @@
-//! Released names and paths below `target` and `aws`.
+//! Aliases that keep the public names and paths of earlier releases working, for the modules `target` and `aws`.
 
 use crate::aws::clean::CleanupReport;
 use crate::aws::consent::ResourceEstimate;

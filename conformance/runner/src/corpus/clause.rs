@@ -81,7 +81,8 @@ pub enum Strength {
 }
 
 impl Strength {
-    /// Whether the evidence is a single source, an inference, or contradictory. Failures based on it are counted separately.
+    /// Whether the evidence is a single source, an inference, contradictory or absent. Failures based on such evidence are
+    /// counted separately.
     pub fn is_weak(self) -> bool {
         self >= Self::ObservedByOne
     }

@@ -137,8 +137,8 @@ impl KnownDifferences {
             && self.entries().any(is_step_in_reason)
     }
 
-    /// Compares a failure with the known one, ignoring differences less severe than `tier`. Returns whether the failure is as
-    /// expected, and one line for each difference that is new or gone.
+    /// Compares a failure with the known one, ignoring differences less severe than `tier`. Returns whether the failure is
+    /// expected, unexpected or inconclusive, and one line for each new difference and each difference in data that is gone.
     pub(crate) fn compare(&self, failure: &Failure, tier: Tier) -> (Standing, Vec<String>) {
         let found = Self::of(failure);
         let findings = finding::all(failure);
@@ -261,9 +261,9 @@ fn entry(finding: &Finding<'_>, detail: &str) -> String {
     ))
 }
 
-/// Appends the checksums of `canonical_forms` to the text of `difference`. An expectation file then identifies the difference by
-/// those checksums, however it is worded. They go into the text because the `triage` and `compare` commands read only the JSON
-/// report.
+/// Appends to the text of `difference` the checksums of `canonical_forms`, which describe it in a wording that never changes. An
+/// expectation file then identifies the difference by those checksums, however `difference` itself is worded. They go into the
+/// text because the `triage` and `compare` commands read only the JSON report.
 pub(crate) fn with_checksums(
     mut difference: Difference,
     canonical_forms: &[Difference],
@@ -314,7 +314,8 @@ fn is_rounded(entry: &str, count: u64) -> bool {
     count > EXACT_COUNT_MAX && entry.contains(" items of ") && entry.contains(" | /Items/missing")
 }
 
-/// A checksum of the expected and the actual text. It ignores order, which is undefined in sets and scans.
+/// A checksum of the expected and the actual text. It ignores the order of the bytes, because sets and scans have no defined
+/// order.
 fn checksum(finding: &Finding<'_>) -> String {
     // A truncated answer is left out, because the order decides which part was kept. Of an error, only status and type count.
     let got = match finding.got {

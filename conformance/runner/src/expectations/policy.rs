@@ -44,11 +44,12 @@ impl Policy {
         // repeats a case even if it returned wrong data.
         let has_expectation_file = self.rules.expectations.is_some();
         RerunPolicy {
+            // Returns true for a result that needs no rerun.
             expects: Arc::new(move |run| match self.standing(run) {
                 Standing::Expected => true,
-                // Wrong data is a failure even if a second run passes.
+                // No rerun: wrong data is a failure even if a second run would pass.
                 _ if !has_expectation_file && has_returned_wrong_data(run) => true,
-                // A server error may be transient, however weak the case's evidence is.
+                // A failure on weak evidence is rerun only if it is a server error, which may be transient.
                 Standing::Weak => !run.is_server_error(),
                 Standing::Unexpected | Standing::Unsettled => false,
             }),

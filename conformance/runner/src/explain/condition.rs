@@ -24,7 +24,8 @@ pub fn path(pointer: &str) -> String {
     }
 }
 
-/// A jq condition for the literal values of the expected body; `None` if there are none.
+/// A jq condition for the literal values (outside lists) of the expected body, and for the pointers that must be absent. `None`
+/// if no body is expected, or there is nothing to test.
 pub fn for_expectation(expectation: &Expectation) -> Option<String> {
     let mut terms = Vec::new();
     collect_terms(expectation.body.as_ref()?, String::new(), &mut terms);

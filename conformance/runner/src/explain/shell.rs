@@ -15,7 +15,7 @@ const INLINE_CHARS_MAX: usize = 80;
 /// A control character that is put around a numeric binding, so that its JSON quotes can be removed after serialisation.
 const UNQUOTE_MARK: char = '\u{1}';
 
-/// Tracks the numeric bindings, which are not quoted in JSON.
+/// Tracks the bindings that are not quoted in JSON: numbers, and the other non-string values of an `each` step.
 #[derive(Clone, Debug, Default)]
 pub struct NumericBindings {
     numbers: BTreeSet<String>,
