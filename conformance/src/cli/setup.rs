@@ -133,7 +133,7 @@ impl Setup {
 }
 
 /// Rejects `--target NAME` without an address: the embedded server would run instead, and its results would be
-/// reported under that name.
+/// reported under that name. The name `reference` is allowed, since it means the embedded server.
 ///
 /// # Errors
 /// `--target` names a service, and no option says where to run.

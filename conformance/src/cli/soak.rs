@@ -166,6 +166,7 @@ fn profile(name: &str, seed: u64) -> Result<Profile, CommandError> {
 struct RunOutcome {
     /// The exit status.
     status: u8,
+    /// Whether a signal or expired AWS credentials cut the run or its clean-up on AWS short. No further run starts then.
     interrupted: bool,
 }
 
@@ -373,7 +374,7 @@ async fn with_progress_bar<E: std::fmt::Display>(
     result.map_err(|error| CommandError(error.to_string()))
 }
 
-/// Deletes everything that the run created.
+/// Deletes everything that the run created. Leftovers are printed, with the command that deletes them.
 async fn clean_up(soak_target: &SoakTarget, prefix: &str, signals: &mut Signals) {
     let filter = ResourceFilter::of_run(prefix);
     let cleaned = tokio::select! {

@@ -16,8 +16,7 @@ use lookback_drill::sweep::Sweep;
 /// The exit status if something could not be deleted.
 const EXIT_LEFTOVERS: u8 = 1;
 
-/// Runs the command and returns the exit status: 0 nothing is left, 1 something could not be
-/// deleted.
+/// Runs the command and returns the exit status: 1 if something could not be deleted, otherwise 0.
 ///
 /// # Errors
 /// The service could not be searched, or `--i-accept-costs` is missing.

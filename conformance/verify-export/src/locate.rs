@@ -23,7 +23,7 @@ pub fn find(objects: &Objects, location: &str) -> Result<Option<String>, Command
     }
 }
 
-/// The folders of all exports at or below the location.
+/// The folders of the exports at or below the location. If there are exports directly under it, deeper ones are left out.
 pub fn find_all(objects: &Objects, location: &str) -> Result<Vec<String>, CommandError> {
     let exports = search(objects, location, EXPORTS_MAX)?;
     if exports.len() > EXPORTS_MAX {

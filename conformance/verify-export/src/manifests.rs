@@ -142,7 +142,8 @@ impl ManifestLoader<'_> {
         });
     }
 
-    /// Reads a manifest and verifies it against its checksum file.
+    /// Reads a manifest, undoes any reformatting, and verifies it against its checksum file. A wrong checksum adds a finding
+    /// and a missing one a note; the content is returned in both cases. A missing manifest adds a finding and gives `None`.
     fn read_verified(&self, name: &str) -> Result<Option<bytes::Bytes>, CommandError> {
         let Some(bytes) = self.objects.read_manifest(&self.path(name))? else {
             self.add_finding(name, None, Check::Layout, "is missing".to_owned());
@@ -382,7 +383,7 @@ impl ManifestLoader<'_> {
                     format!("is not listed in {FILES}"),
                 );
             } else if listed.size > 0 {
-                // Empty objects are S3's folder markers.
+                // The note leaves out empty objects, which are S3's folder markers.
                 ignored.push(name);
             }
         }

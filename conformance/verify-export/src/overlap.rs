@@ -15,7 +15,8 @@ pub enum Continuity {
     Redundant,
 }
 
-/// Classifies the period of each export. `exports` must be sorted by end time.
+/// Classifies the period of each export. The first and the last export, the two ends of the comparison, always count as
+/// `Adjacent`. Those between them must be sorted by end time.
 pub fn classify_periods(exports: &[ExportKind]) -> Vec<Continuity> {
     let last = exports.len().saturating_sub(1);
     let start_of = |export: &ExportKind| match *export {

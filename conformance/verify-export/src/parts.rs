@@ -207,7 +207,8 @@ impl<const N: usize> ShardResults<'_, N> {
     }
 
     /// Fails if only some shards have run again since the last comparison: a live table changes, so a stale result must not
-    /// stand in for a job that did not run.
+    /// stand in for a job that did not run. Otherwise records `stored_us`, the time at which each shard saved its result, in
+    /// `compared.json`.
     fn reject_mixed_runs(&self, stored_us: &[i64]) -> Result<(), CommandError> {
         let path = self.folder.join("compared.json");
         let earlier = lookback_command::read(&path).unwrap_or_default();

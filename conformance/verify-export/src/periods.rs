@@ -172,7 +172,8 @@ impl<'s> Coverage<'s> {
     }
 }
 
-/// Checks that the periods cover the time from the first export to the last without a gap. Returns notes for the report.
+/// Checks that the periods cover the time from the first export to the last without a gap of more than [`TOLERANCE_US`].
+/// Two full exports with no incremental one between them may be of any times. Returns notes for the report.
 fn check_periods(sides: &ComparedInputs, relation: Relation) -> Result<Vec<String>, CommandError> {
     let exports = &sides.exports;
     let mut notes = Vec::new();

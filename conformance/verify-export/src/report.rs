@@ -13,8 +13,8 @@ use super::lookup::Difference;
 pub struct Report {
     /// Whether the verification passed: all data was checked, no defect was found, and the compared exports agree.
     pub sound: bool,
-    /// The exports, in argument order: the export under verification, the incremental exports, then the export or table that
-    /// it is compared with.
+    /// The exports, in this order: the export under verification, the incremental exports (by end time, if all manifests are
+    /// usable), then the export or table that it is compared with.
     pub exports: Vec<ExportReport>,
     /// The key attributes used to find duplicates and differences. `None` if whole items were compared.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -64,7 +64,7 @@ pub struct ExportRead {
 pub struct Comparison {
     /// The invariant that was checked, as text, such as "both full exports hold the same items".
     pub law: String,
-    /// Whether the invariant holds.
+    /// Whether the invariant is known to hold: there is no difference, and every item could be judged.
     pub holds: bool,
     /// The number of differences of each kind.
     pub difference_counts: BTreeMap<DifferenceKind, u64>,

@@ -19,7 +19,8 @@ use crate::{Cancel, Extras};
 use lookback_command::{CommandError, Shard};
 use lookback_protocol::export::ExportRecord;
 
-/// One pass over the data files of several exports.
+/// One pass over the data files of several exports (not DynamoDB's Scan operation). `N` is the encoded size of one record's
+/// digests.
 #[derive(Debug)]
 pub struct Scan<'s, const N: usize> {
     exports: &'s [Export],

@@ -185,7 +185,7 @@ pub fn verify_with(
         findings,
         progress_bar,
     };
-    // A comparison needs the digests of the item images; validating exports on their own needs only smaller records.
+    // A comparison needs the digests of the item images; validating exports on their own needs only those of the keys.
     let mut verified = match relation {
         Some(_) => run.execute::<IMAGES_BYTES>(),
         None => run.execute::<PLAIN_BYTES>(),

@@ -14,7 +14,7 @@ use crate::serve::ChoiceMode;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SavedRun {
-    /// The seed of the load, the admin operations and the faults.
+    /// The seed of the load, of the backups, restores and exports, and of the faults.
     pub seed: u64,
     /// How many clients there were.
     pub clients: u32,

@@ -61,8 +61,8 @@ pub async fn run(args: &SoakArgs, profile_name: &str) -> Result<u8, CommandError
         until_interrupted(&mut signals).await;
         let _ = stop_sender.send(());
         signals.next().await;
-        // A second signal exits without running destructors. They would delete the temporary folder, which the run's guard
-        // still needs in order to stop the database servers.
+        // A second signal exits without running destructors. They would delete the temporary folder, which the watchdog
+        // process (`crate::sql::guard`) still needs in order to stop the database servers.
         std::process::exit(lookback_command::INTERRUPTED.into());
     });
     let status = run_plan(args, profile_name, &plan, async {

@@ -95,7 +95,7 @@ impl SoakTarget {
     }
 }
 
-/// Starts a reference server whose clock also advances in real time.
+/// Starts a reference server whose clock runs in real time and can also be moved forward.
 async fn start_embedded_server(load: &LoadSettings) -> Result<Running, CommandError> {
     let config = Config {
         clock: ClockKind::Real,

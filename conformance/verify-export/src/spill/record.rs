@@ -9,7 +9,8 @@ pub struct RecordPosition {
     pub export: u16,
     /// The index of the data file in the export. For a live table, the Scan segment.
     pub file: u32,
-    /// The line number, from 1. For a live table, the byte offset of the item's key in a temporary file.
+    /// The line number, from 1. For a live table, the byte offset of the item's key in a temporary file. While
+    /// [`crate::band`] reads incremental exports, the record's WriteTimestampMicros.
     pub line: u64,
 }
 

@@ -118,8 +118,8 @@ impl Run<'_> {
         Ok(reports)
     }
 
-    /// Ends a sharded job by saving its digests for the final run. Nothing is saved if a defect was found, so that the final
-    /// run cannot pass.
+    /// Ends a sharded job by saving its digests for the final run. Nothing is saved if a defect was found or some data could
+    /// not be verified, so that the final run cannot pass.
     fn save_shard_result<const N: usize>(
         self,
         folder: &std::path::Path,
@@ -240,8 +240,8 @@ impl Run<'_> {
         })
     }
 
-    /// Finds the exports from which a ProjectionExpression removed the key attributes, and disables the checks that need the
-    /// key.
+    /// Finds the exports from which a ProjectionExpression removed the key attributes. If one is a full export, the checks that
+    /// need the key are disabled and the verification cannot pass; in a comparison with a live table, that is an error.
     fn find_projected_exports(&mut self) -> Result<Vec<usize>, CommandError> {
         let mut projected = Vec::new();
         let Some(key) = self.key.clone() else {
@@ -284,6 +284,7 @@ impl Run<'_> {
     }
 
     /// Adds a note to the report for each kind of item that the comparison could neither accept nor report as a difference.
+    /// Uncompared and undecided items also keep the verification from passing; repeated items do not.
     fn note_undecided(&self, differences: &Differences) -> Result<(), CommandError> {
         let Differences {
             repeated,
