@@ -52,7 +52,7 @@ impl MovableClock {
     /// Checks that the clock works, by advancing it one second.
     ///
     /// # Errors
-    /// The clock goes backwards or does not move; the text says which.
+    /// A request fails, or the clock goes backwards or does not move; the text says which.
     pub async fn self_test(&self) -> Result<(), Unreachable> {
         let before = self.now().await?;
         let advanced_to = self.advance(1.0).await?;

@@ -51,7 +51,8 @@ impl From<NoCredentials> for crate::Unreachable {
 }
 
 impl crate::Unreachable {
-    /// The message, if this error was converted from [`NoCredentials`]. The released enum has no variant for that.
+    /// The message, if this error was converted from [`NoCredentials`]. The enum has no variant for that, because adding one
+    /// would break the public API.
     pub(crate) fn as_missing_credentials(&self) -> Option<&str> {
         match self {
             Self::Broken(why) if why.starts_with(NO_CREDENTIALS) => Some(why),
@@ -77,10 +78,10 @@ impl CredentialCache {
         }
     }
 
-    /// Returns the cached credentials, refreshing them if they expire within five minutes.
+    /// Returns the cached credentials, refreshing them if they expire within five minutes or have been cached for fifteen.
     ///
     /// # Errors
-    /// The refresh fails, and the cached credentials have expired.
+    /// The provider fails, and the cache is empty or its credentials have expired.
     pub async fn get(&self) -> Result<Credentials, NoCredentials> {
         let mut cached = self.cached.lock().await;
         let now = SystemTime::now();

@@ -70,7 +70,8 @@ impl RateLimitedTarget {
         self.expired.wait().await
     }
 
-    /// Sends a call unless the credentials have expired.
+    /// Sends a call unless the credentials have expired. Missing or rejected credentials become an error, and in the run's own
+    /// account and region they also stop all later calls.
     async fn call_authenticated(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         let why = match self.expiry() {
             Some(why) => why.to_owned(),

@@ -192,7 +192,7 @@ pub struct RawAnswer {
     pub latency: Duration,
 }
 
-/// Why a request got no usable response. This never counts as behaviour of the service.
+/// Why a request got no usable response. A test case never counts this as behaviour of the service.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Unreachable {
@@ -205,7 +205,8 @@ pub enum Unreachable {
     /// The connection broke, the response is not HTTP or too large, or the credentials are missing, expired or not authorised.
     #[error("the request failed: {0}")]
     Broken(String),
-    /// Reading or advancing the target's virtual clock failed; the text says how.
+    /// The target's virtual clock misbehaves: it goes backwards, does not move, or is ignored by the service in some or all
+    /// accounts and regions. The text says which.
     #[error("{0}")]
     Clock(String),
 }

@@ -135,7 +135,7 @@ pub struct CampaignResult {
     pub causes: BTreeMap<(Option<usize>, Cause), Occurrences>,
     /// Operations that the target does not have.
     pub missing: BTreeSet<String>,
-    /// Calls that were throttled or timed out.
+    /// Calls that the target throttled or answered with HTTP 502, 503 or 504. They are not compared.
     pub indeterminate: u64,
     /// How often the target became unreachable and recovered.
     pub deaths: u64,
@@ -145,7 +145,8 @@ pub struct CampaignResult {
     pub interrupted: bool,
 }
 
-/// Runs programs until enough calls are compared, or until an unclassified difference occurs.
+/// Runs programs until enough calls are compared, the target stays unreachable, or `control` ends the run. Unless
+/// [`Plan::keeps_going`] is set, a difference that is not already known also ends it.
 pub async fn explore(pair: &Pair, plan: &Plan, control: &CampaignControl) -> CampaignResult {
     explore_shard(pair, plan, Shard::default(), control).await
 }

@@ -38,7 +38,8 @@ pub const OPERATIONS: [&str; 21] = [
 ];
 
 /// Parameters that need not be covered. Other services lack replicas, vectors, policies and these capacity settings, and
-/// `NextToken` is never needed, because a table cannot have enough tags for a second page.
+/// `NextToken` is never needed, because a table cannot have enough tags for a second page. `Unknown` is not part of the API:
+/// the generator adds it to deliberately malformed requests.
 const EXCLUDED_PARAMETERS: [&str; 15] = [
     "DisassociationProtectionEnabled",
     "GlobalTableSettingsReplicationMode",

@@ -39,16 +39,17 @@ pub struct Cause {
     /// The path in the response body at which they differ. Empty unless the kind is [`Kind::Body`].
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub at: String,
-    /// The answer of the reference service, without quoted names and values.
+    /// The answer of the reference service, without quoted names and values. For [`Kind::Body`], the shape of its value at
+    /// `at`, such as "a list" or "nothing".
     pub expected: String,
-    /// The answer of the target, without quoted names and values.
+    /// The answer of the target, in the same form as `expected`.
     pub found: String,
 }
 
 impl Cause {
     /// The severity of the difference: wrong data, other behaviour, or only wording.
     pub fn tier(&self) -> Tier {
-        // `normalise` adds the member "(order of the index)" to a Query response; it lists the sort keys in returned order.
+        // `normalise` adds "(order of the index)" to the response to a Query of an index: the sort keys in returned order.
         let member = self.at.split('/').nth(1).unwrap_or_default();
         match (self.kind, member) {
             (Kind::Body, "Item" | "Items" | "Responses" | "Count" | "(order of the index)") => {

@@ -46,7 +46,7 @@ pub struct ProgramResult {
     pub differences: Vec<Difference>,
     /// Operations that the target does not have.
     pub missing: BTreeSet<String>,
-    /// Calls that were throttled or timed out.
+    /// Calls that the target throttled or answered with HTTP 502, 503 or 504. They are not compared.
     pub indeterminate: u64,
     /// Why the target cannot be reached any more.
     pub lost: Option<String>,
@@ -152,7 +152,8 @@ pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
     reads.collect()
 }
 
-/// Whether this difference in an accepted write means that the two services now hold different items.
+/// Whether this difference, in an accepted write or in reading its item back, means that the two services now hold different
+/// items.
 fn implies_diverged_state(cause: &Cause) -> bool {
     ["/Item", "/Attributes", "/Unprocessed"]
         .iter()
@@ -160,7 +161,8 @@ fn implies_diverged_state(cause: &Cause) -> bool {
 }
 
 impl ProgramResult {
-    /// Counts and compares one step. Returns whether both services still hold the same items.
+    /// Counts and compares one step. Returns whether the program can continue: not if the services may now hold different
+    /// items, or the target throttled the call or cannot be connected to.
     fn compare(
         &mut self,
         program: &Program,

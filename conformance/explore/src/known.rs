@@ -222,7 +222,8 @@ impl Matchers {
         Self(Rules { gate, ..self.0 })
     }
 
-    /// The index of the first classification that matches.
+    /// The index of the first classification that matches. If none does: `None` if the difference fails the run, and otherwise
+    /// the index after the last classification (see [`Self::with_gate`]).
     pub fn find(&self, cause: &Cause, request: &str) -> Option<usize> {
         let is_match = |pattern: &Option<Regex>, text: &str| {
             pattern

@@ -80,7 +80,7 @@ fn sort_page(program: &Program, step: &ProgramStep, json: &mut Value) {
     if (request.get("Limit").is_some() || request.get("TotalSegments").is_some())
         && let Some(members) = json.as_object_mut()
     {
-        // The consumed capacity depends on the page boundaries.
+        // The consumed capacity and the last key depend on the page boundaries.
         members.remove("ConsumedCapacity");
         members.remove("LastEvaluatedKey");
     }

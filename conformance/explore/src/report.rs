@@ -42,7 +42,7 @@ pub struct Report {
     pub accepted: u64,
     /// The duration of the run, in seconds.
     pub took_s: f64,
-    /// Calls that were throttled or timed out.
+    /// Calls that the target throttled or answered with HTTP 502, 503 or 504. They are not compared.
     pub indeterminate: u64,
     /// How often the target became unreachable and recovered.
     #[serde(default)]
@@ -70,7 +70,8 @@ pub struct Report {
 pub struct CauseReport {
     /// The class of differences.
     pub cause: Cause,
-    /// The index of the matching entry in the target's file of known differences; `None` if no entry matches.
+    /// The index of the matching entry in the target's file of known differences; `None` if the difference is new. The index
+    /// after the last entry means that none matches, but the difference is in `--expectations` or less severe than `--tier`.
     pub judged: Option<usize>,
     /// The reference service's answer to the first request.
     pub expected: String,

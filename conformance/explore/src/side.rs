@@ -11,9 +11,9 @@ use serde_json::{Map, Value, json};
 use lookback_runner::run::Answer;
 use lookback_runner::target::{RawAnswer, Request, Target, Unreachable};
 
-/// The page limit for one Scan segment.
+/// The page limit for one Query or Scan segment.
 const PAGES_MAX: usize = 200;
-/// The maximum number of Scan segments to follow.
+/// The maximum number of Scan segments to follow. Of a Scan with more, only the first response is compared.
 const SEGMENTS_MAX: i64 = 8;
 /// The maximum number of DescribeTable polls.
 const POLLS_MAX: u32 = 120;

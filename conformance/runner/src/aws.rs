@@ -1,7 +1,7 @@
 //! Support for test runs against real DynamoDB, where resources cost money.
 //!
 //! - [`cost`] estimates the bill of a run, so that the user can agree to it; [`consent`] only counts resources.
-//! - `plan` (feature `embedded`) computes that estimate for cases and for a soak run.
+//! - `plan` (feature `embedded`) computes that estimate for test cases and for a soak run (a long random workload).
 //! - [`propagation_delay`] waits for eventual consistency between a write and a read.
 //! - [`shared_bucket`] keeps the files of a run under a prefix of an existing bucket.
 //! - [`guard`] runs cases and cleans up at the end, on Ctrl-C and on SIGTERM.

@@ -122,7 +122,8 @@ pub(super) fn explanation(run: &CaseRun) -> String {
 }
 
 impl Execution {
-    /// The findings up to the first step with wrong items. Later findings are dropped, because they may only be consequences.
+    /// The findings up to the first step with wrong or unrecoverable data ([`Tier::Data`]). Later findings are dropped, because
+    /// they may only be consequences.
     pub fn findings(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
         let mut step_with_wrong_data = None;

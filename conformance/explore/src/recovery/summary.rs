@@ -83,7 +83,8 @@ pub struct Summary {
     pub left_out: BTreeMap<String, String>,
     /// The findings, with those about wrong data first.
     pub findings: Vec<Finding>,
-    /// For each program that ended inconclusively, the reason.
+    /// The reason for each program or saved case that ended inconclusively, and for each program that also fails on the
+    /// reference model.
     pub not_compared: Vec<String>,
     /// What clean-up could not delete.
     pub leftovers: Vec<String>,
