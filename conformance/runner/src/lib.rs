@@ -21,7 +21,7 @@
 //! - [`resume`]: spreads a run that takes days over several invocations;
 //! - [`recording`]: records the requests and answers of cases, and judges them again offline;
 //! - [`explain`]: prints a case as an AWS CLI script;
-//! - [`traces`]: rechecks recorded histories whose verdicts are known.
+//! - [`traces`]: rechecks recorded histories (logs of a workload's requests and responses) whose verdicts are known.
 
 pub mod aws;
 pub mod bind;

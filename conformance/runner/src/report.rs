@@ -1,11 +1,12 @@
 //! The report of a run, and its output formats.
 //!
-//! *Divergence* is the share of specified cases that fail, and *coverage* the share that was attempted. They are kept separate,
-//! because a single pass rate would rise when a target removes a faulty feature.
+//! Of the *specified* cases, whose correct result is known, *divergence* is the share that fail on strong evidence, and
+//! *coverage* the share that pass or fail. They are kept separate, because a single pass rate would rise when a target removes a
+//! faulty feature.
 //!
 //! - [`Report`]: the data; [`figures`]: counts; [`outcome`]: the overall result;
 //! - [`terminal`], [`json`], [`junit`], [`page`] (HTML) and [`actions`] (GitHub Actions): output formats;
-//! - [`levels`]: conformance levels; [`causes`]: failures by cause; [`paths`]: results by recovery path;
+//! - [`levels`]: conformance levels; [`causes`]: failures by cause; [`paths`]: results by kind of backup, export or import;
 //! - [`moved`]: changes between two runs of one target; [`compare`]: tables of several targets.
 
 pub mod actions;

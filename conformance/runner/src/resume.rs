@@ -11,7 +11,7 @@
 //! - a verdict is saved before clean-up begins.
 //!
 //! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions. [`invocation`] has the
-//! steps before and after the cases. A file that causes an [`error`] is never modified.
+//! steps before and after the cases. A file that is rejected with an [`error`] is never modified.
 
 pub mod error;
 pub mod file;

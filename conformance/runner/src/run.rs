@@ -102,7 +102,7 @@ pub struct Options {
 pub struct Shared {
     /// Set to end the run early: cases stop at their next step and clean up.
     pub interrupted: AtomicBool,
-    /// The target never reports that backups are available, so later cases do not wait for that.
+    /// Set if the target never reports that backups are available, so that later cases do not wait for that.
     skips_backup_wait: AtomicBool,
     /// The caller's partition, region and account, once they are known.
     identity: tokio::sync::OnceCell<Identity>,

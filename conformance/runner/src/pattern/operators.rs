@@ -198,7 +198,7 @@ fn bound_and_number(argument: &Value, value: &Value) -> Option<(f64, f64)> {
 fn is_near(argument: &Value, value: &Value) -> bool {
     let parts: Vec<f64> = elements(argument).filter_map(Value::as_f64).collect();
     match (parts.as_slice(), value.as_f64()) {
-        // The extra microsecond absorbs floating-point error.
+        // The extra 1e-6, a microsecond if the numbers are timestamps, absorbs floating-point error.
         ([expected_number, tolerance], Some(number)) => {
             (number - expected_number).abs() <= tolerance + 1e-6
         }

@@ -18,7 +18,7 @@ use crate::run::{CaseRun, Options, Verdict, run_on_tape};
 use crate::target::model::Model;
 
 const DISPLAYED_CHARS_MAX: usize = 240;
-/// Larger answers hold generated data, which the case itself compares.
+/// The largest response body that is compared with the model's. Larger ones hold generated data, which the case itself compares.
 const COMPARED_BYTES_MAX: usize = 16 << 10;
 /// Name suffixes of the JSON members whose values differ between two runs on one service.
 const VOLATILE_MEMBER_SUFFIXES: [&str; 9] = [
@@ -61,7 +61,8 @@ impl CaseAnalysis {
             ..Self::default()
         };
         let reason = run.reason.as_deref().unwrap_or_default();
-        // An unspecified case ends at the first answer that it does not expect.
+        // An unspecified case ends at the first answer that it does not expect. Its reason then names that step and mismatch
+        // after "; recorded at ".
         let first_mismatch = reason
             .split_once("; recorded at ")
             .map(|(_, first_mismatch)| first_mismatch);
@@ -239,7 +240,7 @@ fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<Stri
         .chain(expected.keys())
         .filter(|path| found.get(*path) != expected.get(*path))
         .collect();
-    // If a status differs, report only that: the other differences follow from it.
+    // If a member such as `TableStatus` differs, report only that: the other differences follow from it.
     let is_status = |path: &&String| {
         path.ends_with("Status") && found.contains_key(*path) && expected.contains_key(*path)
     };

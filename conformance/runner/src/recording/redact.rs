@@ -17,7 +17,8 @@ use crate::target::adapt_headers;
 
 /// The placeholder of the first account. Further ones count up from it.
 const FIRST_PLACEHOLDER: u64 = 111_122_223_333;
-/// The accounts of emulators. They are no secret, and generated items contain the same digits.
+/// The account numbers that emulators use, which are not redacted. They are no secret, and generated items contain the same
+/// digits.
 const EXAMPLE_ACCOUNTS: [&str; 2] = ["123456789012", "000000000000"];
 const ACCOUNT_DIGITS: usize = 12;
 const SECRET_HEADERS: [&str; 4] = ["authorization", "cookie", "token", "credential"];

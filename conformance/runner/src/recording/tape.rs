@@ -291,7 +291,7 @@ impl Tape {
                     answer,
                 } if recorded.matches(&request) => return answer,
                 Event::Exchange { .. } => break,
-                // The answer came after a wait that the case no longer has.
+                // The recorded run waited before its next request and the case no longer does, so that answer does not apply.
                 Event::Input(name, _) if name == "wait_s" => break,
                 _ => {}
             }

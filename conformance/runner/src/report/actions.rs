@@ -33,7 +33,7 @@ pub fn group(title: &str, lines: &str) -> String {
     )
 }
 
-/// An `::error` annotation for each unexpected verdict.
+/// An `::error` annotation for each unexpected or inconclusive verdict, up to GitHub's limit for one step.
 pub fn annotations(report: &Report) -> String {
     let mut text = String::new();
     for case in unexpected_cases(report).take(ANNOTATIONS_MAX) {

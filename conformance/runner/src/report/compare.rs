@@ -74,7 +74,7 @@ impl Column {
 
 /// A Markdown table: a row for each capability, a column for each target.
 ///
-/// A cell shows `pass/cases`, followed by the counts of other verdicts.
+/// A cell shows the passes out of the cases whose correct result is known, as in `7/9`, followed by the counts of other verdicts.
 pub fn markdown(columns: &[Column]) -> String {
     let names: BTreeSet<&str> = columns
         .iter()
@@ -105,8 +105,8 @@ pub fn markdown(columns: &[Column]) -> String {
     lines.join("\n")
 }
 
-/// A Markdown table with only two figures for each target: the share of cases that fail (divergence), and the share that pass or
-/// fail rather than being skipped (coverage).
+/// A Markdown table with only two figures for each target: the share of cases that fail on strong evidence (divergence), and the
+/// share that pass or fail rather than being skipped (coverage). Both leave out cases whose correct result is unknown.
 pub fn totals(columns: &[Column]) -> String {
     let mut lines = vec![
         "| service | divergence | coverage |".to_owned(),

@@ -1,7 +1,8 @@
 //! Counts of verdicts, and two ratios over the cases whose correct result is known ("specified"): *divergence*, the share that
-//! fail, and *coverage*, the share that pass or fail.
+//! fail on strong evidence, and *coverage*, the share that pass or fail.
 //!
-//! A case has *weak evidence* if its expected behaviour is inferred, disputed or reported by only one source.
+//! A case has *weak evidence* if its expected behaviour is inferred, disputed or reported by only one source. All other evidence
+//! is *strong*.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -37,7 +37,7 @@ pub fn with_outcome(
         );
         document.add_test_suite(suite);
     }
-    // JUnit consumers treat a file without failures as a pass.
+    // JUnit consumers treat a file without failures as a pass, so an unsuccessful run without any gets an extra test in error.
     if outcome.status != 0 && document.failures + document.errors == 0 {
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
         status.set_message(outcome.text.as_str());

@@ -134,12 +134,13 @@ pub struct LevelReport {
 }
 
 impl LevelReport {
-    /// Whether every case, and any required soak test, passed. Omitted and unsupported cases do not count as passes.
+    /// Whether every case that counts towards the level, and any required soak test, passed. Omitted and unsupported cases are
+    /// not passes.
     pub fn is_reached(&self) -> bool {
         self.cases > 0 && self.passed == self.cases && !self.needs_soak
     }
 
-    /// Whether any of its cases was attempted.
+    /// Whether any of its cases passed or failed.
     pub fn is_measured(&self) -> bool {
         self.passed + self.failed > 0
     }

@@ -27,7 +27,8 @@ pub struct CaseChange {
 }
 
 impl CaseChange {
-    /// Whether this is a regression. An indeterminate or omitted case is not one.
+    /// Whether this is a regression: a pass became a failure or unsupported, or a failing case has a new data difference. An
+    /// indeterminate or omitted case is not one.
     pub fn is_loss(&self) -> bool {
         matches!(
             (self.from, self.to),
@@ -105,7 +106,9 @@ pub(super) fn common_figures(before: &Report, now: &Report) -> (Figures, Figures
     (Figures::of(before), Figures::of(now))
 }
 
-/// The outcome of a comparison. It passes only if something was compared and every earlier pass was checked again.
+/// The outcome of a comparison. It fails on a regression, or on wrong data in a case that was unsupported or indeterminate
+/// before. It is inconclusive if an earlier pass is now indeterminate, or if no case of both runs passed or failed in the later
+/// one. Cases that only one run has are ignored.
 pub fn outcome(before: &Report, now: &Report) -> Outcome {
     let changes = moves(before, now);
     let regressions = changes.iter().filter(|change| change.is_loss()).count();

@@ -1,7 +1,7 @@
 //! The overall outcome of a run, from which its exit status and the result line of every report are taken.
 //!
 //! A run is inconclusive if all its `data-*` cases, which send generated items through backups, exports and imports, are
-//! unsupported.
+//! unsupported and the target's expectation file lists none of them.
 
 use lookback_command::{EXIT_ERROR, INTERRUPTED};
 use schemars::JsonSchema;

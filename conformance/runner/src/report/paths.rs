@@ -26,7 +26,7 @@ enum PathResult {
     RightData,
     WrongData,
     NotOffered,
-    /// The items were not compared.
+    /// The items were not compared, or their differences rest on weak evidence or cannot be blamed on the recovery path.
     NotCompared,
     /// The case was skipped, needed something that the test setup lacks (such as a movable clock or S3), or never reached the
     /// state under test.
@@ -51,7 +51,7 @@ fn belongs_to_column(case: &Case, column: Option<RecoveryPath>) -> bool {
         return case.capability() == column.map_or("data-chain", RecoveryPath::group);
     }
     let mut paths = RecoveryPath::all_of(case);
-    // An incremental export is applied to a full one.
+    // An incremental export is applied to a full one, so a case with both counts for incremental exports alone.
     if paths.contains(&RecoveryPath::Incremental) {
         paths.remove(&RecoveryPath::Export);
     }

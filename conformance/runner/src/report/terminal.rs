@@ -121,7 +121,7 @@ pub fn table(report: &Report) -> Table {
     table
 }
 
-/// The causes of all failures, known ones included, each with one of its cases.
+/// The causes of the failures, known ones included, each with one of its cases; `None` if fewer than two cases fail.
 fn causes_section(report: &Report, layout: Layout) -> Option<String> {
     let causes = causes::group_failures(&report.cases);
     let data_causes = causes

@@ -31,7 +31,8 @@ const CASE_NUMBER_STRIDE: usize = 100_000;
 pub(super) struct AmbiguousWrite {
     /// The position of the step, as indices into the case's nested steps.
     pub path: Vec<usize>,
-    /// What is reported if this happens in every attempt.
+    /// The failure to report if the step gets a server error in [`CONSECUTIVE_500S_MAX`] consecutive attempts, the last time
+    /// HTTP 500.
     pub failure: Failure,
     /// The HTTP status of the server error.
     pub status: u16,
@@ -40,7 +41,7 @@ pub(super) struct AmbiguousWrite {
 /// State carried over from earlier attempts.
 #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub(super) struct AttemptPlan {
-    /// The path of the step that last got HTTP 500, and the number of consecutive attempts in which it did.
+    /// The path of the step that last got HTTP 5xx, and the number of consecutive attempts in which it did.
     strikes: Option<(Vec<usize>, usize)>,
     /// Set if this attempt measures how long a transient status lasts, or relies on such a measurement.
     pub probe: Option<Probe>,
@@ -74,7 +75,7 @@ pub(crate) async fn run_on_tape(
     run(target, case, 0, options, &Slot::default(), tape).await
 }
 
-/// Runs a case until its result is reliable.
+/// Runs a case until its result is reliable, at most [`ATTEMPTS_MAX`] times. A resumed or replayed case gets only one attempt.
 pub(super) async fn run(
     target: &dyn Target,
     case: &Case,

@@ -116,7 +116,8 @@ impl Session<'_> {
                 return Ok(answer);
             }
             self.check_supported(request, &answer)?;
-            // A persistent HTTP 500 is a failure whatever the resource's status is.
+            // The mismatch may only mean that the short-lived status ended before the request arrived, so check that. A
+            // persistent HTTP 500 needs no check: it is a failure whatever the resource's status is.
             if let Some(transient) = unverified_status
                 .take()
                 .filter(|_| !answer.is_server_error())
@@ -170,7 +171,8 @@ impl Session<'_> {
             None => None,
         };
         let mut poll = Poll::new(self, within_s, every_s);
-        // Such a step cannot fail, so more time would not produce a verdict.
+        // A step that only checks a precondition, or behaviour that AWS does not guarantee, does not fail when its poll times
+        // out, so more time would not produce a verdict.
         let cannot_fail = step.else_unspecified.is_some() || step.not_promised.is_some();
         if cannot_fail {
             poll = poll.without_failure_on_timeout();

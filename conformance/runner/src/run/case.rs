@@ -99,8 +99,8 @@ pub(super) async fn run_attempt(
         .await)
 }
 
-/// Saves the verdict, then deletes the case's resources. The verdict is saved first because it may have taken days to
-/// reach.
+/// Deletes the case's resources. With `--resume`, the verdict is saved first, because it may have taken days to reach, and a
+/// case that can be resumed again keeps its resources.
 async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseRun) -> CaseRun {
     let (target, options, id) = (session.target, session.options, &session.case.id);
     let Some(store) = options.keeper.as_deref() else {

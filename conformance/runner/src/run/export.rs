@@ -264,7 +264,8 @@ impl ExportReader<'_, '_> {
         )))
     }
 
-    /// Reads a data file and compares it with its manifest entry.
+    /// Parses a data file into `content`, and compares it with its manifest entry `expected`. Returns the file's properties, such
+    /// as its size and item count; `None` if it is missing.
     async fn data_file(
         &mut self,
         key: &str,

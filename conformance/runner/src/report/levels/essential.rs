@@ -51,7 +51,8 @@ impl Level {
         match verdict {
             _ if case.unspecified.is_some() => None,
             Verdict::Pass => Some(verdict),
-            // A `data-*` case always counts, even if it could not compare its items.
+            // Ignore a case that failed on weak evidence, never reached the state under test, or has no known right answer. A
+            // `data-*` case is not ignored for these reasons: it counts even if it could not compare its items.
             _ if !is_data_case
                 && (is_weak || state_not_reached || verdict == Verdict::Unspecified) =>
             {
