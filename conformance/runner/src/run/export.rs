@@ -33,6 +33,9 @@ impl Session<'_> {
             ..ExportContent::default()
         };
         let export_document = self.read_export(&arn, &description, &mut content).await?;
+        // Generated data reports unreadable files itself.
+        let is_listed = content.check.is_none() && step.lists().next().is_some();
+        let unread = unread_content(&export_document).filter(|_| is_listed);
         let differences = match content.check {
             Some(check) => {
                 let unreadable = export_document
@@ -46,8 +49,17 @@ impl Session<'_> {
             self.replace_last_answer(&into_answer(export_document));
             return Err(self.fail(differences));
         }
+        let unread = unread.map(|difference| (difference, into_answer(export_document.clone())));
         self.check_s3_data(export_document, step.expect.as_ref(), &step.bind)
-            .await
+            .await?;
+        // An empty list or `lack` would otherwise hold for an export that could not be read.
+        match unread {
+            Some((difference, answer)) => {
+                self.replace_last_answer(&answer);
+                Err(self.fail(vec![difference]))
+            }
+            None => Ok(()),
+        }
     }
 
     /// Compares an export with the items and change records that the step lists explicitly.
@@ -183,6 +195,20 @@ impl Session<'_> {
             "wrong": inconsistencies,
         }))
     }
+}
+
+/// A difference if part of the export's content could not be read. Only an empty file manifest shows that an export without
+/// data files is complete.
+fn unread_content(export_document: &Value) -> Option<Difference> {
+    let text_at = |pointer: &str| export_document.pointer(pointer).and_then(Value::as_str);
+    let has_data_files = export_document.pointer("/data/0").is_some();
+    let has_empty_manifest = text_at("/files_text").is_some_and(|text| text.trim().is_empty());
+    let got = match text_at("/wrong/lines/0") {
+        Some(_) => "a data file that is missing or cannot be parsed",
+        None if has_data_files || has_empty_manifest => return None,
+        None => "no data file",
+    };
+    Some(Difference::words("/items", "readable data files", got))
 }
 
 /// The parsed lines of the data files.

@@ -30,7 +30,12 @@ pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectati
         Ok(Some(OneOrMany::Many(list)))
     };
     let status = match &expectation.status {
-        Some(Quantity::Binding(name)) => bindings.text(name)?.as_f64().map(Quantity::Number),
+        Some(Quantity::Binding(name)) => {
+            let value = bindings.text(name)?;
+            let not_a_number =
+                || BindError::Compute(format!("the status {name} is {value}, not a number"));
+            Some(Quantity::Number(value.as_f64().ok_or_else(not_a_number)?))
+        }
         other => other.clone(),
     };
     Ok(Expectation {

@@ -12,6 +12,8 @@ use super::{CaseRun, Options, TargetLost, Verdict, run_case};
 use crate::case::{Case, Need, load};
 use crate::target::{Description, Identities, RawAnswer, Request, Target, Unreachable};
 
+#[cfg(feature = "embedded")]
+mod export;
 mod fairness;
 mod items;
 mod many;

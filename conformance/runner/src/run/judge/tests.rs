@@ -185,6 +185,15 @@ fn any_of_passes_if_one_variant_matches() {
 }
 
 #[test]
+fn a_status_that_is_bound_to_a_text_is_an_error() {
+    let mut bindings = Bindings::new();
+    bindings.set("status", "missing");
+    let given: Expectation = serde_json::from_value(json!({ "status": "${status}" })).unwrap();
+    let error = bound(&given, &bindings).unwrap_err();
+    assert!(error.to_string().contains("not a number"), "{error}");
+}
+
+#[test]
 fn bindings_are_substituted_in_status_error_and_message() {
     let mut bindings = Bindings::new();
     bindings.set("code", "E");

@@ -1,0 +1,57 @@
+//! An export step that only rules items out must still be able to read the export.
+
+use serde_json::{Value, json};
+
+use crate::case::load;
+use crate::run::{CaseRun, Options, Verdict, run_case};
+use crate::target::model::Model;
+use crate::tier::Tier;
+
+/// Exports a table of one item, runs `damage` on the files, and checks that the export lacks another item.
+async fn check_absence_after(damage: &[Value]) -> CaseRun {
+    let export = [
+        json!({ "call": "UpdateContinuousBackups", "in": {
+            "TableName": "${t}", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } } }),
+        json!({ "wait_s": 600, "why": "the item is inside the recovery window" }),
+        json!({ "call": "ExportTableToPointInTime", "in": { "TableArn": "${t.arn}", "S3Bucket": "${files}" },
+            "bind": { "arn": "/ExportDescription/ExportArn" } }),
+        json!({ "export": "${arn}", "bind": { "data_key": "/data/0/key", "folder": "/folder" } }),
+    ];
+    let check = json!({ "export": "${arn}", "lack": [{ "pk": { "S": "late" } }] });
+    let case = json!({
+        "title": "An export lacks an item", "clauses": ["EXPORT-FULL-009"], "buckets": ["files"],
+        "tables": { "t": { "items": [{ "pk": { "S": "a" } }] } },
+        "steps": Vec::from_iter(export.iter().chain(damage).chain([&check])),
+    });
+    let case = load::parse("test/export", "export.json", &case.to_string()).unwrap();
+    let model = Model::new(Default::default());
+    run_case(&model, &case, 0, &Options::new()).await.unwrap()
+}
+
+fn overwrite(key: &str, text: &str) -> Value {
+    json!({ "put": key, "bucket": "${files}", "text": text })
+}
+
+#[tokio::test]
+async fn an_unreadable_export_does_not_prove_that_an_item_is_absent() {
+    for (damage, got) in [
+        (overwrite("${data_key}", "not gzip"), "cannot be parsed"),
+        (
+            overwrite("${folder}manifest-files.json", "not JSON"),
+            "no data file",
+        ),
+    ] {
+        let failure = check_absence_after(&[damage]).await.failure.unwrap();
+        assert!(failure.summary().contains(got), "{failure:?}");
+        assert_eq!(Tier::of_failure(&failure), Tier::Data);
+    }
+}
+
+#[tokio::test]
+async fn a_readable_or_explicitly_empty_export_proves_it() {
+    let empty_manifest = overwrite("${folder}manifest-files.json", "\n");
+    for damage in [&[][..], &[empty_manifest]] {
+        let run = check_absence_after(damage).await;
+        assert_eq!(run.verdict, Verdict::Pass, "{run:?}");
+    }
+}
