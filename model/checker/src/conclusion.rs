@@ -1,6 +1,7 @@
 //! The overall outcome of a command. Its exit status and its text, JSON and HTML reports all derive from it.
 
 use crate::contract::Grade;
+use crate::verdict::Rule;
 use crate::{Outcome, Verdict};
 
 /// The exit status of a violation.
@@ -41,6 +42,13 @@ impl Conclusion {
             conclusion
                 .unjudged
                 .push("the history holds nothing to judge".to_owned());
+        }
+        // Such a remark is about a global index that differs from its table, but may still have been catching up.
+        let mut remarks = verdict.remarks.iter();
+        if remarks.any(|remark| remark.rule == Rule::IndexEntries) {
+            conclusion
+                .unjudged
+                .push("a global index differs from its table and had not settled".to_owned());
         }
         conclusion
     }

@@ -356,11 +356,13 @@ fn the_indexes_of_a_restored_table_are_compared_with_its_items() {
             .contains("lacks"),
         "{missing_entry:#?}"
     );
-    assert!(
-        verdict_for(index(json!([]), true, false))
-            .violations
-            .is_empty()
-    );
+    // A global index that has not settled may lag, so a difference is inconclusive. Without a difference it passes.
+    let outcome_if_unsettled = |items| {
+        let verdict = verdict_for(index(items, true, false));
+        lookback_checker::conclusion::Conclusion::of(&verdict).word()
+    };
+    assert_eq!(outcome_if_unsettled(json!([])), "unknown");
+    assert_eq!(outcome_if_unsettled(json!([item("a", 1)])), "pass");
     assert!(!verdict_for(index(json!([item("a", 2)]), true, true)).is_pass());
 }
 
