@@ -174,9 +174,22 @@ impl Driver {
                 }
                 _ => {}
             }
-            while tasks.try_join_next().is_some() {}
         }
-        while tasks.join_next().await.is_some() {}
+        self.join_all(tasks).await;
+    }
+
+    /// Waits for tasks. One that has panicked leaves its checks undone, which makes the outcome unknown.
+    pub(crate) async fn join_all(&self, mut tasks: JoinSet<()>) {
+        while let Some(result) = tasks.join_next().await {
+            if result.is_err() {
+                self.record_inconclusive("a task of Lookback has panicked".to_owned());
+            }
+        }
+    }
+
+    /// Counts a check that could not be completed.
+    pub(crate) fn record_inconclusive(&self, reason: String) {
+        self.record_failure(Err(AdminError::Inconclusive(reason)));
     }
 
     /// The findings so far.

@@ -57,7 +57,8 @@ pub fn fate(seed: u64, call: u64, writes: bool) -> Fate {
 /// The former name of [`crate::faults::restart::restart_and_wait`].
 #[deprecated(note = "use `restart_and_wait`")]
 pub async fn restart_within(caller: &Caller, restart: &Restart) {
-    crate::faults::restart::restart_and_wait(caller, restart).await
+    // The history records a failure of the command too.
+    drop(crate::faults::restart::restart_and_wait(caller, restart).await);
 }
 
 impl Caller {

@@ -269,7 +269,7 @@ impl Run<'_> {
             .with_options(self.options.clone()),
         );
         let clients = async {
-            self.run_clients(&backup_windows, end_us).await;
+            self.run_clients(&driver, &backup_windows, end_us).await;
             self.loading.store(false, Ordering::Relaxed);
         };
         let restarting = async {
@@ -278,7 +278,9 @@ impl Run<'_> {
                 time.sleep_until(begun_us + load_us / 2).await;
                 if !time.is_stopped() {
                     let restart = Restart::new(command);
-                    restart_and_wait(self.caller, &restart).await;
+                    if let Err(outcome) = restart_and_wait(self.caller, &restart).await {
+                        driver.record_inconclusive(format!("--restart-cmd failed: {outcome}"));
+                    }
                 }
             }
         };
@@ -295,7 +297,7 @@ impl Run<'_> {
         Ok((driver.notes(), lost))
     }
 
-    async fn run_clients(&self, backup_windows: &Arc<Bands>, end_us: i64) {
+    async fn run_clients(&self, driver: &Driver, backup_windows: &Arc<Bands>, end_us: i64) {
         let mut tasks = JoinSet::new();
         let load_caller = self.proxied_caller.as_ref().unwrap_or(self.caller);
         for client_id in 0..self.plan.clients {
@@ -310,6 +312,6 @@ impl Run<'_> {
                 client::run_steps(&caller, client_id, steps, &backup_windows, end_us).await
             });
         }
-        while tasks.join_next().await.is_some() {}
+        driver.join_all(tasks).await;
     }
 }

@@ -38,6 +38,12 @@ pub enum Defect {
     IonUnsupported,
     /// Point-in-time recovery is rejected with a non-standard error.
     PitrDeclined,
+    /// A restored table has no secondary indexes.
+    IndexesLost,
+    /// A restored index lists its key attributes in reverse order, which is legal.
+    IndexKeysReversed,
+    /// The records of incremental exports have no old images, although those were requested by default.
+    OldImagesLost,
 }
 
 pub struct DefectiveService {
@@ -99,6 +105,12 @@ impl Backend for DefectiveService {
                     return answer;
                 }
             }
+            (Defect::OldImagesLost, _) if input["ExportType"] == "INCREMENTAL_EXPORT" => {
+                input["IncrementalExportSpecification"]["ExportViewType"] = "NEW_IMAGE".into();
+                return self
+                    .inner
+                    .answer(now_us, caller, target, input.to_string().as_bytes());
+            }
             (Defect::NoBackups, "CreateBackup") => {
                 return error_response(400, "UnknownOperationException");
             }
@@ -146,6 +158,21 @@ impl Backend for DefectiveService {
                         if let Some(Value::String(key)) = item.pointer_mut("/pk/S") {
                             key.retain(|character| matches!(character, 'a'..='z' | '0'..='9'));
                         }
+                    }
+                })
+            }
+            (Defect::IndexesLost, "DescribeTable") if is_restored_table => {
+                edit_response(&mut answer, |output| {
+                    let table = output["Table"].as_object_mut().unwrap();
+                    table.retain(|member, _| !member.ends_with("SecondaryIndexes"));
+                })
+            }
+            (Defect::IndexKeysReversed, "DescribeTable") if is_restored_table => {
+                edit_response(&mut answer, |output| {
+                    if let Some(keys) =
+                        output.pointer_mut("/Table/LocalSecondaryIndexes/0/KeySchema")
+                    {
+                        keys.as_array_mut().unwrap().reverse();
                     }
                 })
             }

@@ -81,9 +81,9 @@ fn with_defect(defect: defective::Defect) -> defective::DefectiveService {
         choices: Choices::exact(),
         ..Settings::default()
     };
-    use defective::Defect::{IonIgnored, IonTooLate, IonUnsupported};
+    use defective::Defect::{IonIgnored, IonTooLate, IonUnsupported, OldImagesLost};
     let buckets = match defect {
-        IonIgnored | IonTooLate | IonUnsupported => Buckets::Served,
+        IonIgnored | IonTooLate | IonUnsupported | OldImagesLost => Buckets::Served,
         _ => Buckets::Absent,
     };
     defective::DefectiveService::new(
@@ -323,7 +323,7 @@ async fn faults_are_recorded_and_cause_no_violation() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restart_is_recorded() {
+async fn a_failed_restart_is_recorded_and_makes_the_run_inconclusive() {
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
     let plan = Plan {
         seconds: 10.0,
@@ -344,4 +344,35 @@ async fn a_restart_is_recorded() {
         notes,
         ["exit 3", "exit 3: exit status: 3; the target answers again"]
     );
+    let reasons = Vec::from_iter(recorded.notes.oddities.keys());
+    assert_eq!(reasons, ["--restart-cmd failed: exit 3: exit status: 3"]);
+}
+
+/// Runs a soak whose only table has a local and a global index.
+async fn record_with_indexes(defect: defective::Defect) -> Recorded {
+    let running = serve(ClockKind::Real, Box::new(with_defect(defect))).await;
+    let mut plan = plan(1);
+    plan.profile
+        .tables
+        .retain(|table| table.local_index.is_some());
+    (plan.clients, plan.seconds) = (1, 15.0);
+    record(&plan, &running).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_without_the_indexes_is_a_violation() {
+    let notes = record_with_indexes(defective::Defect::IndexesLost)
+        .await
+        .notes;
+    let mut violations = notes.contradictions.keys();
+    assert!(violations.any(|it| it.contains("RESTORE-017")), "{notes:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_order_in_which_an_index_lists_its_keys_does_not_matter() {
+    let recorded = record_with_indexes(defective::Defect::IndexKeysReversed).await;
+    let has_indexes = |entry: &Entry| matches!(entry, Entry::Artefact(it) if it.indexes.len() == 2);
+    assert!(recorded.history.entries.iter().any(has_indexes));
+    assert_eq!(recorded.notes.contradictions, BTreeMap::new());
+    assert_passes(&verdict(&recorded));
 }

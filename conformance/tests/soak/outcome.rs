@@ -116,6 +116,11 @@ async fn a_restore_that_alters_unusual_keys_is_a_violation() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn an_incremental_export_without_its_old_images_is_a_violation() {
+    assert_soak_outcome(Some(Defect::OldImagesLost), VIOLATION, " missing, ").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_wrong_ion_export_is_a_violation() {
     assert_soak_outcome(Some(Defect::IonTooLate), VIOLATION, "(ION)").await;
 }

@@ -6,6 +6,7 @@
 //! An [`Artefact`] is the history's entry for one backup, restore or export. Its `anchor_us` is the point in time that
 //! its data represents.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lookback_checker::history::Artefact;
@@ -316,18 +317,10 @@ pub fn raw(items: &[Arc<Item>]) -> Vec<Box<RawValue>> {
 
 /// Applies an incremental export to a full one. Unchanged items come first, in their original order.
 pub fn apply_incremental_export(before: Vec<Arc<Item>>, changes: Vec<Change>) -> Vec<Arc<Item>> {
-    let Some(first) = changes.first() else {
+    let Some(first_keys) = changes.first().map(|change| change.keys.clone()) else {
         return before;
     };
-    let key_names: Vec<String> = first.keys.iter().map(|(name, _)| name.clone()).collect();
-    let key = |item: &Item| {
-        let attributes = key_names.iter();
-        let attributes =
-            attributes.filter_map(|name| Some((name.clone(), item.get(name)?.clone())));
-        let mut text = Vec::new();
-        write_item(&attributes.collect(), &mut text);
-        text
-    };
+    let key = |item: &Item| key_text(item, &first_keys);
     let old = before.into_iter().map(|item| (key(&item), item));
     let new = changes
         .into_iter()
@@ -336,6 +329,48 @@ pub fn apply_incremental_export(before: Vec<Arc<Item>>, changes: Vec<Change>) ->
         .into_iter()
         .map(|(_, item)| item)
         .collect()
+}
+
+/// The table at the start of an incremental export according to its old images, if they disagree with `before`, the items of
+/// a full export of that time. If a key occurs twice, its first change counts.
+pub fn items_implied_by_old_images(
+    before: &[Arc<Item>],
+    changes: &[Change],
+) -> Option<Vec<Arc<Item>>> {
+    let first_keys = &changes.first()?.keys;
+    let items_by_key: BTreeMap<Vec<u8>, &Arc<Item>> = before
+        .iter()
+        .map(|item| (key_text(item, first_keys), item))
+        .collect();
+    let agrees = |change: &Change| {
+        let exported = items_by_key.get(&key_text(&change.keys, first_keys));
+        change.old_image.as_ref() == exported.copied()
+    };
+    if changes.iter().all(agrees) {
+        return None;
+    }
+    let undone = changes.iter().rev().map(|change| Change {
+        new_image: change.old_image.clone(),
+        ..change.clone()
+    });
+    Some(apply_incremental_export(before.to_vec(), undone.collect()))
+}
+
+/// Whether an incremental export has two records of one key, which EXPORT-INCR-011 forbids.
+pub fn has_duplicate_key(changes: &[Change]) -> bool {
+    let mut keys = BTreeSet::new();
+    let mut texts = changes.iter().map(|it| key_text(&it.keys, &it.keys));
+    !texts.all(|text| keys.insert(text))
+}
+
+/// The primary key of `item` as JSON. `example_key` supplies the names of the key attributes.
+fn key_text(item: &Item, example_key: &Item) -> Vec<u8> {
+    let attributes = example_key
+        .iter()
+        .filter_map(|(name, _)| Some((name.clone(), item.get(name)?.clone())));
+    let mut text = Vec::new();
+    write_item(&attributes.collect(), &mut text);
+    text
 }
 
 #[cfg(test)]

@@ -1,15 +1,19 @@
 //! Implements [`Admin`], through which `lookback-traffic` runs its backup, restore and export procedures on the target.
 
 use std::ops::Deref;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_checker::history::Artefact;
 use lookback_formats::Format;
-use lookback_protocol::export::ExportRecord;
+use lookback_protocol::export::{Change, ExportRecord};
+use lookback_protocol::value::Item;
 use lookback_protocol::wire::Request;
 use lookback_protocol::wire::backup::DeleteBackupInput;
 use lookback_traffic::AdminOperation;
-use lookback_traffic::artefact::{Admin, AdminResponse};
+use lookback_traffic::artefact::{
+    Admin, AdminResponse, has_duplicate_key, items_implied_by_old_images,
+};
 use serde_json::json;
 
 use super::{AdminError, Driver};
@@ -123,6 +127,21 @@ impl Admin for AdminClient<'_> {
     /// Records the items of a backup, restore or export in the history.
     fn show(&self, artefact: Artefact) {
         self.caller.recorder.artefact(artefact);
+    }
+
+    /// Cross-checks an incremental export against `before`, the items of the preceding full export. Returns the items that
+    /// its old images imply, if those differ.
+    fn doubted(
+        &self,
+        _table: &str,
+        before: &[Arc<Item>],
+        changes: &[Change],
+    ) -> Option<Vec<Arc<Item>>> {
+        if has_duplicate_key(changes) {
+            let message = "an incremental export contains a key twice (EXPORT-INCR-011)";
+            self.record_failure(Err(AdminError::CorruptExport(message.to_owned())));
+        }
+        items_implied_by_old_images(before, changes)
     }
 }
 

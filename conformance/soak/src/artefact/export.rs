@@ -138,9 +138,9 @@ impl AdminClient<'_> {
             }
         }
         let is_change = |record: &ExportRecord| matches!(record, ExportRecord::Change(_));
-        if records.first().is_some_and(is_change) && !records.iter().all(is_change) {
+        if records.iter().any(is_change) && !records.iter().all(is_change) {
             return Err(corrupt_export(
-                &"an incremental export contains a record of a full one",
+                &"an export mixes items of a full export with changes of an incremental one",
             ));
         }
         Ok(records)

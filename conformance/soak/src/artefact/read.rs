@@ -1,5 +1,6 @@
 //! Reads the items and indexes of a restored table.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use lookback_checker::history::{Artefact, IndexContents};
@@ -9,12 +10,18 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::{AdminError, Driver};
-use crate::caller::set;
+use crate::caller::{request_body, set};
 
 /// The allowance for empty pages: a Scan may return one page per item plus this many.
 const EMPTY_PAGES_MAX: usize = 200;
 /// The maximum number of repeated scans while waiting for a global index to stop changing.
 const RESCANS_MAX: u32 = 8;
+
+/// The members that list a table's indexes, each with whether those are global.
+const INDEX_FIELDS: [(&str, bool); 2] = [
+    ("LocalSecondaryIndexes", false),
+    ("GlobalSecondaryIndexes", true),
+];
 
 /// A page of a Scan, with its items unparsed.
 #[derive(Deserialize)]
@@ -31,24 +38,43 @@ impl Driver {
         let description = self.wait_until_active(restored).await?;
         let items = self.scan(restored, None, true).await?;
         let mut indexes = Vec::new();
-        for (field, global) in [
-            ("LocalSecondaryIndexes", false),
-            ("GlobalSecondaryIndexes", true),
-        ] {
-            let listed = description.get(field).and_then(Value::as_array);
-            for index in listed.into_iter().flatten() {
+        for (field, global) in INDEX_FIELDS {
+            for index in listed_indexes(&description, field) {
                 indexes.extend(
                     self.read_index(restored, &description, index, global)
                         .await?,
                 );
             }
         }
+        self.record_failure(self.check_index_definitions(&artefact.table, &description));
         self.caller.recorder.artefact(Artefact {
             items,
             indexes,
             ..artefact
         });
         self.drop_table(restored).await
+    }
+
+    /// Checks that a restored table has every index of its source (RESTORE-017). The checker cannot: it sees only the
+    /// indexes that were read.
+    fn check_index_definitions(&self, source: &str, restored: &Value) -> Result<(), AdminError> {
+        let mut tables = self.traffic.names().iter().zip(self.traffic.tables());
+        let Some((_, create_table)) = tables.find(|(name, _)| *name == source) else {
+            return Ok(());
+        };
+        let source: Value =
+            serde_json::from_slice(&request_body(&create_table)).unwrap_or_default();
+        for (field, _) in INDEX_FIELDS {
+            for index in listed_indexes(&source, field) {
+                if !listed_indexes(restored, field).any(|copy| is_same_index(index, copy)) {
+                    return Err(AdminError::Violation(format!(
+                        "a restored table lacks one of its source's {field}, or has it with other keys or another \
+                         projection (RESTORE-017)"
+                    )));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Reads the definition and items of an index. If its description is incomplete, records an inconclusive check and
@@ -142,6 +168,29 @@ impl Driver {
         }
         Err(AdminError::Inconclusive("Scan: interrupted".to_owned()))
     }
+}
+
+fn listed_indexes<'a>(table: &'a Value, field: &str) -> impl Iterator<Item = &'a Value> + use<'a> {
+    let indexes = table.get(field).and_then(Value::as_array);
+    indexes.into_iter().flatten()
+}
+
+/// Whether a restored index has the name, keys and projection type of `source`. A member that the description omits is not
+/// compared here, because [`Driver::read_index`] reports it as inconclusive.
+fn is_same_index(source: &Value, restored: &Value) -> bool {
+    fn key_attributes(index: &Value) -> Option<BTreeSet<(Option<&str>, Option<&str>)>> {
+        let elements = index.get("KeySchema")?.as_array()?.iter();
+        let text = |element, member| Value::get(element, member).and_then(Value::as_str);
+        let keys = elements.map(|key| (text(key, "KeyType"), text(key, "AttributeName")));
+        Some(keys.collect())
+    }
+    let agrees_at = |pointer| {
+        let described = restored.pointer(pointer);
+        described.is_none() || described == source.pointer(pointer)
+    };
+    agrees_at("/IndexName")
+        && agrees_at("/Projection/ProjectionType")
+        && key_attributes(restored).is_none_or(|keys| Some(keys) == key_attributes(source))
 }
 
 fn sorted_texts(items: &[Box<RawValue>]) -> Vec<&str> {

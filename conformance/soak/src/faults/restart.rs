@@ -29,8 +29,8 @@ impl Restart {
         }
     }
 
-    /// Runs the command and describes how it ended.
-    async fn run(&self) -> String {
+    /// Runs the command and describes how it ended. That description is the error unless the command succeeded.
+    async fn run(&self) -> Result<String, String> {
         // No pipes: a server that the command starts in the background would keep them open.
         let child = Command::new("sh")
             .args(["-c", &self.command])
@@ -41,28 +41,33 @@ impl Restart {
             .spawn();
         let mut child = match child {
             Ok(child) => child,
-            Err(error) => return format!("{}: {error}", self.command),
+            Err(error) => return Err(format!("{}: {error}", self.command)),
         };
         match tokio::time::timeout(COMMAND_TIMEOUT, child.wait()).await {
-            Ok(Ok(status)) => format!("{}: {status}", self.command),
-            Ok(Err(error)) => format!("{}: {error}", self.command),
-            Err(_) => format!(
+            Ok(Ok(status)) if status.success() => Ok(format!("{}: {status}", self.command)),
+            Ok(Ok(status)) => Err(format!("{}: {status}", self.command)),
+            Ok(Err(error)) => Err(format!("{}: {error}", self.command)),
+            Err(_) => Err(format!(
                 "{}: not done within {} s",
                 self.command,
                 COMMAND_TIMEOUT.as_secs()
-            ),
+            )),
         }
     }
 }
 
 /// Restarts the target and waits until it answers again, or until a timeout. The outcome is recorded in the history.
-pub async fn restart_and_wait(caller: &Caller, restart: &Restart) {
+///
+/// # Errors
+/// The command did not succeed, so the target may not have been restarted. The text says how it ended.
+pub async fn restart_and_wait(caller: &Caller, restart: &Restart) -> Result<(), String> {
     // `away` tells the other tasks that the target is restarting.
     caller.away.store(true, Ordering::Relaxed);
     caller
         .recorder
         .fault("restarted", None, Some(restart.command.clone()));
-    let outcome = restart.run().await;
+    let result = restart.run().await;
+    let (Ok(outcome) | Err(outcome)) = &result;
     let recovered = tokio::time::timeout(STARTUP_TIMEOUT, async {
         let body = serde_json::json!({ "Limit": 1 });
         while caller.call_unrecorded("ListTables", &body).await.is_err() {}
@@ -78,4 +83,5 @@ pub async fn restart_and_wait(caller: &Caller, restart: &Restart) {
         None,
         Some(format!("{outcome}; the target {status}")),
     );
+    result.map(drop)
 }
