@@ -2,6 +2,7 @@
 
 mod admin;
 mod artefact;
+mod attempts;
 mod backoff;
 mod client;
 mod expiry;
@@ -39,6 +40,8 @@ pub struct Workload {
     /// The names of the tables that are being deleted.
     deleting: RefCell<BTreeSet<String>>,
     admin_stats: RefCell<AdminStats>,
+    /// Which kinds of backup, restore and export have succeeded, and which have failed.
+    attempts: RefCell<attempts::Attempts>,
     /// The executed steps, if they are to be listed.
     executed_steps: Option<RefCell<Vec<Step>>>,
     /// When point-in-time recovery was last disabled, by table: the recovery window must not start earlier.
@@ -65,6 +68,7 @@ impl Workload {
             running_by_table: RefCell::default(),
             deleting: RefCell::default(),
             admin_stats: RefCell::default(),
+            attempts: RefCell::default(),
             executed_steps: list_steps.then(RefCell::default),
             recovery_disabled_us: RefCell::default(),
         })

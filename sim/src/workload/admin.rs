@@ -8,6 +8,7 @@ use lookback_traffic::AdminOperationKind;
 use lookback_traffic::artefact::back_up;
 
 use super::Workload;
+use super::attempts::Method;
 use crate::BrokenPromise;
 use crate::plan::{Action, AdminStep, Lane};
 use crate::runtime;
@@ -105,19 +106,30 @@ impl Workload {
         let name = &admin_step.table;
         self.lock_table(admin_step).await;
         let caller = self.caller();
+        let failed = |method| move |error: &AdminError| self.note_failure(method, name, error);
         let result = match admin_step.kind {
-            AdminOperationKind::Backup => back_up(&caller, name, 1).await,
-            AdminOperationKind::BackupTwice => back_up(&caller, name, 2).await,
+            AdminOperationKind::Backup => back_up(&caller, name, 1)
+                .await
+                .inspect_err(failed(Method::Backup)),
+            AdminOperationKind::BackupTwice => back_up(&caller, name, 2)
+                .await
+                .inspect_err(failed(Method::Backup)),
             AdminOperationKind::RecoveryOn => caller.set_recovery(name, true).await,
             AdminOperationKind::RecoveryOff => caller.set_recovery(name, false).await,
             AdminOperationKind::RestoreToSecond | AdminOperationKind::RestoreToMillisecond
                 if admin_step.draw.is_multiple_of(EXPORT_ONE_IN) =>
             {
-                caller.export(admin_step).await
+                caller
+                    .export(admin_step)
+                    .await
+                    .inspect_err(failed(Method::Export))
             }
             AdminOperationKind::RestoreToSecond
             | AdminOperationKind::RestoreToMillisecond
-            | AdminOperationKind::RestoreToLatest => caller.restore_to_time(admin_step).await,
+            | AdminOperationKind::RestoreToLatest => caller
+                .restore_to_time(admin_step)
+                .await
+                .inspect_err(failed(Method::PointInTime)),
             AdminOperationKind::DeleteTable => caller.delete_and_recreate_table(name).await,
         };
         drop(caller);

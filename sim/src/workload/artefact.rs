@@ -20,6 +20,7 @@ use lookback_traffic::artefact::{self, Admin, AdminResponse, raw};
 
 use super::Caller;
 use super::admin::AdminError;
+use super::attempts::Method;
 use super::backoff::Backoff;
 use super::export::{has_duplicate_key, with_old_images};
 use crate::plan::AdminStep;
@@ -115,6 +116,7 @@ impl Admin for Caller {
     fn show(&self, artefact: Artefact) {
         let (kind, table, count) = (&artefact.kind, &artefact.table, artefact.items.len());
         self.log("artefact", format_args!("{kind} of {table}: {count} items"));
+        self.workload.note_success(kind);
         let name = None;
         let recorder = &self.workload.context.recorder;
         recorder.artefact(Artefact { name, ..artefact });
@@ -225,8 +227,12 @@ impl Caller {
             return Err("DeleteTable: the table still exists".to_owned().into());
         }
         if has_recovery {
-            self.workload
-                .count_error(self.read_system_backup(name, call).await);
+            let result = self.read_system_backup(name, call).await;
+            if let Err(error) = &result {
+                self.workload
+                    .note_failure(Method::SystemBackup, name, error);
+            }
+            self.workload.count_error(result);
         }
         if let Some(request) = self.workload.create_table_request(name) {
             self.create_table(request).await;

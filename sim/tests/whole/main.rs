@@ -16,3 +16,4 @@ mod plans;
 mod search;
 mod seeds;
 mod sometimes;
+mod stores;
