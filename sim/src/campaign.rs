@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use lookback_traffic::AdminOperationKind;
 use serde::{Deserialize, Serialize};
 
 use crate::bugs::Bug;
@@ -35,6 +36,19 @@ impl Kind {
         Some(Plan {
             bug: self.mutant,
             ..plan
+        })
+    }
+
+    /// Whether the profile of a seed has backups, restores or exports; false if the profile is unknown.
+    fn has_artefacts(&self, seed: u64) -> bool {
+        use AdminOperationKind::{DeleteTable, RecoveryOff, RecoveryOn};
+        let Some(profile) = Profile::named(&self.profile, seed) else {
+            return self.profile.starts_with(crate::recovery::PROFILE)
+                || self.profile == crate::plain::profile(seed).name;
+        };
+        let mut weights = profile.load.deeds.iter();
+        weights.any(|(kind, weight)| {
+            *weight > 0 && !matches!(kind, RecoveryOn | RecoveryOff | DeleteTable)
         })
     }
 }
@@ -254,10 +268,18 @@ impl Campaign {
             && self.reached.values().all(|count| *count > 0)
     }
 
-    /// Whether the campaign is complete, has no findings and reached the required situations.
+    /// Whether no seed read a backup, restore or export, although the profile has them.
+    pub fn read_no_artefact(&self) -> bool {
+        self.seeds.values().all(|it| it.artefacts == 0)
+            && self.seeds.keys().any(|seed| self.kind.has_artefacts(*seed))
+    }
+
+    /// Whether the campaign is complete, has no findings, reached the required situations and read a backup, restore or
+    /// export if its profile has them.
     pub fn is_good(&self) -> bool {
         self.failing().next().is_none()
             && self.never_reached().is_empty()
+            && !self.read_no_artefact()
             && self.interrupted.is_none()
     }
 }
@@ -341,6 +363,18 @@ mod tests {
         small.kind.profile = "swarm".to_owned();
         small.reached.insert("never".to_owned(), 0);
         assert!(small.never_reached().is_empty());
+    }
+
+    #[test]
+    fn a_campaign_that_read_no_backup_is_not_good() {
+        let mut campaign = campaign(&[]);
+        campaign.seeds.insert(1, SeedResult::default());
+        for (profile, is_good) in [("unknown", true), ("reference", false), ("quick", false)] {
+            campaign.kind.profile = profile.to_owned();
+            assert_eq!(campaign.is_good(), is_good, "{profile}");
+        }
+        campaign.seeds.entry(2).or_default().artefacts = 1;
+        assert!(campaign.is_good());
     }
 
     #[test]

@@ -59,6 +59,10 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
     }
     let failing: Vec<u64> = campaign.failing().map(|(seed, _)| seed).collect();
     let outcome = match failing.as_slice() {
+        [] if campaign.read_no_artefact() => {
+            "no backup, restore or export was read, so this campaign fails: run more seeds"
+                .to_owned()
+        }
         [] => "nothing was found".to_owned(),
         [seed] => format!("a finding in seed {seed}"),
         [first, ..] => format!(
