@@ -143,8 +143,9 @@ pub fn run(plan: &Plan) -> Result<Report, String> {
 /// # Errors
 /// The simulation panicked: its message.
 pub fn run_on(system: &dyn System, plan: &Plan, options: RunOptions) -> Result<Report, String> {
+    let contract = system.contract(&plan.profile);
     run_and_judge(system, plan, options, |context, store| async move {
-        let workload = Workload::new(&context, &store, options.list_steps);
+        let workload = Workload::new(&context, &store, &contract, options.list_steps);
         let mut unfinished = Vec::new();
         if runtime::within_us(CREATE_TABLES_TIMEOUT_US, workload.create_tables())
             .await

@@ -14,6 +14,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use lookback_checker::Contract;
 use lookback_protocol::wire::Request;
 use lookback_traffic::Traffic;
 
@@ -46,6 +47,12 @@ pub struct Workload {
     executed_steps: Option<RefCell<Vec<Step>>>,
     /// When point-in-time recovery was last disabled, by table: the recovery window must not start earlier.
     recovery_disabled_us: RefCell<BTreeMap<String, i64>>,
+    /// The tables for which a call to disable recovery failed. It may still take effect at any time.
+    recovery_in_doubt: RefCell<BTreeSet<String>>,
+    /// Whether the store's contract covers SYSTEM backups.
+    promises_system_backups: bool,
+    /// The ARNs of the SYSTEM backups of earlier deletions.
+    known_system_backups: RefCell<BTreeSet<Option<String>>>,
 }
 
 /// A client of the store: one call at a time.
@@ -56,7 +63,12 @@ pub struct Caller {
 
 impl Workload {
     /// The load of a plan.
-    pub fn new(context: &RunContext, store: &Rc<dyn Store>, list_steps: bool) -> Rc<Self> {
+    pub fn new(
+        context: &RunContext,
+        store: &Rc<dyn Store>,
+        contract: &Contract,
+        list_steps: bool,
+    ) -> Rc<Self> {
         let plan = &context.plan;
         Rc::new(Self {
             context: context.clone(),
@@ -71,6 +83,9 @@ impl Workload {
             attempts: RefCell::default(),
             executed_steps: list_steps.then(RefCell::default),
             recovery_disabled_us: RefCell::default(),
+            recovery_in_doubt: RefCell::default(),
+            promises_system_backups: contract.promise("system-backup").is_some(),
+            known_system_backups: RefCell::default(),
         })
     }
 

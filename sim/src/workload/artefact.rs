@@ -8,7 +8,9 @@ use lookback_protocol::error::ErrorCode;
 use lookback_protocol::export::{Change, ExportRecord};
 use lookback_protocol::time::SECOND_US;
 use lookback_protocol::value::Item;
-use lookback_protocol::wire::backup::{BackupDetails, DeleteBackupInput, ListBackupsInput};
+use lookback_protocol::wire::backup::{
+    BackupDetails, BackupSummary, DeleteBackupInput, ListBackupsInput,
+};
 use lookback_protocol::wire::continuous_backups::{
     DescribeContinuousBackupsInput, PointInTimeRecoverySpecification, UpdateContinuousBackupsInput,
 };
@@ -23,7 +25,7 @@ use super::admin::AdminError;
 use super::attempts::Method;
 use super::backoff::Backoff;
 use super::export::{has_duplicate_key, with_old_images};
-use crate::plan::AdminStep;
+use crate::plan::{AdminStep, Plan};
 use crate::runtime;
 use crate::system::CallResult;
 
@@ -36,6 +38,20 @@ const POLLS_MAX: u32 = 200;
 fn scale_to_span_us(span_us: i64, random_bits: u64) -> i64 {
     let span_us = u128::try_from(span_us).unwrap_or(0);
     i64::try_from((span_us * u128::from(random_bits)) >> 64).unwrap_or(0)
+}
+
+/// The time by which a backup that is due now must be listed: after a period without faults of half the time in which an
+/// operation must finish. The other half remains for restoring it.
+fn listing_deadline_us(plan: &Plan) -> i64 {
+    let wait_us = plan.profile.settle_us / 2;
+    let mut deadline_us = runtime::now_us() + wait_us;
+    for fault in &plan.faults {
+        let start_us = runtime::EPOCH_US + fault.at_us;
+        if start_us <= deadline_us {
+            deadline_us = deadline_us.max(start_us + fault.lasts_us + wait_us);
+        }
+    }
+    deadline_us
 }
 
 impl Admin for Caller {
@@ -150,7 +166,12 @@ impl Caller {
             },
         };
         let called_us = runtime::now_us();
-        self.done(request.into()).await?;
+        let result = self.done(request.into()).await;
+        if !enabled && result.is_err() {
+            let mut in_doubt = self.workload.recovery_in_doubt.borrow_mut();
+            in_doubt.insert(name.to_owned());
+        }
+        result?;
         if !enabled {
             let mut disabled_us = self.workload.recovery_disabled_us.borrow_mut();
             disabled_us.insert(name.to_owned(), called_us);
@@ -250,21 +271,69 @@ impl Caller {
         false
     }
 
-    /// Restores the newest SYSTEM backup of a deleted table and records its items. `call` is the id of the DeleteTable
-    /// call in the history.
-    async fn read_system_backup(&self, name: &str, call: u64) -> Result<(), AdminError> {
-        let request = ListBackupsInput {
+    /// The newest SYSTEM backup of a table, among those that no earlier call of this function has seen.
+    async fn new_system_backup(&self, name: &str) -> Result<Option<BackupSummary>, AdminError> {
+        let mut request = ListBackupsInput {
             table_name: Some(name.to_owned()),
+            // By default, only USER backups are listed.
+            backup_type: Some("SYSTEM".to_owned()),
             ..ListBackupsInput::default()
         };
-        let result = self.call_unrecorded(request.into()).await;
-        let Response::ListBackups(output) = require_success("ListBackups", result)? else {
+        let mut summaries = Vec::new();
+        loop {
+            let result = self.call_unrecorded(request.clone().into()).await;
+            let Response::ListBackups(output) = require_success("ListBackups", result)? else {
+                break;
+            };
+            summaries.extend(output.backup_summaries.into_iter().flatten());
+            request.exclusive_start_backup_arn = output.last_evaluated_backup_arn;
+            if request.exclusive_start_backup_arn.is_none() {
+                break;
+            }
+        }
+        let mut known = self.workload.known_system_backups.borrow_mut();
+        summaries.retain(|it| {
+            it.backup_type.as_deref() == Some("SYSTEM") && known.insert(it.backup_arn.clone())
+        });
+        Ok(summaries
+            .into_iter()
+            .max_by_key(|it| it.backup_creation_date_time))
+    }
+
+    /// Waits for the SYSTEM backup of a table that was deleted with recovery on. Reports a violation if one is certainly
+    /// due and is not listed in time.
+    async fn wait_for_system_backup(
+        &self,
+        name: &str,
+    ) -> Result<Option<BackupSummary>, AdminError> {
+        let workload = &self.workload;
+        let is_due =
+            workload.promises_system_backups && !workload.recovery_in_doubt.borrow().contains(name);
+        let deadline_us = listing_deadline_us(&workload.context.plan);
+        let mut backoff = Backoff::new();
+        loop {
+            let is_late = runtime::now_us() >= deadline_us;
+            let backup = self.new_system_backup(name).await?;
+            if backup.is_some() || !is_due {
+                return Ok(backup);
+            }
+            if is_late {
+                workload.report_violation(
+                    name,
+                    "was deleted with recovery on, but has no SYSTEM backup (SYSTEM-BACKUP-001)",
+                );
+                return Ok(None);
+            }
+            backoff.wait().await;
+        }
+    }
+
+    /// Restores the SYSTEM backup of a deleted table and records its items. `call` is the id of the DeleteTable call in
+    /// the history.
+    async fn read_system_backup(&self, name: &str, call: u64) -> Result<(), AdminError> {
+        let Some(newest) = self.wait_for_system_backup(name).await? else {
             return Ok(());
         };
-        let summaries = output.backup_summaries.into_iter().flatten();
-        let system_backups = summaries.filter(|it| it.backup_type.as_deref() == Some("SYSTEM"));
-        let newest = system_backups.max_by_key(|it| it.backup_creation_date_time);
-        let newest = newest.ok_or_else(|| "ListBackups: no SYSTEM backup".to_owned())?;
         let arn = newest.backup_arn.unwrap_or_default();
         artefact::until_available(self, &arn).await?;
         let backup = AdminResponse {

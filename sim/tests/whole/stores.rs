@@ -7,13 +7,14 @@ use futures::future::LocalBoxFuture;
 use lookback_checker::Contract;
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::Request;
+use lookback_protocol::wire::backup::ListBackupsOutput;
 use lookback_sim::system::{CallResult, Pace};
 use lookback_sim::{
     Action, AdminStep, Lane, Plan, Profile, Report, RunContext, RunOptions, Specimen, Step,
     StepList, Store, System, run_on,
 };
 use lookback_traffic::AdminOperationKind::{
-    self, Backup, RecoveryOn, RestoreToLatest, RestoreToMillisecond,
+    self, Backup, DeleteTable, RecoveryOff, RecoveryOn, RestoreToLatest, RestoreToMillisecond,
 };
 use lookback_traffic::Traffic;
 
@@ -174,4 +175,36 @@ fn failures_with_an_explanation_or_a_later_success_are_no_finding() {
         rejected(ErrorCode::PointInTimeRecoveryUnavailableException)
     });
     assert_good(&run(&recovery_off, &plan(&[RecoveryOn, RestoreToLatest])));
+}
+
+fn no_backups() -> CallResult {
+    Some(Ok(ListBackupsOutput::default().into()))
+}
+
+#[test]
+fn a_missing_system_backup_is_a_finding() {
+    let plan = plan(&[RecoveryOn, DeleteTable]);
+    let missing = always("ListBackups", no_backups);
+    assert_broken(&run(&missing, &plan), "SYSTEM-BACKUP-001");
+    let listed_late = Altered {
+        calls: 0..5,
+        ..missing
+    };
+    for report in [run(&Specimen, &plan), run(&listed_late, &plan)] {
+        assert_good(&report);
+        assert_eq!(report.stats.artefacts, 1);
+    }
+}
+
+#[test]
+fn a_system_backup_that_is_not_certainly_due_may_be_missing() {
+    let missing = always("ListBackups", no_backups);
+    assert_good(&run(
+        &missing,
+        &plan(&[RecoveryOn, RecoveryOff, DeleteTable]),
+    ));
+    let unsupported = always("ListBackups", || {
+        rejected(ErrorCode::UnknownOperationException)
+    });
+    assert_good(&run(&unsupported, &plan(&[RecoveryOn, DeleteTable])));
 }
