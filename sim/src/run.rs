@@ -259,6 +259,7 @@ async fn run_liveness_phase(
     }
     // Lets calls in flight return or time out.
     runtime::sleep_us(10_000_000).await;
-    workload.scan_all_tables().await;
-    workload.admin_stats().open.into_values().collect()
+    let unfinished_scans = workload.scan_all_tables().await;
+    let open = workload.admin_stats().open.into_values();
+    open.chain(unfinished_scans).collect()
 }

@@ -40,6 +40,8 @@ pub struct Workload {
     running_by_table: RefCell<BTreeMap<String, u32>>,
     /// The names of the tables that are being deleted.
     deleting: RefCell<BTreeSet<String>>,
+    /// The tables whose deletion was requested but not confirmed. It may still take effect at any time.
+    deletion_in_doubt: RefCell<BTreeSet<String>>,
     admin_stats: RefCell<AdminStats>,
     /// Which kinds of backup, restore and export have succeeded, and which have failed.
     attempts: RefCell<attempts::Attempts>,
@@ -79,6 +81,7 @@ impl Workload {
             next_restored_number: Cell::new(0),
             running_by_table: RefCell::default(),
             deleting: RefCell::default(),
+            deletion_in_doubt: RefCell::default(),
             admin_stats: RefCell::default(),
             attempts: RefCell::default(),
             executed_steps: list_steps.then(RefCell::default),
@@ -184,6 +187,11 @@ impl Caller {
         let recorder = &self.workload.context.recorder;
         let id = recorder.call(self.number, &request);
         let operation = request.operation().name();
+        // An edited plan can delete a table with a plain call.
+        if let Request::DeleteTable(input) = &request {
+            let mut in_doubt = self.workload.deletion_in_doubt.borrow_mut();
+            in_doubt.insert(input.table_name.clone());
+        }
         let result = self.call_unrecorded(request).await;
         recorder.returned(id, result.as_ref());
         let outcome = match &result {

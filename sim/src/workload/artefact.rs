@@ -245,6 +245,8 @@ impl Caller {
         let deleted: Response = DeleteTableOutput::default().into();
         recorder.returned(call, is_gone.then_some(&Ok(deleted)));
         if !is_gone {
+            let mut in_doubt = self.workload.deletion_in_doubt.borrow_mut();
+            in_doubt.insert(name.to_owned());
             return Err("DeleteTable: the table still exists".to_owned().into());
         }
         if has_recovery {

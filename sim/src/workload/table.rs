@@ -10,6 +10,7 @@ use lookback_protocol::wire::table::{CreateTableOutput, DescribeTableInput};
 use lookback_protocol::wire::{Request, Response};
 use lookback_traffic::artefact::{Admin, AdminResponse};
 
+use super::backoff::Backoff;
 use super::client::next_page_request;
 use super::{Caller, Workload};
 use crate::runtime;
@@ -35,22 +36,57 @@ impl Workload {
     }
 
     /// Scans every table except the TTL table at the end of the run, unless the plan disables these scans.
-    pub async fn scan_all_tables(self: &Rc<Self>) {
+    /// Returns the scans that do not finish.
+    pub async fn scan_all_tables(self: &Rc<Self>) -> Vec<String> {
+        let mut unfinished = Vec::new();
         if !self.scans_tables_at_end() {
-            return;
+            return unfinished;
         }
         let caller = self.caller();
         for name in self.tables() {
-            let mut next_request = Some(scan_request(&name));
-            while let Some(request) = next_request {
-                let (_, result) = caller.call(request.clone()).await;
-                next_request = next_page_request(&request, &result);
+            if !caller.scan_at_end(&name).await {
+                unfinished.push(format!("the final scan of table {name}"));
             }
         }
+        unfinished
+    }
+
+    /// Whether a correct store may lack this table.
+    fn may_be_missing(&self, name: &str) -> bool {
+        self.create_table_request(name).is_none()
+            || self.deleting.borrow().contains(name)
+            || self.deletion_in_doubt.borrow().contains(name)
     }
 }
 
 impl Caller {
+    /// Scans a table with recorded calls, retrying each page. Returns false if a page cannot be read in time.
+    async fn scan_at_end(&self, name: &str) -> bool {
+        let mut next_request = Some(scan_request(name));
+        while let Some(request) = next_request {
+            let deadline_us = runtime::now_us() + self.workload.context.plan.profile.settle_us;
+            let mut backoff = Backoff::new();
+            next_request = loop {
+                let (_, result) = self.call(request.clone()).await;
+                match result
+                    .as_ref()
+                    .map(|it| it.as_ref().map_err(|error| error.code))
+                {
+                    Some(Ok(Response::Scan(_))) => break next_page_request(&request, &result),
+                    Some(Err(ErrorCode::UnknownOperationException)) => return true,
+                    Some(Err(ErrorCode::ResourceNotFoundException))
+                        if self.workload.may_be_missing(name) =>
+                    {
+                        return true;
+                    }
+                    _ if runtime::now_us() >= deadline_us => return false,
+                    _ => backoff.wait().await,
+                }
+            };
+        }
+        true
+    }
+
     /// Creates a table and waits until it is ACTIVE.
     pub(super) async fn create_table(&self, request: Request) {
         let Request::CreateTable(input) = &request else {

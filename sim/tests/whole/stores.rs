@@ -208,3 +208,26 @@ fn a_system_backup_that_is_not_certainly_due_may_be_missing() {
     });
     assert_good(&run(&unsupported, &plan(&[RecoveryOn, DeleteTable])));
 }
+
+#[test]
+fn the_final_scan_is_retried_and_must_succeed() {
+    let plan = plan(&[]);
+    let unanswered = always("Scan", || None);
+    let lost_table = always("Scan", || rejected(ErrorCode::ResourceNotFoundException));
+    for system in [&unanswered, &lost_table] {
+        let unfinished = run(system, &plan).unfinished;
+        assert!(
+            matches!(&unfinished[..], [it] if it.starts_with("the final scan")),
+            "{unfinished:?}"
+        );
+    }
+    let retried = run(
+        &Altered {
+            calls: 0..2,
+            ..unanswered
+        },
+        &plan,
+    );
+    assert_good(&retried);
+    assert_eq!(retried.stats.calls, run(&Specimen, &plan).stats.calls + 2);
+}
