@@ -111,6 +111,7 @@ fn four_merged_shards_equal_an_unsharded_run() {
     assert!(!text(&merged.stdout).contains("is a part missing?"));
     let incomplete = lookback(&["report", "merge", &shard_files[0], &shard_files[2]]);
     assert!(text(&incomplete.stdout).contains("is a part missing?"));
+    assert_eq!(incomplete.status.code(), Some(1));
     // Merging a shard twice is an error.
     let twice = lookback(&["report", "merge", &shard_files[0], &shard_files[0]]);
     assert_eq!(twice.status.code(), Some(2));
@@ -265,4 +266,37 @@ fn usage_errors_are_one_line_long() {
     assert!(usage_error(&["simulate", "--plan", "no/such/file"]).contains("no/such/file"));
     assert!(usage_error(&["simulate", "--trace"]).contains("--seed"));
     assert!(usage_error(&["report", "merge", "Cargo.toml"]).contains("Cargo.toml"));
+}
+
+/// Merges one file of passing results for each list of seeds.
+fn merge_seeds(folder: &TempDir, files: &[&[u64]]) -> Output {
+    let mut paths = Vec::new();
+    for (number, seeds) in files.iter().enumerate() {
+        let profile = "quick".to_owned();
+        let mut results = lookback_sim::Campaign::new(lookback_sim::campaign::Kind {
+            profile,
+            mutant: None,
+        });
+        for seed in *seeds {
+            results.seeds.entry(*seed).or_default().artefacts = 1;
+        }
+        let path = folder.file(&format!("{number}.json"));
+        std::fs::write(&path, results.to_json()).unwrap();
+        paths.push(path);
+    }
+    let mut arguments = vec!["report", "merge"];
+    arguments.extend(paths.iter().map(String::as_str));
+    lookback(&arguments)
+}
+
+#[test]
+fn a_missing_shard_fails_the_merge_but_separate_ranges_pass() {
+    let folder = TempDir::new("gaps");
+    let status = |files: &[&[u64]]| merge_seeds(&folder, files).status.code();
+    assert_eq!(status(&[&[1, 4], &[2, 5]]), Some(1));
+    assert_eq!(status(&[&[1, 3, 5]]), Some(1));
+    assert_eq!(status(&[&[1, 2, 3], &[101, 102], &[200]]), Some(0));
+    assert_eq!(status(&[&[1, 3], &[2, 4], &[101, 103], &[102]]), Some(0));
+    // An earlier merge of separate ranges.
+    assert_eq!(status(&[&[1, 2, 101, 102]]), Some(0));
 }

@@ -154,7 +154,8 @@ Examples:
   lookback report merge part-0.json part-1.json part-2.json part-3.json
   lookback report merge part-*.json --json whole.json
 
-Exit status: as that of the campaign: 0 nothing was found, 1 something was found, 2 the files cannot be joined.";
+Exit status: as that of the campaign: 0 nothing was found, 1 something was found or a shard is missing,
+2 the files cannot be joined.";
 
 /// The options of `lookback report merge`.
 #[derive(Clone, Debug, Args)]
