@@ -105,7 +105,9 @@ fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     }
     let config = campaign_config(args)?;
     if args.meta {
-        let seeds = args.seed.map_or_else(|| seeds(args), |seed| vec![seed]);
+        let seeds = args
+            .seed
+            .map_or_else(|| seeds(args), |seed| Ok(vec![seed]))?;
         return determinism::run(args, &seeds, determinism::Replay::Seeds(&config));
     }
     if let Some(seed) = args.seed {
@@ -169,8 +171,8 @@ fn plan(config: &Kind, seed: u64) -> Result<AnyPlan, CommandError> {
     plan.ok_or_else(|| CommandError(format!("there is no profile {}", config.profile)))
 }
 
-/// The seeds that the options select.
-fn seeds(args: &SimulateArgs) -> Vec<u64> {
+/// The seeds that the options select; an error if there are none.
+fn seeds(args: &SimulateArgs) -> Result<Vec<u64>, CommandError> {
     let default = if args.mutant.is_some() {
         PLANTED_BUG_SEED_COUNT
     } else {
@@ -178,9 +180,15 @@ fn seeds(args: &SimulateArgs) -> Vec<u64> {
     };
     let indexes = 0..args.seeds.unwrap_or(default);
     let in_shard = indexes.filter(|index| args.shard.is_none_or(|shard| shard.contains(*index)));
-    in_shard
+    let seeds: Vec<u64> = in_shard
         .map(|index| args.from.saturating_add(index))
-        .collect()
+        .collect();
+    if seeds.is_empty() {
+        return Err(CommandError(
+            "this shard has no seed: give at least as many --seeds as there are shards".to_owned(),
+        ));
+    }
+    Ok(seeds)
 }
 
 /// How many seeds run at once.

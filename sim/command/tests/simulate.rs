@@ -300,3 +300,17 @@ fn a_missing_shard_fails_the_merge_but_separate_ranges_pass() {
     // An earlier merge of separate ranges.
     assert_eq!(status(&[&[1, 2, 101, 102]]), Some(0));
 }
+
+#[test]
+fn no_seed_at_all_is_an_error() {
+    let folder = TempDir::new("empty");
+    for output in [
+        lookback(&["simulate", "--seeds", "3", "--shard", "3/4"]),
+        lookback(&["simulate", "--seeds", "3", "--shard", "3/4", "--meta"]),
+        merge_seeds(&folder, &[&[], &[]]),
+    ] {
+        assert_eq!(output.status.code(), Some(2));
+        assert!(text(&output.stderr).contains("no seed: give"));
+    }
+    assert_eq!(merge_seeds(&folder, &[&[], &[1]]).status.code(), Some(0));
+}

@@ -18,7 +18,7 @@ const PLATEAU_SEEDS_MIN: usize = 100;
 
 /// Runs the campaign and returns the exit status.
 pub fn run(args: &SimulateArgs, config: Kind) -> Result<u8, CommandError> {
-    let seeds = seeds(args);
+    let seeds = seeds(args)?;
     let interrupt = Interrupt::listen()?;
     let started = Instant::now();
     let mut campaign = Campaign::new(config.clone());

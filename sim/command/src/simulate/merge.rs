@@ -29,6 +29,12 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
             "there is nothing to join: give files".to_owned(),
         ));
     };
+    if merged.seeds.is_empty() {
+        return Err(CommandError(
+            "the files hold no seed: give the results of a campaign that ran at least one"
+                .to_owned(),
+        ));
+    }
     print(&summary::failure_lines(&merged));
     print(&summary::text(&merged, None));
     let without_result = count_missing_seeds(&merged);
