@@ -143,8 +143,9 @@ pub fn run(plan: &Plan) -> Result<Report, String> {
 /// # Errors
 /// The simulation panicked: its message.
 pub fn run_on(system: &dyn System, plan: &Plan, options: RunOptions) -> Result<Report, String> {
+    let contract = system.contract(&plan.profile);
     run_and_judge(system, plan, options, |context, store| async move {
-        let workload = Workload::new(&context, &store, options.list_steps);
+        let workload = Workload::new(&context, &store, &contract, options.list_steps);
         let mut unfinished = Vec::new();
         if runtime::within_us(CREATE_TABLES_TIMEOUT_US, workload.create_tables())
             .await
@@ -154,6 +155,7 @@ pub fn run_on(system: &dyn System, plan: &Plan, options: RunOptions) -> Result<R
         }
         run_safety_phase(&context, &store, &workload).await;
         unfinished.extend(run_liveness_phase(&context, &store, &workload).await);
+        workload.report_methods_that_always_failed();
         WorkloadResult {
             unfinished,
             admin_stats: workload.admin_stats(),
@@ -257,6 +259,7 @@ async fn run_liveness_phase(
     }
     // Lets calls in flight return or time out.
     runtime::sleep_us(10_000_000).await;
-    workload.scan_all_tables().await;
-    workload.admin_stats().open.into_values().collect()
+    let unfinished_scans = workload.scan_all_tables().await;
+    let open = workload.admin_stats().open.into_values();
+    open.chain(unfinished_scans).collect()
 }

@@ -2,6 +2,7 @@
 
 mod admin;
 mod artefact;
+mod attempts;
 mod backoff;
 mod client;
 mod expiry;
@@ -13,6 +14,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use lookback_checker::Contract;
 use lookback_protocol::wire::Request;
 use lookback_traffic::Traffic;
 
@@ -38,11 +40,21 @@ pub struct Workload {
     running_by_table: RefCell<BTreeMap<String, u32>>,
     /// The names of the tables that are being deleted.
     deleting: RefCell<BTreeSet<String>>,
+    /// The tables whose deletion was requested but not confirmed. It may still take effect at any time.
+    deletion_in_doubt: RefCell<BTreeSet<String>>,
     admin_stats: RefCell<AdminStats>,
+    /// Which kinds of backup, restore and export have succeeded, and which have failed.
+    attempts: RefCell<attempts::Attempts>,
     /// The executed steps, if they are to be listed.
     executed_steps: Option<RefCell<Vec<Step>>>,
     /// When point-in-time recovery was last disabled, by table: the recovery window must not start earlier.
     recovery_disabled_us: RefCell<BTreeMap<String, i64>>,
+    /// The tables for which a call to disable recovery failed. It may still take effect at any time.
+    recovery_in_doubt: RefCell<BTreeSet<String>>,
+    /// Whether the store's contract covers SYSTEM backups.
+    promises_system_backups: bool,
+    /// The ARNs of the SYSTEM backups of earlier deletions.
+    known_system_backups: RefCell<BTreeSet<Option<String>>>,
 }
 
 /// A client of the store: one call at a time.
@@ -53,7 +65,12 @@ pub struct Caller {
 
 impl Workload {
     /// The load of a plan.
-    pub fn new(context: &RunContext, store: &Rc<dyn Store>, list_steps: bool) -> Rc<Self> {
+    pub fn new(
+        context: &RunContext,
+        store: &Rc<dyn Store>,
+        contract: &Contract,
+        list_steps: bool,
+    ) -> Rc<Self> {
         let plan = &context.plan;
         Rc::new(Self {
             context: context.clone(),
@@ -64,9 +81,14 @@ impl Workload {
             next_restored_number: Cell::new(0),
             running_by_table: RefCell::default(),
             deleting: RefCell::default(),
+            deletion_in_doubt: RefCell::default(),
             admin_stats: RefCell::default(),
+            attempts: RefCell::default(),
             executed_steps: list_steps.then(RefCell::default),
             recovery_disabled_us: RefCell::default(),
+            recovery_in_doubt: RefCell::default(),
+            promises_system_backups: contract.promise("system-backup").is_some(),
+            known_system_backups: RefCell::default(),
         })
     }
 
@@ -165,6 +187,11 @@ impl Caller {
         let recorder = &self.workload.context.recorder;
         let id = recorder.call(self.number, &request);
         let operation = request.operation().name();
+        // An edited plan can delete a table with a plain call.
+        if let Request::DeleteTable(input) = &request {
+            let mut in_doubt = self.workload.deletion_in_doubt.borrow_mut();
+            in_doubt.insert(input.table_name.clone());
+        }
         let result = self.call_unrecorded(request).await;
         recorder.returned(id, result.as_ref());
         let outcome = match &result {
