@@ -32,6 +32,14 @@ impl Update<'_> {
                 .map_err(|error| error.into_service_error(self.notation))?;
             writes.push((&action.path, write));
         }
+        let mut item = item;
+        // Removing something absent only validates its path. That comes first, or it could hit an element that a put appends.
+        let is_absent = |path: &Path<'_>| path.resolve(&item).is_none();
+        let absent_removals: Vec<_> = writes
+            .extract_if(.., |(path, write)| {
+                matches!(write, Write::Remove) && is_absent(path)
+            })
+            .collect();
         // Apply puts in ascending order, so that values past the end of a list are appended in order. Then apply
         // removals in descending order, so that the remaining indexes stay valid.
         writes.sort_by(|(left, left_write), (right, right_write)| {
@@ -42,8 +50,7 @@ impl Update<'_> {
                 (Write::Remove, Write::Remove) => right.cmp(left),
             }
         });
-        let mut item = item;
-        for (path, write) in writes {
+        for (path, write) in absent_removals.into_iter().chain(writes) {
             apply_write(&mut item, path, write)?;
         }
         Ok(Applied { item })

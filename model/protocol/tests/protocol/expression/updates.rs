@@ -140,6 +140,11 @@ fn remove_uses_list_indexes_from_before_the_update() {
         value_after_update("REMOVE letters[0] SET letters[1] = :ten", "letters"),
         Some(list(&[n("10"), n("3")]))
     );
+    // DynamoDB Local keeps the appended element too.
+    assert_eq!(
+        value_after_update("SET letters[9] = :ten REMOVE letters[3]", "letters"),
+        Some(list(&[s("a"), s("b"), n("3"), n("10")]))
+    );
     assert_eq!(
         value_after_update("REMOVE num, nowhere, letters[99]", "num"),
         None
