@@ -6,11 +6,12 @@
 //! An [`Artefact`] is the history's entry for one backup, restore or export. Its `anchor_us` is the point in time that
 //! its data represents.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod incremental;
+
 use std::sync::Arc;
 
 use lookback_checker::history::Artefact;
-use lookback_protocol::export::{Change, ExportRecord, apply_changes};
+use lookback_protocol::export::{Change, ExportRecord};
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::backup::{CreateBackupInput, DeleteBackupInput, DescribeBackupInput};
 use lookback_protocol::wire::export::{
@@ -21,6 +22,8 @@ use lookback_protocol::wire::restore::{
 };
 use lookback_protocol::wire::{Request, Timestamp, write_item};
 use serde_json::value::RawValue;
+
+pub use incremental::{apply_incremental_export, has_duplicate_key, items_implied_by_old_images};
 
 #[allow(deprecated)]
 pub use crate::compat::{Told, changed, look_back};
@@ -313,100 +316,4 @@ pub fn raw(items: &[Arc<Item>]) -> Vec<Box<RawValue>> {
         RawValue::from_string(String::from_utf8(text).ok()?).ok()
     };
     items.iter().filter_map(text).collect()
-}
-
-/// Applies an incremental export to a full one. Unchanged items come first, in their original order.
-pub fn apply_incremental_export(before: Vec<Arc<Item>>, changes: Vec<Change>) -> Vec<Arc<Item>> {
-    let Some(first_keys) = changes.first().map(|change| change.keys.clone()) else {
-        return before;
-    };
-    let key = |item: &Item| key_text(item, &first_keys);
-    let old = before.into_iter().map(|item| (key(&item), item));
-    let new = changes
-        .into_iter()
-        .map(|change| (key(&change.keys), change.new_image));
-    apply_changes(old, new)
-        .into_iter()
-        .map(|(_, item)| item)
-        .collect()
-}
-
-/// The table at the start of an incremental export according to its old images, if they disagree with `before`, the items of
-/// a full export of that time. If a key occurs twice, its first change counts.
-pub fn items_implied_by_old_images(
-    before: &[Arc<Item>],
-    changes: &[Change],
-) -> Option<Vec<Arc<Item>>> {
-    let first_keys = &changes.first()?.keys;
-    let items_by_key: BTreeMap<Vec<u8>, &Arc<Item>> = before
-        .iter()
-        .map(|item| (key_text(item, first_keys), item))
-        .collect();
-    let agrees = |change: &Change| {
-        let exported = items_by_key.get(&key_text(&change.keys, first_keys));
-        change.old_image.as_ref() == exported.copied()
-    };
-    if changes.iter().all(agrees) {
-        return None;
-    }
-    let undone = changes.iter().rev().map(|change| Change {
-        new_image: change.old_image.clone(),
-        ..change.clone()
-    });
-    Some(apply_incremental_export(before.to_vec(), undone.collect()))
-}
-
-/// Whether an incremental export has two records of one key, which EXPORT-INCR-011 forbids.
-pub fn has_duplicate_key(changes: &[Change]) -> bool {
-    let mut keys = BTreeSet::new();
-    let mut texts = changes.iter().map(|it| key_text(&it.keys, &it.keys));
-    !texts.all(|text| keys.insert(text))
-}
-
-/// The primary key of `item` as JSON. `example_key` supplies the names of the key attributes.
-fn key_text(item: &Item, example_key: &Item) -> Vec<u8> {
-    let attributes = example_key
-        .iter()
-        .filter_map(|(name, _)| Some((name.clone(), item.get(name)?.clone())));
-    let mut text = Vec::new();
-    write_item(&attributes.collect(), &mut text);
-    text
-}
-
-#[cfg(test)]
-mod tests {
-    use lookback_protocol::wire::AnswerItem;
-
-    use super::*;
-
-    fn item(text: &str) -> Arc<Item> {
-        serde_json::from_str::<AnswerItem>(text).unwrap().0
-    }
-
-    #[test]
-    fn changes_replace_add_and_delete_items() {
-        let change = |keys: &str, new: Option<&str>| Change {
-            write_timestamp_us: 7,
-            keys: Arc::unwrap_or_clone(item(keys)),
-            old_image: None,
-            new_image: new.map(item),
-        };
-        let before = [
-            r#"{"pk":{"S":"a"},"v":{"N":"1"}}"#,
-            r#"{"pk":{"S":"b"},"v":{"N":"1"}}"#,
-            r#"{"pk":{"S":"d"},"v":{"N":"1"}}"#,
-        ];
-        let after = [
-            r#"{"pk":{"S":"d"},"v":{"N":"1"}}"#,
-            r#"{"pk":{"S":"b"},"v":{"N":"2"}}"#,
-            r#"{"pk":{"S":"c"},"v":{"N":"3"}}"#,
-        ];
-        let changes = vec![
-            change(r#"{"pk":{"S":"a"}}"#, None),
-            change(r#"{"pk":{"S":"b"}}"#, Some(after[1])),
-            change(r#"{"pk":{"S":"c"}}"#, Some(after[2])),
-        ];
-        let found = apply_incremental_export(before.map(item).to_vec(), changes);
-        assert_eq!(found, after.map(item));
-    }
 }

@@ -24,7 +24,6 @@ use super::Caller;
 use super::admin::AdminError;
 use super::attempts::Method;
 use super::backoff::Backoff;
-use super::export::{has_duplicate_key, with_old_images};
 use crate::plan::{AdminStep, Plan};
 use crate::runtime;
 use crate::system::CallResult;
@@ -147,12 +146,11 @@ impl Admin for Caller {
         before: &[Arc<Item>],
         changes: &[Change],
     ) -> Option<Vec<Arc<Item>>> {
-        if has_duplicate_key(changes) {
+        if artefact::has_duplicate_key(changes) {
             let violation_message = "an incremental export contains a key twice (EXPORT-INCR-011)";
             self.workload.report_violation(table, violation_message);
         }
-        let implied_items = with_old_images(before, changes);
-        (implied_items != before).then_some(implied_items)
+        artefact::items_implied_by_old_images(before, changes)
     }
 }
 

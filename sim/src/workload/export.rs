@@ -1,11 +1,9 @@
 //! Requests exports and reads their files.
 
 use std::rc::Rc;
-use std::sync::Arc;
 
-use lookback_protocol::export::{Change, ExportRecord};
+use lookback_protocol::export::ExportRecord;
 use lookback_protocol::time::MILLISECOND_US;
-use lookback_protocol::value::Item;
 use lookback_protocol::wire::export::ExportTableToPointInTimeInput;
 use lookback_traffic::artefact;
 
@@ -74,94 +72,5 @@ impl Caller {
             }
         }
         Some(records)
-    }
-}
-
-/// The items as the changes' old images describe them: each changed item is replaced by its old image, or removed if
-/// the change has none. The order of the items is kept.
-pub(super) fn with_old_images(items: &[Arc<Item>], changes: &[Change]) -> Vec<Arc<Item>> {
-    let mut items = items.to_vec();
-    // If a key occurs twice, the old image of its first change wins.
-    for change in changes.iter().rev() {
-        let index = items.iter().position(|item| has_key(item, &change.keys));
-        match (index, &change.old_image) {
-            (Some(index), Some(old)) => {
-                if let Some(item) = items.get_mut(index) {
-                    item.clone_from(old);
-                }
-            }
-            (Some(index), None) => {
-                items.remove(index);
-            }
-            (None, Some(old)) => items.push(old.clone()),
-            (None, None) => {}
-        }
-    }
-    items
-}
-
-pub(super) fn has_duplicate_key(changes: &[Change]) -> bool {
-    let mut rest = changes;
-    while let [first, others @ ..] = rest {
-        if others.iter().any(|it| it.keys == first.keys) {
-            return true;
-        }
-        rest = others;
-    }
-    false
-}
-
-fn has_key(item: &Item, keys: &Item) -> bool {
-    let mut keys = keys.iter();
-    keys.all(|(name, value)| item.get(name) == Some(value))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn changes(text: &str) -> Vec<Change> {
-        let lines = text.lines().map(|line| {
-            let line: archive::Change = serde_json::from_str(line).unwrap();
-            match line.record() {
-                Some(ExportRecord::Change(change)) => change,
-                other => panic!("{other:?}"),
-            }
-        });
-        lines.collect()
-    }
-
-    #[test]
-    fn old_images_must_match_the_earlier_items() {
-        let item: archive::Change =
-            serde_json::from_str(r#"{"Item":{"pk":{"S":"a"},"v":{"N":"1"}}}"#).unwrap();
-        let before = [item.item.unwrap().0];
-        let matches = |text: &str| with_old_images(&before, &changes(text)) == before;
-        assert!(matches(
-            r#"{"Keys":{"pk":{"S":"a"}},"OldImage":{"pk":{"S":"a"},"v":{"N":"1"}}}"#
-        ));
-        assert!(matches(
-            r#"{"Keys":{"pk":{"S":"b"}},"NewImage":{"pk":{"S":"b"}}}"#
-        ));
-        assert!(!matches(
-            r#"{"Keys":{"pk":{"S":"a"}},"OldImage":{"pk":{"S":"a"},"v":{"N":"2"}}}"#
-        ));
-        assert!(!matches(
-            r#"{"Keys":{"pk":{"S":"a"}},"NewImage":{"pk":{"S":"a"}}}"#
-        ));
-        assert!(!matches(
-            r#"{"Keys":{"pk":{"S":"b"}},"OldImage":{"pk":{"S":"b"}}}"#
-        ));
-    }
-
-    #[test]
-    fn duplicate_keys_are_detected() {
-        let twice = r#"{"Keys":{"pk":{"S":"a"}}}
-{"Keys":{"pk":{"S":"b"}}}
-{"Keys":{"pk":{"S":"a"}}}"#;
-        assert!(has_duplicate_key(&changes(twice)));
-        assert!(!has_duplicate_key(&changes(
-            twice.rsplit_once('\n').unwrap().0
-        )));
     }
 }
