@@ -248,8 +248,15 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
     fn open(&self, file: usize) -> Result<Option<Object>, CommandError> {
         match self.file_at(file) {
             Some((_, _, export, data_file)) if data_file.listed.is_some() => {
-                export.objects.open(&data_file.path)
+                let object = export.objects.open(&data_file.path)?;
+                object.map(Some).ok_or_else(|| {
+                    CommandError(format!(
+                        "{} was listed, but is gone now; try again",
+                        data_file.shown
+                    ))
+                })
             }
+            // A file that was not listed has a finding already.
             _ => Ok(None),
         }
     }

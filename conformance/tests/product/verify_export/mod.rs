@@ -9,3 +9,4 @@ mod exports;
 mod s3;
 mod sound;
 mod tables;
+mod unread;
