@@ -95,7 +95,7 @@ impl Verified {
     /// Classifies the differences between a full export and a table, which [`Extras::keeps_differences`] has kept. This blocks.
     ///
     /// # Errors
-    /// An incremental export cannot be read, is damaged, or is of another period.
+    /// An incremental export cannot be read or verified, is damaged, or is of another period.
     pub fn classify_differences(
         self,
         mut window: RestoreWindow,
@@ -145,12 +145,16 @@ impl Verified {
             .for_comparison(FIRST_INCREMENTAL, extras);
         scan.stores_write_times = true;
         pool::run(&scan, scan.files(), options.threads.get())?;
+        let remarks = findings.take_remarks();
         if let Some(finding) = findings.finish().1.first() {
             return Err(CommandError(format!(
                 "{} is damaged ({})",
                 finding.object,
                 finding.check.name()
             )));
+        }
+        if remarks.is_incomplete {
+            return Err(CommandError(Vec::from_iter(remarks.notes).join("; ")));
         }
         let exports_in_window = (FIRST_INCREMENTAL..)
             .zip(&window.samples)

@@ -1,19 +1,29 @@
 //! Data that could not be read or verified never counts as intact.
 
 use std::fs;
+use std::num::NonZero;
+use std::sync::Arc;
 
+use flate2::read::GzDecoder;
 use indicatif::ProgressBar;
+use lookback_conformance::target::model::Model;
+use lookback_conformance::verify_export::band::RestoreWindow;
 use lookback_conformance::verify_export::finding::Findings;
 use lookback_conformance::verify_export::objects::Objects;
 use lookback_conformance::verify_export::place::{ExportLocation, S3};
 use lookback_conformance::verify_export::scan::Scan;
 use lookback_conformance::verify_export::spill::{PLAIN_BYTES, Spill};
-use lookback_conformance::verify_export::{manifests, pool};
+use lookback_conformance::verify_export::table::TableScan;
+use lookback_conformance::verify_export::{Extras, manifests, pool, verify_with};
 use lookback_formats::Format;
+use lookback_reference::Settings;
 use tempfile::tempdir;
 use tokio::runtime::Runtime;
 
-use super::exports::{full_export, objects, table};
+use super::exports::{
+    FIRST_EXPORT_S, HOUR_S, full_export, incremental_export, objects, options, table,
+};
+use crate::orders::Orders;
 
 #[test]
 fn a_data_file_that_vanishes_after_the_listing_is_an_error() {
@@ -34,4 +44,57 @@ fn a_data_file_that_vanishes_after_the_listing_is_an_error() {
     let scan = Scan::new(&exports, None, &spill, &findings, &bar);
     let error = pool::run(&scan, scan.files(), 1).unwrap_err();
     assert!(error.0.contains("was listed, but is gone"), "{error}");
+}
+
+#[test]
+fn differences_are_not_classified_by_an_export_whose_checksums_cannot_be_verified() {
+    let (bucket, changes) = (tempdir().unwrap(), tempdir().unwrap());
+    let runtime = Runtime::new().unwrap();
+    let live = runtime.block_on(async {
+        let orders = Orders::create_on(Model::new(Settings::default())).await;
+        TableScan::open(Arc::new(orders.target), "orders", NonZero::<u32>::MIN)
+            .await
+            .unwrap()
+    });
+    let mut options = options(&full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        0,
+        &table(2),
+    ));
+    options.against = Some(live.location());
+    let extras = Extras {
+        tables: vec![live],
+        keeps_differences: true,
+        ..Extras::default()
+    };
+    let incremental = incremental_export(
+        changes.path(),
+        2,
+        "NEW_AND_OLD_IMAGES",
+        (0, 1),
+        (&table(2), &table(9)),
+    );
+    let classify = || {
+        let end_us = (FIRST_EXPORT_S + HOUR_S) * 1_000_000;
+        let window = RestoreWindow {
+            instants_us: end_us..=end_us,
+            base_us: FIRST_EXPORT_S * 1_000_000,
+            samples: vec![(end_us, incremental.display().to_string())],
+        };
+        verify_with(&options, &extras, runtime.handle(), &ProgressBar::hidden())
+            .unwrap()
+            .classify_differences(window, &options, &extras, runtime.handle())
+    };
+    classify().unwrap();
+
+    for path in objects(changes.path()) {
+        if path.extension().is_some_and(|extension| extension == "gz") {
+            let text = std::io::read_to_string(GzDecoder::new(fs::File::open(&path).unwrap()));
+            fs::write(&path, text.unwrap()).unwrap();
+        }
+    }
+    let error = classify().unwrap_err();
+    assert!(error.0.contains("not verified"), "{error}");
 }
