@@ -211,8 +211,18 @@ impl<const N: usize> ShardResults<'_, N> {
     /// `compared.json`.
     fn reject_mixed_runs(&self, stored_us: &[i64]) -> Result<(), CommandError> {
         let path = self.folder.join("compared.json");
-        let earlier = lookback_command::read(&path).unwrap_or_default();
-        let earlier_us: Vec<i64> = serde_json::from_str(&earlier).unwrap_or_default();
+        let earlier =
+            lookback_command::read(&path).and_then(|text| Ok(serde_json::from_str(&text)?));
+        let earlier_us: Vec<i64> = match earlier {
+            Ok(earlier_us) => earlier_us,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            Err(error) => {
+                return Err(CommandError(format!(
+                    "{} cannot be read: {error}; delete it and run all jobs again",
+                    path.display()
+                )));
+            }
+        };
         if earlier_us == stored_us {
             return Ok(());
         }

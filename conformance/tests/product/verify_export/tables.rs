@@ -120,6 +120,19 @@ async fn a_table_is_compared_and_repaired() {
             2,
             "belongs to an earlier comparison",
         );
+        // A damaged record of that comparison must not disable the check.
+        let record_file = folder.path().join("compared.json");
+        let record = std::fs::read(&record_file).unwrap();
+        for damaged in [&b"[1,"[..], b"\xff"] {
+            std::fs::write(&record_file, damaged).unwrap();
+            verify(
+                known_good,
+                &table_with_parts,
+                2,
+                "compared.json cannot be read",
+            );
+        }
+        std::fs::write(&record_file, record).unwrap();
         for shard in 1..3 {
             verify(
                 known_good,
