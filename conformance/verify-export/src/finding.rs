@@ -128,6 +128,15 @@ impl Findings {
         self.inner().remarks.is_incomplete = true;
     }
 
+    /// Changes the export indexes of the findings so far. `new_indexes` maps an old index to the new one.
+    pub(crate) fn renumber_exports(&self, new_indexes: &BTreeMap<usize, usize>) {
+        let mut inner = self.inner();
+        for mut finding in std::mem::take(&mut inner.kept) {
+            finding.export = *new_indexes.get(&finding.export).unwrap_or(&finding.export);
+            inner.kept.insert(finding);
+        }
+    }
+
     pub(crate) fn take_remarks(&self) -> Remarks {
         std::mem::take(&mut self.inner().remarks)
     }

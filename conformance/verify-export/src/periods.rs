@@ -32,6 +32,11 @@ pub fn sort_and_choose_comparison(
         .get_mut(1..end)
         .unwrap_or_default()
         .sort_by_key(|export| export.kind.ends());
+    // The report lists the exports in the new order.
+    let new_indexes = (usize::from(sides.first_export_index())..)
+        .zip(&mut sides.exports)
+        .map(|(index, export)| (std::mem::replace(&mut export.number, index), index));
+    findings.renumber_exports(&new_indexes.collect());
     if ends_with_export && sides.first_table.is_none() {
         let relation = Relation::of(&sides.exports).map_err(CommandError)?;
         return Ok((Some(relation), check_periods(sides, relation)?));

@@ -123,3 +123,25 @@ fn shards_partition_the_repair_requests_and_a_damaged_export_yields_none() {
     fs::remove_file(&objects(&first.join("data"))[0]).unwrap();
     assert_eq!(repair("0/1"), None);
 }
+
+#[test]
+fn findings_have_the_index_of_their_export_after_sorting() {
+    let bucket = tempdir().unwrap();
+    full_export(bucket.path(), 0, Format::DynamoDbJson, 0, &table_on_day(0));
+    export_day_changes(bucket.path(), 1, &table_on_day(0));
+    // This export is loaded before that of day 1. It follows a gap, and has a wrong manifest checksum.
+    let last = export_day_changes(bucket.path(), 3, &table_on_day(2));
+    fs::copy(
+        last.join("manifest-files.md5"),
+        last.join("manifest-summary.md5"),
+    )
+    .unwrap();
+    let report = run_verify(&options(bucket.path())).unwrap();
+    let indexes: Vec<_> = report.findings.iter().map(|it| it.export).collect();
+    assert_eq!(indexes, [2, 2], "{}", report.json());
+    assert!(
+        report.findings[0]
+            .object
+            .starts_with(&report.exports[2].place)
+    );
+}
