@@ -61,3 +61,18 @@ fn a_report_can_go_to_a_pipe() {
         .collect();
     assert!(lookback(&args).out.contains("<testsuites"));
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn history_show_fails_on_a_full_disk_but_not_on_a_closed_pipe() {
+    let show = |out: std::process::Stdio| {
+        let args = ["history", "show", "tests/compatibility/history.jsonl"];
+        run_to_end(crate::program::program().args(args).stdout(out))
+    };
+    let output = show(fs::File::create("/dev/full").unwrap().into());
+    assert_eq!(output.status, Some(2));
+    assert!(output.err.contains("cannot write"), "{}", output.err);
+    let (reader, writer) = std::io::pipe().unwrap();
+    drop(reader);
+    assert_eq!(show(writer.into()).status, Some(0));
+}

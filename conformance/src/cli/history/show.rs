@@ -16,16 +16,21 @@ const COLUMN_CHARS: usize = 72;
 /// Prints the history.
 ///
 /// # Errors
-/// The history cannot be read.
+/// The history cannot be read, or the output cannot be written.
 pub fn run(args: &ShowHistoryArgs) -> Result<(), CommandError> {
     let history = file::read(&args.file)?;
     let mut out = io::BufWriter::new(io::stdout().lock());
-    // A closed pipe is not an error.
-    let _ = lines(args, &history, |line| {
+    let written = lines(args, &history, |line| {
         writeln!(out, "{}", lookback_command::sanitised(line))
     })
     .and_then(|()| out.flush());
-    Ok(())
+    match written {
+        // A closed pipe is not an error.
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(CommandError(format!(
+            "cannot write to standard output: {error}"
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// Emits each line, starting with the column headings.
