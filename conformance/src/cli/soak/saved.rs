@@ -1,6 +1,7 @@
 //! The files of `--regressions`: runs that found a violation and are repeated first.
 
 use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 
 use lookback_checker::Violation;
@@ -43,18 +44,12 @@ pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, CommandError> {
     let to_error =
         |path: &Path, why: String| CommandError(format!("--regressions {}: {why}", path.display()));
     let entries = match fs::read_dir(folder) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(to_error(folder, error.to_string())),
         Ok(entries) => entries,
     };
-    let mut paths: Vec<PathBuf> = entries
-        .filter_map(|entry| Some(entry.ok()?.path()))
-        .filter(|path| {
-            path.extension()
-                .is_some_and(|extension| extension == "json")
-        })
-        .collect();
-    paths.sort();
+    let paths = json_files(entries.map(|entry| Ok(entry?.path())))
+        .map_err(|error| to_error(folder, error.to_string()))?;
     let mut saved = Vec::new();
     for path in paths {
         let text =
@@ -65,6 +60,17 @@ pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, CommandError> {
         saved.push((path, run));
     }
     Ok(saved)
+}
+
+/// The JSON files among a folder's entries, sorted. Fails if any entry is unreadable, since it may be a saved run.
+fn json_files(entries: impl Iterator<Item = io::Result<PathBuf>>) -> io::Result<Vec<PathBuf>> {
+    let mut paths = entries.collect::<io::Result<Vec<_>>>()?;
+    paths.retain(|path| {
+        path.extension()
+            .is_some_and(|extension| extension == "json")
+    });
+    paths.sort();
+    Ok(paths)
 }
 
 /// Saves a run as `SEED-RULE.json` and returns the path.
@@ -114,5 +120,11 @@ mod tests {
             "{error}"
         );
         fs::remove_dir_all(&folder).unwrap();
+    }
+
+    #[test]
+    fn an_unreadable_folder_entry_is_an_error() {
+        let entries = [Ok(PathBuf::from("7.json")), Err(io::Error::other("lost"))];
+        assert!(json_files(entries.into_iter()).is_err());
     }
 }
