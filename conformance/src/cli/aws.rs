@@ -29,6 +29,8 @@ const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1_800);
 pub struct Completion {
     interrupted: bool,
     has_leftovers: bool,
+    /// Whether a listing failed, so that the clean-up may have missed resources.
+    has_unseen: bool,
     /// Whether the credentials expired during the run.
     has_expired: bool,
 }
@@ -39,8 +41,24 @@ impl Completion {
         Self {
             interrupted,
             has_leftovers: false,
+            has_unseen: false,
             has_expired: false,
         }
+    }
+
+    /// Prints the problems of a clean-up, and records its outcome. `report` is `None` if it was interrupted.
+    fn after_cleanup(report: Option<Result<CleanupReport, String>>) -> Self {
+        Self {
+            interrupted: report.is_none(),
+            has_unseen: matches!(&report, Some(Ok(report)) if !report.unseen.is_empty()),
+            has_leftovers: !print_cleanup_problems(report),
+            has_expired: false,
+        }
+    }
+
+    /// Whether the clean-up searched everywhere and deleted all that it found.
+    fn is_known_clean(self) -> bool {
+        !self.has_leftovers && !self.has_unseen
     }
 
     /// Whether every case was run to its end.
@@ -200,14 +218,16 @@ async fn clean_up(
         biased;
         why = target.until_expired() => {
             print_diagnostic(&format!("the credentials have expired and cannot be renewed ({why}); sign in again (docs/aws.md)"));
-            Completion { interrupted: false, has_leftovers: true, has_expired: true }
+            Completion { interrupted: false, has_leftovers: true, has_unseen: false, has_expired: true }
         }
         report = guard::clean_up(target, options, CLEANUP_TIMEOUT, signals, |line| tracing::info!("{line}")) => {
-            Completion { interrupted: report.is_none(), has_leftovers: !print_cleanup_problems(report), has_expired: false }
+            Completion::after_cleanup(report)
         }
     };
     if completion.has_leftovers {
         eprintln!("to delete what is left: {sweep}");
+    } else if completion.has_unseen {
+        eprintln!("to search again: {sweep}");
     }
     completion
 }
@@ -236,7 +256,7 @@ pub async fn run_cases(
     }
     let mut completion = clean_up(target, options, sweep, signals).await;
     completion.interrupted |= interrupted;
-    if !completion.has_leftovers {
+    if completion.is_known_clean() {
         // The final clean-up has deleted what individual cases could not.
         runs.iter_mut().for_each(|run| run.leftovers.clear());
     }
@@ -301,11 +321,22 @@ mod tests {
         let completion = |interrupted, has_leftovers| Completion {
             interrupted,
             has_leftovers,
+            has_unseen: false,
             has_expired: false,
         };
         assert_eq!(Completion::without_leftovers(false).status(0), 0);
         assert_eq!(completion(false, true).status(0), 1);
         assert_eq!(completion(false, true).status(3), 3);
         assert_eq!(completion(true, false).status(0), 130);
+    }
+
+    #[test]
+    fn a_failed_listing_neither_fails_the_run_nor_counts_as_clean() {
+        let mut report = CleanupReport::default();
+        assert!(Completion::after_cleanup(Some(Ok(report.clone()))).is_known_clean());
+        report.unseen.push("cannot list the buckets".to_owned());
+        let completion = Completion::after_cleanup(Some(Ok(report)));
+        assert!(!completion.is_known_clean());
+        assert_eq!(completion.status(0), 0);
     }
 }
