@@ -199,17 +199,7 @@ impl<'a> Saver<'a> {
         steps: usize,
         observe: impl Fn(Event<'_>),
     ) -> Result<(), CommandError> {
-        // Never overwrite a saved case: even if it passes now, it is a regression test.
-        let mut path = self.folder.join(format!("{name}.json"));
-        for number in 2.. {
-            if lookback_command::read(&path)
-                .ok()
-                .is_none_or(|saved| saved == text)
-            {
-                break;
-            }
-            path = self.folder.join(format!("{name}-{number}.json"));
-        }
+        let path = path_for_case(&self.folder, name, text);
         lookback_command::write(&path, text)?;
         self.done.fetch_add(1, Ordering::Relaxed);
         observe(Event::Saved {
@@ -218,5 +208,36 @@ impl<'a> Saver<'a> {
             steps,
         });
         Ok(())
+    }
+}
+
+/// The first path for `name` that is free or already holds `text`. A saved case is never overwritten, even if it is unreadable
+/// or passes now: it is a regression test.
+fn path_for_case(folder: &Path, name: &str, text: &str) -> PathBuf {
+    let mut path = folder.join(format!("{name}.json"));
+    for number in 2.. {
+        if !path.exists() || lookback_command::read(&path).is_ok_and(|saved| saved == text) {
+            break;
+        }
+        path = folder.join(format!("{name}-{number}.json"));
+    }
+    path
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unreadable_case_is_not_overwritten() {
+        let folder = std::env::temp_dir().join(format!("lookback-cases-{}", std::process::id()));
+        lookback_command::write(&folder.join("a-2.json"), "saved").unwrap();
+        std::fs::write(folder.join("a.json"), b"caf\xe9").unwrap();
+        assert_eq!(
+            path_for_case(&folder, "a", "saved"),
+            folder.join("a-2.json")
+        );
+        assert_eq!(path_for_case(&folder, "a", "new"), folder.join("a-3.json"));
+        std::fs::remove_dir_all(&folder).unwrap();
     }
 }
