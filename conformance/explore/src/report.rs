@@ -217,7 +217,7 @@ impl Report {
         if self.indeterminate > 0 {
             let _ = writeln!(
                 text,
-                "{} answers were throttled or late, and not compared",
+                "{} answers were throttles or HTTP 502 to 504, and were not compared",
                 self.indeterminate
             );
         }
