@@ -20,7 +20,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(120);
 pub struct Slice {
     /// The number of requests that succeeded.
     pub answers: usize,
-    /// The number of requests that were rejected, or not answered.
+    /// The number of requests that were rejected, processed only in part, or not answered.
     pub failures: usize,
     /// Successful requests per second, summed over the connections. Each connection is timed up to its own last successful
     /// response, so that requests in flight at the end do not penalise slow services.
@@ -120,7 +120,8 @@ async fn timeout_and_drain<T>(
 /// Sends a request and returns its failure, if any.
 async fn try_request(connection: &mut Connection, request: &[u8]) -> Option<String> {
     match timeout_and_drain(TIMEOUT, connection.send(request)).await {
-        Ok(Ok(200)) => None,
+        Ok(Ok(200)) => has_unprocessed_items(connection.body())
+            .then(|| "some items were not processed".to_owned()),
         Ok(Ok(status)) => Some(format!(
             "HTTP {status}: {}",
             error_summary(connection.body())
@@ -128,6 +129,14 @@ async fn try_request(connection: &mut Connection, request: &[u8]) -> Option<Stri
         Ok(Err(error)) => Some(error.to_string()),
         Err(_) => Some(format!("no answer within {} s", TIMEOUT.as_secs())),
     }
+}
+
+/// Whether a response returns writes as `UnprocessedItems`. Only its start is searched, so that large responses cost no more
+/// than small ones: the batches sent here ask for no other member.
+fn has_unprocessed_items(body: &[u8]) -> bool {
+    const START_BYTES: usize = 256;
+    let start = String::from_utf8_lossy(body.get(..START_BYTES).unwrap_or(body));
+    start.contains("\"UnprocessedItems\"") && start.contains("\"PutRequest\"")
 }
 
 /// The request loop of one connection, which is number `index` of `connection_count`.
@@ -195,5 +204,19 @@ mod tests {
         };
         assert!(timeout_and_drain(Duration::ZERO, request).await.is_err());
         assert!(completed);
+    }
+
+    #[test]
+    fn unprocessed_items_are_recognised() {
+        assert!(has_unprocessed_items(
+            br#"{"UnprocessedItems": {"t": [{"PutRequest": {"Item": {}}}]}}"#
+        ));
+        for body in [
+            "{}",
+            r#"{"UnprocessedItems":{}}"#,
+            r#"{"UnprocessedItems":{"t":[]}}"#,
+        ] {
+            assert!(!has_unprocessed_items(body.as_bytes()), "{body}");
+        }
     }
 }
