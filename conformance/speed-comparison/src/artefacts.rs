@@ -215,7 +215,45 @@ async fn empty_bucket(caller: &mut Caller) -> Result<usize, Failure> {
     for key in keys {
         count += 1;
         let delete = wire::s3_request(caller.host(), "DELETE", &format!("/{BUCKET}/{key}"));
-        caller.send(&delete).await?;
+        let (status, _) = caller.send(&delete).await?;
+        // A file that stays would be attributed to the next export.
+        if !matches!(status, 200 | 204) {
+            return Err(Failure::Other(format!("DeleteObject: HTTP {status}")));
+        }
     }
     Ok(count)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::service::Service;
+
+    #[tokio::test]
+    async fn a_rejected_deletion_is_a_failure() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let service = Service {
+            name: String::new(),
+            address: listener.local_addr().unwrap(),
+            process: None,
+            start_ms: None,
+        };
+        tokio::spawn(async move {
+            let (reader, mut writer) = listener.accept().await.unwrap().0.into_split();
+            let mut lines = BufReader::new(reader).lines();
+            for (status, body) in [("200 OK", "<Key>a</Key>"), ("403 Forbidden", "")] {
+                while !lines.next_line().await.unwrap().unwrap().is_empty() {}
+                let response = format!(
+                    "HTTP/1.1 {status}\r\nContent-Length: {}\r\n\r\n{body}",
+                    body.len()
+                );
+                writer.write_all(response.as_bytes()).await.unwrap();
+            }
+        });
+        let failure = empty_bucket(&mut Caller::new(&service)).await.unwrap_err();
+        assert_eq!(failure.to_string(), "DeleteObject: HTTP 403");
+    }
 }
