@@ -35,6 +35,8 @@ pub struct Participant {
     pub recovers: bool,
     /// Maps the intended item count of each table to the number actually written, which is lower if filling timed out.
     pub sizes: BTreeMap<usize, usize>,
+    /// Why filling a table failed, by its intended item count.
+    pub(crate) fill_failures: BTreeMap<usize, Failure>,
     /// The operations that timed out, with the number of connections at which they did.
     pub(crate) overloaded: BTreeMap<&'static str, usize>,
     /// The prefix of its table names.
@@ -52,6 +54,7 @@ impl Participant {
             pool: Pool::default(),
             recovers: false,
             sizes: BTreeMap::new(),
+            fill_failures: BTreeMap::new(),
             overloaded: BTreeMap::new(),
             prefix: prefix.to_owned(),
             tables: Vec::new(),

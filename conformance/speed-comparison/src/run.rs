@@ -181,6 +181,9 @@ async fn fill(
             };
             let items = filled.unwrap_or_else(|error| {
                 progress(&format!("{}: {error}", participant.service.name));
+                if name != "items" {
+                    participant.fill_failures.insert(size, error);
+                }
                 0
             });
             item_count += items;
@@ -263,6 +266,9 @@ async fn measure_by_versions(
                 let items = participant
                     .fill(OVERWRITTEN_TABLE, (0, size), version, remaining)
                     .await;
+                if let Err(error) = &items {
+                    participant.fill_failures.insert(size, error.clone());
+                }
                 if !items.is_ok_and(|items| items == size) {
                     participant.sizes.remove(&size);
                     break;
@@ -311,7 +317,10 @@ async fn measure_interleaved(
                 Some(items) if *items == size && !is_late => {
                     kind.once(participant, &size.to_string()).await
                 }
-                _ => Err(Failure::Other("not reached in time".to_owned())),
+                _ => Err(Failure::Other(match participant.fill_failures.get(&size) {
+                    Some(error) => format!("filling failed: {error}"),
+                    None => "not reached in time".to_owned(),
+                })),
             });
         }
     }
@@ -358,5 +367,29 @@ impl CpuMeter {
             load_generator.map(|load_generator| load_generator * 100.0 / took_ms),
             unrelated_pct(),
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_failed_fill_is_not_reported_as_slow() {
+        // This service closes every connection.
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let service = Service {
+            name: String::new(),
+            address: listener.local_addr().unwrap(),
+            process: None,
+            start_ms: None,
+        };
+        tokio::spawn(async move { while listener.accept().await.is_ok() {} });
+        let mut participants = [Participant::new(service, "test")];
+        let deadline = Instant::now() + Duration::from_secs(60);
+        fill(&mut participants, deadline, &mut |_| {}).await;
+        let cells = measure_interleaved(&mut participants, Kind::Rewind, SIZES[0], deadline).await;
+        let failure = cells[0].failure.as_deref().unwrap();
+        assert!(failure.starts_with("filling failed"), "{failure}");
     }
 }
