@@ -78,6 +78,9 @@ fn permitted_read_interval<'a>(
         return Err("the history does not say which table it was taken of".to_owned());
     }
     let ((from_us, to_us), anchor_us) = match guarantee.anchor {
+        Anchor::Position if artefact.position.is_none() => {
+            return Err("the history does not say which log position it represents".to_owned());
+        }
         Anchor::Position => return Ok(None),
         Anchor::Call => (
             artefact

@@ -54,6 +54,7 @@ pub(super) struct ArtefactRequest {
     pub interval_us: (i64, i64),
     /// The requested time, in microseconds on the target's clock.
     pub time_us: Option<i64>,
+    pub is_export: bool,
 }
 
 /// The content of a backup, restore or export whose table name is not yet resolved: a name may have been used for
@@ -114,9 +115,6 @@ impl Builder {
         if self.in_place_kinds.contains(&artefact.kind) {
             self.in_place_restores.push(self.artefacts.len());
         }
-        let request = artefact
-            .call
-            .and_then(|call| self.artefact_requests.get(&call));
         self.artefacts.push(UnresolvedArtefact {
             name_id,
             items,
@@ -127,8 +125,9 @@ impl Builder {
                 kind: artefact.kind.clone(),
                 name: artefact.name.clone(),
                 table: None,
-                call_us: request.map(|request| request.interval_us),
-                asked_us: request.and_then(|request| request.time_us),
+                // `attach_requests` sets these.
+                call_us: None,
+                asked_us: None,
                 anchor_us: artefact.anchor_us,
                 position: artefact.position,
                 group: artefact.group,
@@ -140,6 +139,18 @@ impl Builder {
                 unreadable,
             },
         });
+    }
+
+    /// Copies to each backup, restore and export the times of the call that requested it. This comes last, because a history
+    /// may record the content before the call's end.
+    pub(super) fn attach_requests(&mut self) {
+        for artefact in &mut self.artefacts {
+            let request = artefact
+                .call
+                .and_then(|call| self.artefact_requests.get(&call));
+            artefact.metadata.call_us = request.map(|request| request.interval_us);
+            artefact.metadata.asked_us = request.and_then(|request| request.time_us);
+        }
     }
 
     /// Handles a call that is about tables, backups, restores or exports rather than items.
@@ -158,6 +169,7 @@ impl Builder {
         let mut request = ArtefactRequest {
             interval_us: interval,
             time_us: None,
+            is_export: completed.call.op == "ExportTableToPointInTime",
         };
         match completed.call.op.as_str() {
             "CreateTable" => {

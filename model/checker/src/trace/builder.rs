@@ -261,6 +261,7 @@ impl Builder {
             self.end_us = self.last_us;
         }
         self.clock.set_end(self.last_us);
+        self.attach_requests();
         super::finish::finish(self)
     }
 

@@ -254,6 +254,18 @@ impl Resolver {
         *self.unchecked_counts.entry(reason).or_default() += 1;
     }
 
+    /// Skips a read that may have been of any of these tables. A short overlap during a replacement is harmless, but after a
+    /// creation with an unknown outcome no later read can be checked.
+    fn skip_ambiguous_read(&mut self, tables: &[u32]) {
+        let lifetimes = tables.iter().filter_map(|it| self.tables.get(*it as usize));
+        let is_permanent = lifetimes.filter(|it| it.to_us == UNBOUNDED_US).count() > 1;
+        self.skip_unchecked(if is_permanent {
+            "a read of a table that an unanswered call may have created again"
+        } else {
+            READ_DURING_REPLACEMENT
+        });
+    }
+
     /// The index of an item, which is added if it is new.
     fn intern_item(&mut self, table: u32, key: u32) -> u32 {
         let entry = self.items.entry((table, key));
@@ -273,7 +285,7 @@ impl Resolver {
             return self.skip_unchecked("a call on a table before its creation");
         }
         if ambiguous && is_read(builder, unresolved.effect) {
-            return self.skip_unchecked(READ_DURING_REPLACEMENT);
+            return self.skip_ambiguous_read(&overlapping);
         }
         for table in overlapping {
             let Some(lifetime) = self.tables.get(table as usize) else {
@@ -378,7 +390,9 @@ impl Resolver {
     fn add_absence_reads(&mut self, builder: &Builder, range_read: &RangeRead) {
         let Some(table) = self.unique_table(range_read.name_id, range_read.lo_us, range_read.hi_us)
         else {
-            return self.skip_unchecked(READ_DURING_REPLACEMENT);
+            let overlapping =
+                self.overlapping_tables(range_read.name_id, range_read.lo_us, range_read.hi_us);
+            return self.skip_ambiguous_read(&overlapping);
         };
         let Some(lifetime) = self.tables.get(table as usize) else {
             return;

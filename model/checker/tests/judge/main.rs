@@ -18,6 +18,8 @@ mod script;
 mod search;
 mod tables;
 mod transactions;
+/// Histories that would pass if a check were skipped silently.
+mod unchecked;
 /// Writes that the checker does not model.
 mod unjudged;
 /// Counterexamples.

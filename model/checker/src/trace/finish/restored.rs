@@ -49,10 +49,14 @@ impl Resolver {
             .iter()
             .filter_map(|restore| Some(restore.2.as_ref()?.call.id))
             .collect();
+        let is_export = |call| {
+            let request = builder.artefact_requests.get(&call);
+            request.is_some_and(|request| request.is_export)
+        };
         let is_unmatched = |recorded_content: &&UnresolvedArtefact| {
             recorded_content
                 .call
-                .is_none_or(|call| !origin_call_ids.contains(&call))
+                .is_none_or(|call| !origin_call_ids.contains(&call) && !is_export(call))
         };
         let mut unmatched_artefacts = builder.artefacts.iter().filter(is_unmatched).count();
         let mut unknown_items = BTreeSet::new();

@@ -1,0 +1,99 @@
+//! Content that was not compared, or not against all its rules, must not pass.
+
+use lookback_checker::{Contract, Outcome};
+use serde_json::{Value, json};
+
+use crate::script::{Script, item, us};
+
+fn create_table() -> Value {
+    json!({
+        "TableName": "t",
+        "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
+        "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}],
+    })
+}
+
+/// Adds a call from 200 s to 201 s that exports `t` as of 200 s, and returns its id.
+fn request_export(script: &mut Script) -> u64 {
+    let input =
+        json!({"TableArn": "t", "S3Bucket": "files", "ExportTime": us(200_000) / 1_000_000});
+    script.call(
+        200_000,
+        201_000,
+        "ExportTableToPointInTime",
+        input,
+        json!({}),
+    )
+}
+
+#[test]
+fn reads_after_an_unanswered_creation_of_the_same_name_are_unknown() {
+    let outcome_after = |add_creation: fn(&mut Script) -> u64| {
+        let mut script = Script::new();
+        script.put(1_000, 1_010, "a", 1);
+        script.call(
+            2_000,
+            2_010,
+            "DeleteTable",
+            json!({"TableName": "t"}),
+            json!({}),
+        );
+        add_creation(&mut script);
+        // This read overlaps the creation, which alone is harmless.
+        script.get(3_002, 3_004, "a", None);
+        script.get(600_000, 600_010, "a", None);
+        script.judge("dynamodb").outcome()
+    };
+    let answered =
+        |it: &mut Script| it.call(3_000, 3_010, "CreateTable", create_table(), json!({}));
+    let unanswered = |it: &mut Script| it.timed_out(3_000, 3_010, "CreateTable", create_table());
+    assert_eq!(outcome_after(answered), Outcome::Pass);
+    assert_eq!(outcome_after(unanswered), Outcome::Unknown);
+}
+
+#[test]
+fn content_that_is_recorded_before_its_call_returns_is_checked_against_the_call() {
+    for recorded_ms in [200_500, 202_000] {
+        for (anchor_ms, outcome) in [(200_000, Outcome::Pass), (80_000, Outcome::Violation)] {
+            let mut script = Script::new();
+            script.put(1_000, 1_010, "a", 1);
+            let call = request_export(&mut script);
+            let members = json!({"call": call, "anchor_us": us(anchor_ms)});
+            script.artefact(recorded_ms, "export", &[item("a", 1)], members);
+            let verdict = script.judge("dynamodb");
+            assert_eq!(verdict.outcome(), outcome, "{recorded_ms}: {verdict:?}");
+        }
+    }
+}
+
+#[test]
+fn content_without_the_log_position_that_its_contract_needs_is_unknown() {
+    let contract =
+        json!({"name": "by-position", "artefacts": {"snapshot": {"anchor": "position"}}});
+    let contract: Contract = serde_json::from_str(&contract.to_string()).unwrap();
+    let mut script = Script::new();
+    script.put(1_000, 1_010, "a", 1);
+    script.artefact(2_000, "snapshot", &[item("a", 666)], json!({}));
+    let verdict = script.judge_with_contract(&contract);
+    assert_eq!(verdict.outcome(), Outcome::Unknown);
+}
+
+#[test]
+fn the_content_of_an_export_does_not_stand_in_for_an_unread_restore() {
+    let mut script = Script::new();
+    script.put(1_000, 1_010, "a", 1);
+    let call = request_export(&mut script);
+    let members = json!({"call": call, "anchor_us": us(200_000)});
+    script.artefact(202_000, "export", &[item("a", 1)], members);
+    script.assert_passes("dynamodb");
+    let input =
+        json!({"SourceTableName": "t", "TargetTableName": "copy", "UseLatestRestorableTime": true});
+    script.call(
+        700_000,
+        700_010,
+        "RestoreTableToPointInTime",
+        input,
+        json!({}),
+    );
+    assert_eq!(script.judge("dynamodb").outcome(), Outcome::Unknown);
+}
