@@ -16,8 +16,10 @@ use lookback_drill::sweep::Sweep;
 /// The exit status if something could not be deleted.
 const EXIT_LEFTOVERS: u8 = 1;
 
-/// The error codes with which a policy, or a region that the account has not enabled, denies a listing.
-const DENIALS: [&str; 3] = [
+/// The error codes with which a policy, a region that the account has not enabled, or a service with only one region denies a
+/// listing.
+const DENIALS: [&str; 4] = [
+    "InvalidSignatureException",
     "AccessDenied",
     "UnrecognizedClientException",
     "InvalidClientTokenId",
@@ -163,6 +165,7 @@ mod tests {
                 "ListTables: HTTP 400 UnrecognizedClientException: no",
                 false,
             ),
+            ("ListTables: HTTP 400 InvalidSignatureException: no", false),
             ("ListBackups: HTTP 400 AccessDeniedException: no", false),
             ("HTTP 403 for the buckets: <Code>AccessDenied</Code>", false),
         ] {

@@ -232,7 +232,12 @@ impl Buckets for S3Client {
                     .append_pair("bucket-region", &self.region);
             }
             let listed = self.send("GET", &url, "the buckets", None).await?;
-            bucket_names(&String::from_utf8_lossy(&listed.bytes))
+            let listing = String::from_utf8_lossy(&listed.bytes);
+            // DynamoDB answers the same request, `GET /`, with a line of text about its health.
+            if !listing.contains("<?xml") && !listing.contains("ListAllMyBucketsResult") {
+                return Err(S3Error::NoS3(self.url.to_string()));
+            }
+            bucket_names(&listing)
         })
     }
 

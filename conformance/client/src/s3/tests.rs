@@ -80,3 +80,10 @@ async fn creating_a_bucket_succeeds_if_an_attempt_with_http_500_took_effect() {
     let client = S3Client::new(url.as_str(), &Identities::default()).unwrap();
     assert_eq!(client.create("files").await, Ok(()));
 }
+
+#[tokio::test]
+async fn a_health_check_instead_of_a_bucket_listing_means_that_there_is_no_s3() {
+    let url = mock(vec![(200, "healthy: dynamodb.us-east-1".to_owned())]).await;
+    let client = S3Client::new(url.as_str(), &Identities::default()).unwrap();
+    assert!(matches!(client.names().await, Err(S3Error::NoS3(_))));
+}
