@@ -277,7 +277,7 @@ impl Run<'_> {
                 let _task = time.register_task();
                 time.sleep_until(begun_us + load_us / 2).await;
                 if !time.is_stopped() {
-                    let restart = Restart::new(command);
+                    let restart = Restart::new(command).with_timeout_s(self.plan.wait_s_max);
                     if let Err(outcome) = restart_and_wait(self.caller, &restart).await {
                         driver.record_inconclusive(format!("--restart-cmd failed: {outcome}"));
                     }

@@ -10,7 +10,7 @@ use crate::caller::Caller;
 #[allow(deprecated)]
 pub use crate::compat::restart_within;
 
-/// How long the command may take.
+/// How long the command may always take.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the target may take to answer again.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -19,6 +19,7 @@ const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug)]
 pub struct Restart {
     command: String,
+    timeout: Duration,
 }
 
 impl Restart {
@@ -26,6 +27,16 @@ impl Restart {
     pub fn new(command: &str) -> Self {
         Self {
             command: command.to_owned(),
+            timeout: COMMAND_TIMEOUT,
+        }
+    }
+
+    /// Extends the command's time limit to `timeout_s`, if that is longer.
+    pub(crate) fn with_timeout_s(self, timeout_s: f64) -> Self {
+        let timeout = Duration::try_from_secs_f64(timeout_s).unwrap_or_default();
+        Self {
+            timeout: self.timeout.max(timeout),
+            ..self
         }
     }
 
@@ -43,14 +54,14 @@ impl Restart {
             Ok(child) => child,
             Err(error) => return Err(format!("{}: {error}", self.command)),
         };
-        match tokio::time::timeout(COMMAND_TIMEOUT, child.wait()).await {
+        match tokio::time::timeout(self.timeout, child.wait()).await {
             Ok(Ok(status)) if status.success() => Ok(format!("{}: {status}", self.command)),
             Ok(Ok(status)) => Err(format!("{}: {status}", self.command)),
             Ok(Err(error)) => Err(format!("{}: {error}", self.command)),
             Err(_) => Err(format!(
                 "{}: not done within {} s",
                 self.command,
-                COMMAND_TIMEOUT.as_secs()
+                self.timeout.as_secs()
             )),
         }
     }
