@@ -9,6 +9,9 @@ use crate::call::error_summary;
 use crate::service::Service;
 use crate::wire::Connection;
 
+/// How often a batch with unprocessed items is repeated while a table is filled.
+const REPEATS_MAX: u32 = 8;
+
 /// The response timeout. A service that exceeds it is excluded from the rest of the measurement.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// How much longer to wait for a request that has timed out. If the request were abandoned, the service would keep working
@@ -95,13 +98,24 @@ pub async fn once(
     let clients = pool.0.iter_mut().take(connections).enumerate();
     let clients = clients.map(async |(index, (connection, _))| {
         for request in requests.iter().skip(index).step_by(connections) {
-            if let Some(failure) = try_request(connection, request).await {
-                return Err(failure);
-            }
+            send_until_processed(connection, request).await?;
         }
         Ok(())
     });
     join_all(clients).await.into_iter().collect()
+}
+
+/// Sends a request, and repeats it with growing pauses while the service leaves items unprocessed. That is ordinary
+/// back-pressure, and repeating a put changes nothing.
+async fn send_until_processed(connection: &mut Connection, request: &[u8]) -> Result<(), String> {
+    let mut pauses = (0..REPEATS_MAX).map(|repeat| Duration::from_millis(10 << repeat));
+    while let Some(failure) = try_request(connection, request).await {
+        let pause = pauses
+            .next()
+            .filter(|_| has_unprocessed_items(connection.body()));
+        tokio::time::sleep(pause.ok_or(failure)?).await;
+    }
+    Ok(())
 }
 
 /// Like `timeout`, but a late request gets up to [`DRAIN_TIMEOUT`] to complete before the time-out is reported.
@@ -204,6 +218,22 @@ mod tests {
         };
         assert!(timeout_and_drain(Duration::ZERO, request).await.is_err());
         assert!(completed);
+    }
+
+    #[tokio::test]
+    async fn a_fill_repeats_a_batch_until_it_is_processed() {
+        const PARTIAL: &str = "HTTP/1.1 200 OK\r\ncontent-length: 46\r\n\r\n\
+                               {\"UnprocessedItems\":{\"t\":[{\"PutRequest\":{}}]}}";
+        const REJECTED: &str = "HTTP/1.1 400 No\r\ncontent-length: 2\r\n\r\n{}";
+        const COMPLETE: &str = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}";
+        let responses = vec![vec![PARTIAL, COMPLETE, PARTIAL, REJECTED]];
+        let mut connection =
+            Connection::new(crate::wire::tests::start_scripted_server(responses).await);
+        send_until_processed(&mut connection, b"x").await.unwrap();
+        let error = send_until_processed(&mut connection, b"x")
+            .await
+            .unwrap_err();
+        assert!(error.starts_with("HTTP 400"), "{error}");
     }
 
     #[test]

@@ -271,4 +271,4 @@ fn decode_chunked(mut received: &[u8]) -> Result<Option<Vec<u8>>> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -5,7 +5,7 @@ use super::*;
 
 /// Starts a server that accepts one connection for each list in `connections`. It sends that list's responses, one per
 /// request, and then closes the connection. A `|` splits a response into separate writes.
-async fn start_scripted_server(connections: Vec<Vec<&'static str>>) -> SocketAddr {
+pub(crate) async fn start_scripted_server(connections: Vec<Vec<&'static str>>) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     tokio::spawn(async move {
