@@ -277,9 +277,13 @@ impl Campaign {
     /// Whether the campaign is complete, has no findings, reached the required situations and read a backup, restore or
     /// export if its profile has them.
     pub fn is_good(&self) -> bool {
+        self.is_good_as_shard() && !self.read_no_artefact()
+    }
+
+    /// Like [`Self::is_good`], but another shard may be the one that reads a backup, restore or export.
+    pub fn is_good_as_shard(&self) -> bool {
         self.failing().next().is_none()
             && self.never_reached().is_empty()
-            && !self.read_no_artefact()
             && self.interrupted.is_none()
     }
 }

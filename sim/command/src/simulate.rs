@@ -171,7 +171,8 @@ fn plan(config: &Kind, seed: u64) -> Result<AnyPlan, CommandError> {
     plan.ok_or_else(|| CommandError(format!("there is no profile {}", config.profile)))
 }
 
-/// The seeds that the options select; an error if there are none.
+/// The seeds that the options select. A campaign's shard may have none, because the merge of all shards gives the verdict.
+/// `--meta` has no merge, so there that is an error.
 fn seeds(args: &SimulateArgs) -> Result<Vec<u64>, CommandError> {
     let default = if args.mutant.is_some() {
         PLANTED_BUG_SEED_COUNT
@@ -183,7 +184,7 @@ fn seeds(args: &SimulateArgs) -> Result<Vec<u64>, CommandError> {
     let seeds: Vec<u64> = in_shard
         .map(|index| args.from.saturating_add(index))
         .collect();
-    if seeds.is_empty() {
+    if seeds.is_empty() && args.meta {
         return Err(CommandError(
             "this shard has no seed: give at least as many --seeds as there are shards".to_owned(),
         ));

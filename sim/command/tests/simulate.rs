@@ -302,10 +302,12 @@ fn a_missing_shard_fails_the_merge_but_separate_ranges_pass() {
 }
 
 #[test]
-fn no_seed_at_all_is_an_error() {
+fn no_seed_at_all_is_an_error_except_in_one_shard_of_a_campaign() {
+    let surplus_shard = lookback(&["simulate", "--seeds", "3", "--shard", "3/4"]);
+    assert_eq!(surplus_shard.status.code(), Some(0));
+    assert!(text(&surplus_shard.stdout).contains("nothing was checked"));
     let folder = TempDir::new("empty");
     for output in [
-        lookback(&["simulate", "--seeds", "3", "--shard", "3/4"]),
         lookback(&["simulate", "--seeds", "3", "--shard", "3/4", "--meta"]),
         merge_seeds(&folder, &[&[], &[]]),
     ] {

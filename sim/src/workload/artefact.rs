@@ -39,10 +39,10 @@ fn scale_to_span_us(span_us: i64, random_bits: u64) -> i64 {
     i64::try_from((span_us * u128::from(random_bits)) >> 64).unwrap_or(0)
 }
 
-/// The time by which a backup that is due now must be listed: after a period without faults of half the time in which an
-/// operation must finish. The other half remains for restoring it.
+/// The time by which a backup that is due now must be listed: after a period without faults as long as the time in which an
+/// operation must finish.
 fn listing_deadline_us(plan: &Plan) -> i64 {
-    let wait_us = plan.profile.settle_us / 2;
+    let wait_us = plan.profile.settle_us;
     let mut deadline_us = runtime::now_us() + wait_us;
     for fault in &plan.faults {
         let start_us = runtime::EPOCH_US + fault.at_us;

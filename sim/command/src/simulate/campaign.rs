@@ -59,7 +59,7 @@ pub fn run(args: &SimulateArgs, config: Kind) -> Result<u8, CommandError> {
     shrink_and_save(args, &campaign, &interrupt)?;
     Ok(if interrupt.is_requested() {
         INTERRUPTED
-    } else if campaign.is_good() {
+    } else if campaign.is_good() || (args.shard.is_some() && campaign.is_good_as_shard()) {
         0
     } else {
         EXIT_FINDING

@@ -59,8 +59,9 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
     }
     let failing: Vec<u64> = campaign.failing().map(|(seed, _)| seed).collect();
     let outcome = match failing.as_slice() {
+        [] if campaign.seeds.is_empty() => "nothing was checked".to_owned(),
         [] if campaign.read_no_artefact() => {
-            "no backup, restore or export was read, so this campaign fails: run more seeds"
+            "no backup, restore or export was read; a whole campaign must read one, so run more seeds"
                 .to_owned()
         }
         [] => "nothing was found".to_owned(),
