@@ -123,13 +123,16 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("backup-omits-on-demand-throughput", "BACKUP-DESCRIBE-002")
             .does("A backup does not report its table's OnDemandThroughput.")
             .hides("/BackupDescription/SourceTableDetails/OnDemandThroughput"),
-        mutant("on-demand-backups-have-no-capacity", "BACKUP-DESCRIBE-003")
-            .does("A backup of an on-demand table has no ProvisionedThroughput.")
-            .edits_response_objects(|object| {
-                if object["BillingMode"] == "PAY_PER_REQUEST" {
-                    object.remove_at("/ProvisionedThroughput");
-                }
-            }),
+        mutant(
+            "on-demand-tables-omit-throughput-in-backups",
+            "BACKUP-DESCRIBE-003",
+        )
+        .does("A backup of an on-demand table has no ProvisionedThroughput.")
+        .edits_response_objects(|object| {
+            if object["BillingMode"] == "PAY_PER_REQUEST" {
+                object.remove_at("/ProvisionedThroughput");
+            }
+        }),
         mutant(
             "plain-tables-have-no-feature-details",
             "BACKUP-DESCRIBE-004",

@@ -1,4 +1,4 @@
-//! Histories that hold only calls: the content of a restore is derived from reads of the restored table.
+//! Restores that are checked through reads of the restored table, and duplicate or altered items.
 
 mod system_backups;
 
