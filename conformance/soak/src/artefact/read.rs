@@ -175,7 +175,7 @@ fn listed_indexes<'a>(table: &'a Value, field: &str) -> impl Iterator<Item = &'a
     indexes.into_iter().flatten()
 }
 
-/// Whether a restored index has the name, keys and projection type of `source`. A member that the description omits is not
+/// Whether a restored index has the name, keys and projection of `source`. A member that the description omits is not
 /// compared here, because [`Driver::read_index`] reports it as inconclusive.
 fn is_same_index(source: &Value, restored: &Value) -> bool {
     fn key_attributes(index: &Value) -> Option<BTreeSet<(Option<&str>, Option<&str>)>> {
@@ -184,12 +184,18 @@ fn is_same_index(source: &Value, restored: &Value) -> bool {
         let keys = elements.map(|key| (text(key, "KeyType"), text(key, "AttributeName")));
         Some(keys.collect())
     }
+    fn included_attributes(index: &Value) -> Option<BTreeSet<Option<&str>>> {
+        let names = index.get("Projection")?.get("NonKeyAttributes");
+        let names = names.and_then(Value::as_array).into_iter().flatten();
+        Some(names.map(Value::as_str).collect())
+    }
     let agrees_at = |pointer| {
         let described = restored.pointer(pointer);
         described.is_none() || described == source.pointer(pointer)
     };
     agrees_at("/IndexName")
         && agrees_at("/Projection/ProjectionType")
+        && included_attributes(restored).is_none_or(|it| Some(it) == included_attributes(source))
         && key_attributes(restored).is_none_or(|keys| Some(keys) == key_attributes(source))
 }
 
@@ -197,4 +203,19 @@ fn sorted_texts(items: &[Box<RawValue>]) -> Vec<&str> {
     let mut texts: Vec<&str> = items.iter().map(|item| item.get()).collect();
     texts.sort_unstable();
     texts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_index_must_include_the_same_attributes_in_any_order() {
+        let index = |names: &[&str]| {
+            let projection = json!({ "ProjectionType": "INCLUDE", "NonKeyAttributes": names });
+            json!({ "IndexName": "by-owner", "Projection": projection })
+        };
+        assert!(is_same_index(&index(&["a", "b"]), &index(&["b", "a"])));
+        assert!(!is_same_index(&index(&["a", "b"]), &index(&["a"])));
+    }
 }
