@@ -295,6 +295,7 @@ fn a_missing_shard_fails_the_merge_but_separate_ranges_pass() {
     let status = |files: &[&[u64]]| merge_seeds(&folder, files).status.code();
     assert_eq!(status(&[&[1, 4], &[2, 5]]), Some(1));
     assert_eq!(status(&[&[1, 3, 5]]), Some(1));
+    assert!(text(&merge_seeds(&folder, &[&[1, 3, 5]]).stdout).starts_with("a shard is missing"));
     assert_eq!(status(&[&[1, 2, 3], &[101, 102], &[200]]), Some(0));
     assert_eq!(status(&[&[1, 3], &[2, 4], &[101, 103], &[102]]), Some(0));
     // An earlier merge of separate ranges.
@@ -305,7 +306,7 @@ fn a_missing_shard_fails_the_merge_but_separate_ranges_pass() {
 fn no_seed_at_all_is_an_error_except_in_one_shard_of_a_campaign() {
     let surplus_shard = lookback(&["simulate", "--seeds", "3", "--shard", "3/4"]);
     assert_eq!(surplus_shard.status.code(), Some(0));
-    assert!(text(&surplus_shard.stdout).contains("nothing was checked"));
+    assert!(text(&surplus_shard.stdout).ends_with("nothing was checked\n"));
     let folder = TempDir::new("empty");
     for output in [
         lookback(&["simulate", "--seeds", "3", "--shard", "3/4", "--meta"]),

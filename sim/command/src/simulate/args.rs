@@ -154,8 +154,8 @@ Examples:
   lookback report merge part-0.json part-1.json part-2.json part-3.json
   lookback report merge part-*.json --json whole.json
 
-Exit status: as that of the campaign: 0 nothing was found, 1 something was found or a shard is missing,
-2 the files cannot be joined.";
+Exit status: 0 nothing was found, 1 something was found or a shard is missing, 2 the files cannot be joined. \
+A missing shard is noticed only if another shard has at least two seeds.";
 
 /// The options of `lookback report merge`.
 #[derive(Clone, Debug, Args)]

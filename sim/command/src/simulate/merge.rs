@@ -35,6 +35,16 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
                 .to_owned(),
         ));
     }
+    // The shards of a campaign interleave, so together they fill the span of each. Separate ranges of seeds do not.
+    let lacks_shard = shard_spans.into_iter().any(|span| {
+        let results = merged.seeds.range(span.clone()).count() as u64;
+        results <= span.end() - span.start()
+    });
+    if lacks_shard && merged.interrupted.is_none() {
+        print(
+            "a shard is missing, so this campaign fails: give the files of all shards. The given ones hold:\n",
+        );
+    }
     print(&summary::failure_lines(&merged));
     print(&summary::text(&merged, None));
     let without_result = count_missing_seeds(&merged);
@@ -42,14 +52,6 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
         print(&format!(
             "  {without_result} seeds between the first and the last are in none of the files: is a part missing?\n"
         ));
-    }
-    // The shards of a campaign interleave, so together they fill the span of each. Separate ranges of seeds do not.
-    let lacks_shard = shard_spans.into_iter().any(|span| {
-        let results = merged.seeds.range(span.clone()).count() as u64;
-        results <= span.end() - span.start()
-    });
-    if lacks_shard && merged.interrupted.is_none() {
-        print("  a shard is missing, so this campaign fails: give the files of all shards\n");
     }
     if let Some(path) = &args.json {
         write(path, &merged.to_json())?;

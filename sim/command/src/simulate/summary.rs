@@ -75,6 +75,9 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
     if let Some(interrupted) = campaign.interrupted {
         let _ = writeln!(text, "  {interrupted} seeds: the others were not run");
     }
+    if campaign.seeds.is_empty() {
+        return text;
+    }
     let sum = |field: fn(&lookback_sim::campaign::SeedResult) -> u64| -> u64 {
         campaign.seeds.values().map(field).sum()
     };
