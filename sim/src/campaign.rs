@@ -2,6 +2,8 @@
 //!
 //! Seeds are independent, so a campaign can be sharded. Merging the shards gives the same result as a single process.
 
+mod file;
+
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -13,7 +15,9 @@ use crate::finding::Finding;
 use crate::plan::{Plan, Profile};
 use crate::run::Report;
 
-/// The version of the result file format.
+pub use file::{ResultFile, ShardedSeeds};
+
+/// The format version of a result file that lacks no shard. [`ResultFile`] describes the other format.
 pub const VERSION: u32 = 1;
 /// A campaign with at least this many seeds must reach every coverage point (rare situation).
 pub const REACHES_ALL_FROM: usize = 500;
@@ -100,14 +104,14 @@ impl fmt::Display for Interrupted {
 
 /// The results of running many seeds with one configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "file::Stored")]
 pub struct Campaign {
     /// The version of the file format.
     pub version: u32,
     /// The configuration.
     pub kind: Kind,
     /// Set if the campaign was interrupted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub interrupted: Option<Interrupted>,
     /// The result of each seed.
     pub seeds: BTreeMap<u64, SeedResult>,
@@ -136,7 +140,8 @@ impl Campaign {
     /// # Errors
     /// The text is not a valid result file; the message has the location.
     pub fn from_json(text: &str) -> Result<Self, String> {
-        lookback_files::read(text, VERSION).map_err(|error| error.to_string())
+        let file = ResultFile::from_json(text).map_err(|error| error.to_string())?;
+        Ok(file.campaign)
     }
 
     /// Serialises the results.
@@ -186,7 +191,9 @@ impl Campaign {
                 None => kind.profile.clone(),
             };
             let (ours, theirs) = (name(&self.kind), name(&other.kind));
-            return Err(format!("results of {theirs} do not join those of {ours}"));
+            return Err(format!(
+                "results of {theirs} cannot be merged with those of {ours}"
+            ));
         }
         if self.interrupted.is_some() || other.interrupted.is_some() {
             let (ours, theirs) = (self.progress(), other.progress());
@@ -199,7 +206,7 @@ impl Campaign {
             match self.seeds.get(&seed) {
                 Some(existing) if *existing == result => {
                     return Err(format!(
-                        "seed {seed} is in two of the files: join each file once"
+                        "seed {seed} is in two of the files: give each file once"
                     ));
                 }
                 Some(_) => {
@@ -345,7 +352,7 @@ mod tests {
     #[test]
     fn incompatible_results_are_not_merged() {
         let message = campaign(&[1]).join(campaign(&[1])).unwrap_err();
-        assert!(message.contains("join each file once"), "{message}");
+        assert!(message.contains("give each file once"), "{message}");
         let mut other = campaign(&[1]);
         other.add(1, &Err("broke elsewhere".to_owned()));
         let message = campaign(&[1]).join(other).unwrap_err();

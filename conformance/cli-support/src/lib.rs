@@ -2,6 +2,7 @@
 //!
 //! - Errors: [`CommandError`], [`report_error`].
 //! - Terminal output that is safe for untrusted text: [`print()`], [`print_diagnostic`], [`log()`].
+//! - Numbers with their noun: [`counted`].
 //! - Files: [`read`], and the atomic [`write()`].
 //! - Interrupts: [`listen`].
 
@@ -10,6 +11,7 @@ mod error;
 mod help;
 mod log;
 mod output;
+mod plural;
 mod replace;
 mod sanitise;
 mod shard;
@@ -21,6 +23,7 @@ pub use error::{CommandError, EXIT_ERROR, INTERRUPTED, chain, report_error, repo
 pub use help::with_short_help;
 pub use log::log;
 pub use output::{print, print_verbatim, read, write};
+pub use plural::counted;
 pub use replace::{discard, replace};
 pub use sanitise::{print_diagnostic, sanitised};
 pub use shard::Shard;

@@ -171,15 +171,20 @@ fn plan(config: &Kind, seed: u64) -> Result<AnyPlan, CommandError> {
     plan.ok_or_else(|| CommandError(format!("there is no profile {}", config.profile)))
 }
 
-/// The seeds that the options select. A campaign's shard may have none, because the merge of all shards gives the verdict.
-/// `--meta` has no merge, so there that is an error.
-fn seeds(args: &SimulateArgs) -> Result<Vec<u64>, CommandError> {
+/// The number of seeds in all shards together.
+fn seed_count(args: &SimulateArgs) -> u64 {
     let default = if args.mutant.is_some() {
         PLANTED_BUG_SEED_COUNT
     } else {
         DEFAULT_SEED_COUNT
     };
-    let indexes = 0..args.seeds.unwrap_or(default);
+    args.seeds.unwrap_or(default)
+}
+
+/// The seeds that the options select. A campaign's shard may have none, because the merge of all shards gives the verdict.
+/// `--meta` has no merge, so there that is an error.
+fn seeds(args: &SimulateArgs) -> Result<Vec<u64>, CommandError> {
+    let indexes = 0..seed_count(args);
     let in_shard = indexes.filter(|index| args.shard.is_none_or(|shard| shard.contains(*index)));
     let seeds: Vec<u64> = in_shard
         .map(|index| args.from.saturating_add(index))

@@ -108,14 +108,19 @@ fn four_merged_shards_equal_an_unsharded_run() {
     let merged = lookback(&arguments);
     assert_eq!(merged.status.code(), Some(0), "{}", text(&merged.stderr));
     assert_eq!(read(&joined), read(&whole));
-    assert!(!text(&merged.stdout).contains("is a part missing?"));
+    assert!(!text(&merged.stdout).contains("missing"));
     let incomplete = lookback(&["report", "merge", &shard_files[0], &shard_files[2]]);
-    assert!(text(&incomplete.stdout).contains("is a part missing?"));
+    let gap =
+        "missing or incomplete: shards 1/4, 3/4 of --from 1 --seeds 6 (3 seeds without a result)\n";
+    assert!(text(&incomplete.stdout).starts_with(gap));
     assert_eq!(incomplete.status.code(), Some(1));
+    // The seeds 3 and 4 are consecutive, so only the files' record of the planned seeds shows the gap.
+    let single_seeds = lookback(&["report", "merge", &shard_files[2], &shard_files[3]]);
+    assert_eq!(single_seeds.status.code(), Some(1));
     // Merging a shard twice is an error.
     let twice = lookback(&["report", "merge", &shard_files[0], &shard_files[0]]);
     assert_eq!(twice.status.code(), Some(2));
-    assert!(text(&twice.stderr).contains("join each file once"));
+    assert!(text(&twice.stderr).contains("give each file once"));
 }
 
 #[test]
@@ -268,7 +273,7 @@ fn usage_errors_are_one_line_long() {
     assert!(usage_error(&["report", "merge", "Cargo.toml"]).contains("Cargo.toml"));
 }
 
-/// Merges one file of passing results for each list of seeds.
+/// Merges one format 1 file of passing results for each list of seeds.
 fn merge_seeds(folder: &TempDir, files: &[&[u64]]) -> Output {
     let mut paths = Vec::new();
     for (number, seeds) in files.iter().enumerate() {
@@ -290,7 +295,7 @@ fn merge_seeds(folder: &TempDir, files: &[&[u64]]) -> Output {
 }
 
 #[test]
-fn a_missing_shard_fails_the_merge_but_separate_ranges_pass() {
+fn in_format_1_a_missing_shard_fails_the_merge_but_separate_ranges_pass() {
     let folder = TempDir::new("gaps");
     let status = |files: &[&[u64]]| merge_seeds(&folder, files).status.code();
     assert_eq!(status(&[&[1, 4], &[2, 5]]), Some(1));

@@ -80,7 +80,7 @@ pub struct SimulateArgs {
     /// Print the event log of the seed or plan, a line for each event: virtual seconds, process, event, details
     #[arg(long)]
     pub trace: bool,
-    /// Write the results as JSON; `lookback report merge` joins those of shards
+    /// Write the results as JSON; `lookback report merge` merges those of shards
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
     /// The first seed
@@ -154,8 +154,7 @@ Examples:
   lookback report merge part-0.json part-1.json part-2.json part-3.json
   lookback report merge part-*.json --json whole.json
 
-Exit status: 0 nothing was found, 1 something was found or a shard is missing, 2 the files cannot be joined. \
-A missing shard is noticed only if another shard has at least two seeds.";
+Exit status: 0 nothing was found, 1 something was found or a shard is missing, 2 the files cannot be merged.";
 
 /// The options of `lookback report merge`.
 #[derive(Clone, Debug, Args)]
@@ -163,7 +162,7 @@ pub struct MergeArgs {
     /// The results, as `lookback simulate --json` wrote them
     #[arg(value_name = "FILE", required = true)]
     pub files: Vec<PathBuf>,
-    /// Write the joined results as JSON
+    /// Write the merged results as JSON
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
 }

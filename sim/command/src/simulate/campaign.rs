@@ -1,14 +1,15 @@
 //! Runs a *campaign*: many seeds with one configuration, in parallel.
 
+use std::num::NonZeroU64;
 use std::time::Instant;
 
-use lookback_sim::campaign::Kind;
+use lookback_sim::campaign::{Kind, ResultFile, ShardedSeeds};
 use lookback_sim::{Campaign, Finding, RunOptions};
 
 use super::args::SimulateArgs;
 use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
-use super::{EXIT_FINDING, jobs, pool, seeds, summary};
+use super::{EXIT_FINDING, jobs, pool, seed_count, seeds, summary};
 use lookback_command::{CommandError, INTERRUPTED, print, write};
 
 /// The maximum number of distinct findings that are shrunk.
@@ -54,7 +55,9 @@ pub fn run(args: &SimulateArgs, config: Kind) -> Result<u8, CommandError> {
     }
     print(&summary::text(&campaign, Some(started.elapsed())));
     if let Some(path) = &args.json {
-        write(path, &campaign.to_json())?;
+        let shards = args.shard.and_then(|shard| NonZeroU64::new(shard.count()));
+        let planned = shards.map(|shards| ShardedSeeds::new(args.from, seed_count(args), shards));
+        write(path, &ResultFile::new(campaign.clone(), planned).to_json())?;
     }
     shrink_and_save(args, &campaign, &interrupt)?;
     Ok(if interrupt.is_requested() {

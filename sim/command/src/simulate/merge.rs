@@ -5,66 +5,104 @@
 use std::ops::RangeInclusive;
 
 use lookback_sim::Campaign;
+use lookback_sim::campaign::{ResultFile, ShardedSeeds};
 
 use super::args::MergeArgs;
 use super::{EXIT_FINDING, summary};
-use lookback_command::{CommandError, print, write};
+use lookback_command::{CommandError, counted, print, write};
+
+/// The maximum number of missing shards that a message names.
+const NAMED_SHARDS_MAX: usize = 16;
 
 /// Merges the files and returns the exit status of the campaign.
 pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
-    let mut merged: Option<Campaign> = None;
-    let mut shard_spans = Vec::new();
+    let mut merged: Option<ResultFile> = None;
+    let mut inferred_spans = Vec::new();
     for path in &args.files {
         let file_error = |why: String| CommandError(format!("{}: {why}", path.display()));
         let text = lookback_command::read(path).map_err(|error| file_error(error.to_string()))?;
-        let shard = Campaign::from_json(&text).map_err(file_error)?;
-        shard_spans.extend(shard_span(&shard));
+        let file = ResultFile::from_json(&text).map_err(|error| file_error(error.to_string()))?;
+        if file.planned.is_empty() {
+            inferred_spans.extend(inferred_shard_span(&file.campaign));
+        }
         match &mut merged {
-            None => merged = Some(shard),
-            Some(merged) => merged.join(shard).map_err(file_error)?,
+            None => merged = Some(file),
+            Some(merged) => merged.join(file).map_err(file_error)?,
         }
     }
     let Some(merged) = merged else {
         return Err(CommandError(
-            "there is nothing to join: give files".to_owned(),
+            "there is nothing to merge: give files".to_owned(),
         ));
     };
-    if merged.seeds.is_empty() {
+    let campaign = &merged.campaign;
+    if campaign.seeds.is_empty() {
         return Err(CommandError(
             "the files hold no seed: give the results of a campaign that ran at least one"
                 .to_owned(),
         ));
     }
+    let mut gaps: Vec<String> = merged
+        .incomplete()
+        .map(|planned| describe_gap(planned, campaign))
+        .collect();
     // The shards of a campaign interleave, so together they fill the span of each. Separate ranges of seeds do not.
-    let lacks_shard = shard_spans.into_iter().any(|span| {
-        let results = merged.seeds.range(span.clone()).count() as u64;
+    let has_unfilled_span = inferred_spans.into_iter().any(|span| {
+        let results = campaign.seeds.range(span.clone()).count() as u64;
         results <= span.end() - span.start()
     });
-    if lacks_shard && merged.interrupted.is_none() {
-        print(
-            "a shard is missing, so this campaign fails: give the files of all shards. The given ones hold:\n",
-        );
+    if has_unfilled_span && gaps.is_empty() && campaign.interrupted.is_none() {
+        gaps.push("a shard is missing".to_owned());
     }
-    print(&summary::failure_lines(&merged));
-    print(&summary::text(&merged, None));
-    let without_result = count_missing_seeds(&merged);
-    if without_result > 0 && merged.interrupted.is_none() {
+    if !gaps.is_empty() {
         print(&format!(
-            "  {without_result} seeds between the first and the last are in none of the files: is a part missing?\n"
+            "{}\nThis campaign fails: give the complete files of all shards. The given files hold:\n",
+            gaps.join("\n")
+        ));
+    }
+    print(&summary::failure_lines(campaign));
+    print(&summary::text(campaign, None));
+    let without_result = count_missing_seeds(campaign);
+    if without_result > 0 && gaps.is_empty() && campaign.interrupted.is_none() {
+        print(&format!(
+            "  the files skip {} between the first and the last: is a range missing?\n",
+            counted(without_result, "seed")
         ));
     }
     if let Some(path) = &args.json {
         write(path, &merged.to_json())?;
     }
-    Ok(if merged.is_good() && !lacks_shard {
+    Ok(if campaign.is_good() && gaps.is_empty() {
         0
     } else {
         EXIT_FINDING
     })
 }
 
+/// Names the shards of `planned` that lack results.
+fn describe_gap(planned: ShardedSeeds, campaign: &Campaign) -> String {
+    let mut shards = planned.incomplete_shards(campaign);
+    let mut names: Vec<String> = shards
+        .by_ref()
+        .take(NAMED_SHARDS_MAX)
+        .map(|shard| format!("{shard}/{}", planned.shards))
+        .collect();
+    if shards.next().is_some() {
+        names.push("…".to_owned());
+    }
+    format!(
+        "missing or incomplete: {} {} of --from {} --seeds {} ({} without a result)",
+        if names.len() == 1 { "shard" } else { "shards" },
+        names.join(", "),
+        planned.from,
+        planned.seeds,
+        counted(planned.missing_count(campaign), "seed"),
+    )
+}
+
 /// The range from the first to the last seed, if the results hold every Nth seed for an N above 1, as `--shard` selects them.
-fn shard_span(results: &Campaign) -> Option<RangeInclusive<u64>> {
+/// Files of format 1 show in no other way that they are shards.
+fn inferred_shard_span(results: &Campaign) -> Option<RangeInclusive<u64>> {
     let seeds = || results.seeds.keys().copied();
     let mut steps = seeds().zip(seeds().skip(1)).map(|(seed, next)| next - seed);
     let step = steps.next()?;
