@@ -1,7 +1,9 @@
-//! Routing, size limits and common response headers (WIRE-001, WIRE-002, WIRE-009, WIRE-010, WIRE-015).
+//! Routes HTTP requests and limits their size (WIRE-001, WIRE-015).
 
-use std::borrow::Cow;
-use std::sync::atomic::{AtomicU64, Ordering};
+mod call;
+mod reply;
+
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -9,39 +11,31 @@ use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
+use axum::http::{Method, StatusCode};
 use axum::response::Response;
 use lookback_faults::{Fault, Plan};
 use lookback_protocol::error::{ErrorCode, ServiceError};
-use lookback_reference::{Answer, CONTENT_TYPE, Caller, answer_headers, request_id};
+use lookback_reference::Caller;
 
 use super::accounts::Accounts;
 use super::backend::Backend;
-use super::body::{ReadError, read};
-use super::clock::{Clock, ClockKind, machine_us};
-use super::compressed::{self, DecompressError};
+use super::body::read;
+use super::clock::{Clock, ClockKind};
 use super::connections::ConnectionDropped;
-use super::operation::{self, OperationRequest};
 use super::s3_api::S3Api;
-use super::s3_api::request::{Signer, credential, is_s3};
+use super::s3_api::request::is_s3;
 use super::scheduler::Scheduler;
-use super::{control, endpoints, faults, health, origin, other_services, s3_faults, sts};
+use super::{control, faults, health, origin, other_services, s3_faults};
 use crate::scenario::Session;
 use crate::storage::Store;
+use call::{caller, handle_operation};
+use reply::{Reply, json_reply};
 
 /// The largest body of an operation, in bytes: 16 MB (WIRE-015).
 pub const BODY_BYTES_MAX: usize = lookback_reference::BODY_BYTES_MAX;
 
 /// The largest header block and the longest request line, in bytes: 16 KB each (WIRE-015).
 pub const HEAD_BYTES_MAX: usize = 16 * 1024;
-
-const TARGET_HEADER: HeaderName = HeaderName::from_static("x-amz-target");
-
-/// Sent by clients that move the clock themselves: `Describe*` returns the current status without waiting.
-const NO_WAIT_HEADER: HeaderName = HeaderName::from_static("x-lookback-at-once");
-
-/// The clock offset from which an SDK may start to correct for clock skew.
-const CLOCK_SKEW_US: u64 = 60_000_000;
 
 /// State shared by all request handlers.
 pub struct State {
@@ -80,19 +74,6 @@ impl State {
     pub(super) fn with_session(self, session: Option<Arc<Session>>) -> Self {
         Self { session, ..self }
     }
-}
-
-/// A response without the common headers.
-struct Reply {
-    status: StatusCode,
-    content_type: &'static str,
-    /// The Allow header of an HTTP 405 response.
-    allow: Option<&'static str>,
-    body: Vec<u8>,
-    /// The service time of the response, in microseconds.
-    now_us: i64,
-    /// The fault to inject when sending the response.
-    fault: Option<Fault>,
 }
 
 /// A router for embedding in another axum server. One handler takes every path and method (WIRE-001).
@@ -236,133 +217,6 @@ fn check_head(parts: &Parts) -> Result<(), &'static str> {
     Ok(())
 }
 
-/// Answers `POST /`: a DynamoDB or STS operation.
-async fn handle_operation(state: &State, parts: &Parts, body: Body) -> Reply {
-    let body = match read(body, BODY_BYTES_MAX).await {
-        Ok(body) => body,
-        Err(ReadError::TooLarge(_)) => return state.too_large_reply().await,
-        Err(error @ ReadError::Broken(_)) => {
-            return state
-                .error_reply(
-                    StatusCode::BAD_REQUEST,
-                    &ServiceError::serialization(error.to_string()),
-                )
-                .await;
-        }
-    };
-    let target = header_text(&parts.headers, &TARGET_HEADER);
-    // DynamoDB names the operation in a header, STS in the body.
-    if let Some(account) = target.is_none().then(|| sts::account(parts)).flatten() {
-        let assumed = sts::role::assume(&body, &state.accounts, state.now_us().await);
-        let (status, body) = assumed.unwrap_or_else(|| sts::answer(&account, &body));
-        return Reply {
-            status,
-            content_type: sts::CONTENT_TYPE,
-            allow: None,
-            body: body.into_bytes(),
-            now_us: state.now_us().await,
-            fault: None,
-        };
-    }
-    let encoding = header_text(&parts.headers, &header::CONTENT_ENCODING);
-    let body = match compressed::decompress(encoding.as_deref(), body, BODY_BYTES_MAX) {
-        Ok(body) => body,
-        Err(DecompressError::TooLarge) => return state.too_large_reply().await,
-        Err(DecompressError::InvalidEncoding) => {
-            let encoding = encoding.unwrap_or_default();
-            tracing::info!(%encoding, "a body is neither valid gzip nor valid deflate: the live service answers HTTP 500, too");
-            let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
-            return state
-                .error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
-                .await;
-        }
-    };
-    let caller = match caller(parts) {
-        Ok(caller) => caller,
-        Err(error) => return state.error_reply(StatusCode::BAD_REQUEST, &error).await,
-    };
-    let name = operation::name(target.as_deref());
-    let fault = state.next_fault(name, &caller, &body);
-    let fault = state.session_fault(name, &body).await.or(fault);
-    let request = OperationRequest {
-        caller,
-        target: target.map(Cow::into_owned),
-        body,
-        fault,
-        skips_waiting: parts.headers.contains_key(NO_WAIT_HEADER),
-    };
-    let Some(attempt) = request.execute(&state.scheduler, state.clock_kind).await else {
-        tracing::error!("an operation failed inside the server; this is a defect of Lookback");
-        let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
-        return state
-            .error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
-            .await;
-    };
-    // There is no answer only if an injected fault kept the request from the model.
-    let answer = attempt.answer.unwrap_or(Answer {
-        status: 200,
-        body: Vec::new(),
-    });
-    let host = header_text(&parts.headers, &header::HOST);
-    let body = match (endpoints::OPERATION == request.name(), host) {
-        (true, Some(host)) => endpoints::with_host(&host, answer.body),
-        _ => answer.body,
-    };
-    Reply {
-        status: StatusCode::from_u16(answer.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR),
-        content_type: CONTENT_TYPE,
-        allow: None,
-        body,
-        now_us: attempt.now_us,
-        fault: request.fault.clone(),
-    }
-}
-
-/// Identifies the caller from the Authorization header or, without one, from a presigned URL.
-fn caller(parts: &Parts) -> Result<Caller, ServiceError> {
-    let header = header_text(&parts.headers, &header::AUTHORIZATION);
-    let presigned = || {
-        let credential = credential(parts)?;
-        Some(format!("AWS4-HMAC-SHA256 Credential={credential}").into())
-    };
-    let mut caller = Caller::of_authorization(header.or_else(presigned).as_deref())?;
-    if let Some(Signer(account)) = parts.extensions.get() {
-        caller.account.clone_from(account);
-    }
-    Ok(caller)
-}
-
-/// A header's text. Invalid UTF-8 is replaced, and later validation rejects it.
-fn header_text<'h>(headers: &'h HeaderMap, name: &HeaderName) -> Option<Cow<'h, str>> {
-    let value = headers.get(name)?;
-    // Strict validation is faster than the lossy conversion.
-    let bytes = value.as_bytes();
-    Some(std::str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed))
-}
-
-fn error_reply_at(status: StatusCode, error: &ServiceError, now_us: i64) -> Reply {
-    Reply {
-        status,
-        content_type: CONTENT_TYPE,
-        allow: None,
-        body: Answer::of_error(error).body,
-        now_us,
-        fault: None,
-    }
-}
-
-/// A response of a control route.
-fn json_reply(status: StatusCode, body: String, now_us: i64) -> Reply {
-    Reply {
-        status,
-        content_type: "application/json",
-        allow: None,
-        body: body.into_bytes(),
-        now_us,
-        fault: None,
-    }
-}
-
 impl State {
     pub(super) fn with_accounts(self, accounts: Accounts) -> Self {
         Self { accounts, ..self }
@@ -370,33 +224,6 @@ impl State {
 
     async fn now_us(&self) -> i64 {
         self.scheduler.lock().await.clock.now_us()
-    }
-
-    async fn error_reply(&self, status: StatusCode, error: &ServiceError) -> Reply {
-        error_reply_at(status, error, self.now_us().await)
-    }
-
-    /// The answer to a body that is too long (WIRE-015).
-    async fn too_large_reply(&self) -> Reply {
-        let error = ServiceError::new(
-            ErrorCode::RequestEntityTooLargeException,
-            format!("The request body is longer than {BODY_BYTES_MAX} bytes"),
-        );
-        self.error_reply(StatusCode::PAYLOAD_TOO_LARGE, &error)
-            .await
-    }
-
-    async fn wrong_method_reply(&self, allow: &'static str) -> Reply {
-        let error = ServiceError::new(
-            ErrorCode::UnknownOperationException,
-            format!("use one of the methods {allow}"),
-        );
-        Reply {
-            allow: Some(allow),
-            ..self
-                .error_reply(StatusCode::METHOD_NOT_ALLOWED, &error)
-                .await
-        }
     }
 
     /// Answers `GET /`, DynamoDB's health check.
@@ -472,31 +299,5 @@ impl State {
         if let Some(session) = &self.session {
             session.before_clock_request(&self.scheduler, body).await;
         }
-    }
-
-    /// Adds the common headers to a reply.
-    fn to_response(&self, reply: Reply) -> Response {
-        let count = self.request_count.fetch_add(1, Ordering::Relaxed);
-        let id = request_id(self.request_id_seed, count);
-        let mut headers = HeaderMap::with_capacity(6);
-        for (name, value) in answer_headers(id, reply.now_us, reply.content_type, &reply.body) {
-            if let Ok(value) = HeaderValue::from_str(&value) {
-                headers.insert(name, value);
-            }
-        }
-        if reply.now_us.abs_diff(machine_us()) >= CLOCK_SKEW_US {
-            // Without an Age header, the AWS SDK for JavaScript adjusts its clock to Date and retries every rejected call.
-            headers.insert(header::AGE, HeaderValue::from_static("0"));
-        }
-        if reply.status == StatusCode::PAYLOAD_TOO_LARGE {
-            headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
-        }
-        if let Some(allow) = reply.allow {
-            headers.insert(header::ALLOW, HeaderValue::from_static(allow));
-        }
-        let mut response = Response::new(Body::from(reply.body));
-        *response.status_mut() = reply.status;
-        *response.headers_mut() = headers;
-        response
     }
 }

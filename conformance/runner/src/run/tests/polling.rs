@@ -1,0 +1,100 @@
+//! Polls and waits, and their time limits.
+
+use super::*;
+
+#[tokio::test]
+async fn a_call_is_polled_until_its_expectation_holds() {
+    let steps = r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "within_s": 100, "bind": {"n": "/n"}}]"#;
+    let scripted = ScriptedTarget::new([
+        Ok((200, json!({ "n": 1 }))),
+        Ok((200, json!({ "n": 2 }))),
+        Ok((200, json!({ "n": 3 }))),
+    ]);
+    assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Pass);
+    assert_eq!(scripted.operations().len(), 3);
+    // The pause between polls starts at 0.25 s and grows by half.
+    assert_eq!(*scripted.waited_s.lock().unwrap(), 0.25 + 0.375);
+}
+
+#[tokio::test]
+async fn a_poll_fails_if_an_intermediate_answer_violates_its_invariant() {
+    let steps =
+        r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "always": {"body": {"n": 1}}}]"#;
+    let scripted = ScriptedTarget::new([
+        Ok((200, json!({ "n": 1 }))),
+        Ok((200, json!({ "n": 2 }))),
+        Ok((200, json!({ "n": 3 }))),
+    ]);
+    assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Fail);
+}
+
+#[tokio::test]
+async fn a_poll_ends_when_its_time_is_up() {
+    let steps =
+        r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "within_s": 10, "every_s": 1}]"#;
+    let scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Fail);
+    assert_eq!(scripted.operations().len(), 11);
+}
+
+#[tokio::test]
+async fn a_poll_shortened_by_the_run_limit_is_indeterminate() {
+    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    scripted.description.movable_clock = false;
+    let case = case(
+        "",
+        r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "within_s": 10}]"#,
+    );
+    let options = Options {
+        wait_s_max: 0.0,
+        ..Options::new()
+    };
+    let run = run_case(&scripted, &case, 0, &options).await.unwrap();
+    assert_eq!(run.verdict, Verdict::Indeterminate);
+    assert!(
+        run.reason
+            .unwrap()
+            .contains("the case allows 10 s and the run 0 s")
+    );
+}
+
+#[tokio::test]
+async fn a_precondition_poll_that_times_out_is_unsupported_even_under_a_shorter_run_limit() {
+    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    scripted.description.movable_clock = false;
+    // `else_unspecified` makes the step a precondition: if it does not hold, the case has not reached the state that it tests.
+    let steps = r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "within_s": 10, "else_unspecified": "no n"}]"#;
+    let options = Options {
+        wait_s_max: 0.0,
+        ..Options::new()
+    };
+    let run = run_case(&scripted, &case("", steps), 0, &options)
+        .await
+        .unwrap();
+    assert!(run.is_not_shown(), "{:?}", run.reason);
+    assert_eq!(run.verdict, Verdict::Unsupported);
+}
+
+#[tokio::test]
+async fn a_long_wait_needs_a_movable_clock() {
+    let steps = r#"[{"wait_s": 61}, {"each": {"n": [1, 2]}, "do": [{"wait_s": 20}]}]"#;
+    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Pass);
+    assert_eq!(*scripted.waited_s.lock().unwrap(), 101.0);
+    scripted.description.movable_clock = false;
+    let run = run_steps(&scripted, steps).await;
+    assert_eq!(
+        (run.verdict, run.reason.as_deref()),
+        (Verdict::Unsupported, Some("needs a movable clock"))
+    );
+}
+
+#[tokio::test]
+async fn a_table_is_polled_until_it_is_gone() {
+    let steps = r#"[{"table": "${case}-t", "becomes": "GONE"}]"#;
+    let scripted = ScriptedTarget::new([
+        Ok((200, json!({ "Table": { "TableStatus": "DELETING" } }))),
+        error(400, "ResourceNotFoundException"),
+    ]);
+    assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Pass);
+}

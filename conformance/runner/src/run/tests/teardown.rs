@@ -1,0 +1,50 @@
+//! Deletion of the resources that a case has created.
+
+use super::*;
+
+#[tokio::test]
+async fn created_resources_are_deleted_and_leftovers_are_reported() {
+    let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-t"}},
+                    {"call": "CreateBackup", "in": {"TableName": "${case}-t"}},
+                    {"call": "CreateTable", "in": {"TableName": "no"}, "expect": {"error": "ValidationException"}}]"#;
+    let scripted = ScriptedTarget::new([
+        Ok((200, json!({}))),
+        Ok((200, json!({ "BackupDetails": { "BackupArn": "arn:b" } }))),
+        error(400, "ValidationException"),
+        Ok((200, json!({}))),
+        error(400, "AccessDeniedException"),
+    ]);
+    let run = run_steps(&scripted, steps).await;
+    assert_eq!(run.verdict, Verdict::Pass);
+    assert_eq!(scripted.operations()[3..], ["DeleteBackup", "DeleteTable"]);
+    assert_eq!(
+        run.leftovers,
+        ["table lb-r-7-t: HTTP 400 AccessDeniedException: m"]
+    );
+}
+
+#[tokio::test]
+async fn clean_up_continues_after_a_reconnection() {
+    let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-t"}}]"#;
+    let broken = || Err(Unreachable::Broken("closed".to_owned()));
+    let refused = || Err(Unreachable::Refused("refused".to_owned()));
+    let deleted = error(400, "ResourceNotFoundException");
+    let scripted = ScriptedTarget::new([Ok((200, json!({}))), broken(), refused(), deleted]);
+    assert_eq!(run_steps(&scripted, steps).await.leftovers, [""; 0]);
+
+    let answers = std::iter::once(Ok((200, json!({})))).chain((0..6).map(|_| refused()));
+    let run = run_steps(&ScriptedTarget::new(answers), steps).await;
+    assert_eq!(run.leftovers, ["table lb-r-7-t: refused"]);
+}
+
+#[tokio::test]
+async fn clean_up_waits_only_once_for_an_unreachable_target() {
+    let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-a"}},
+        {"call": "CreateTable", "in": {"TableName": "${case}-b"}}]"#;
+    let created = || Ok((200, json!({})));
+    let refused = Err(Unreachable::Refused("refused".to_owned()));
+    let scripted = ScriptedTarget::new([created(), created(), refused]);
+    assert_eq!(run_steps(&scripted, steps).await.leftovers.len(), 2);
+    // Two creations, then six attempts to delete the first table and one to delete the second.
+    assert_eq!(scripted.requests.lock().unwrap().len(), 2 + 6 + 1);
+}

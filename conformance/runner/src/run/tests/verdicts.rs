@@ -1,0 +1,167 @@
+//! The verdict that each kind of answer, connection error and unmet prerequisite leads to.
+
+use super::*;
+
+#[tokio::test]
+async fn success_is_a_pass() {
+    assert_eq!(
+        run_steps(
+            &ScriptedTarget::new([Ok((200, json!({})))]),
+            LIST_TABLES_STEPS
+        )
+        .await
+        .verdict,
+        Verdict::Pass
+    );
+}
+
+#[tokio::test]
+async fn a_rejection_fails_and_shows_the_answer() {
+    let run = run_steps(
+        &ScriptedTarget::new([error(400, "ValidationException")]),
+        LIST_TABLES_STEPS,
+    )
+    .await;
+    assert_eq!(run.verdict, Verdict::Fail);
+    let failure = run.failure.unwrap();
+    assert_eq!(failure.step, "steps/0 ListTables");
+    assert!(failure.answer.unwrap().contains("ValidationException"));
+}
+
+#[tokio::test]
+async fn an_unknown_operation_is_unsupported() {
+    for answer in [
+        error(400, "UnknownOperationException"),
+        error(501, "X"),
+        error(500, "NotImplementedError"),
+    ] {
+        assert_eq!(
+            run_steps(&ScriptedTarget::new([answer]), LIST_TABLES_STEPS)
+                .await
+                .verdict,
+            Verdict::Unsupported
+        );
+    }
+}
+
+#[tokio::test]
+async fn an_unknown_operation_passes_where_it_is_expected() {
+    let steps = r#"[{"call": "ListTables", "expect": {"error": "UnknownOperationException"}}]"#;
+    let scripted = ScriptedTarget::new([error(400, "UnknownOperationException")]);
+    assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Pass);
+}
+
+#[tokio::test]
+async fn unknown_operation_error_fails_if_the_case_overrides_the_target_header() {
+    let steps = r#"[{"call": "ListTables", "raw": {"target": "Nonsense"}, "expect": {"error": "OtherException"}}]"#;
+    let scripted = ScriptedTarget::new([error(400, "UnknownOperationException")]);
+    assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Fail);
+}
+
+#[tokio::test]
+async fn a_persistent_http_500_fails_the_case() {
+    assert_eq!(
+        run_steps(
+            &ScriptedTarget::new([error(500, "InternalServerError")]),
+            LIST_TABLES_STEPS
+        )
+        .await
+        .verdict,
+        Verdict::Fail
+    );
+}
+
+#[tokio::test]
+async fn a_throttled_request_is_retried_and_never_fails_the_case() {
+    let scripted = ScriptedTarget::new([error(400, "ThrottlingException"), Ok((200, json!({})))]);
+    assert_eq!(
+        run_steps(&scripted, LIST_TABLES_STEPS).await.verdict,
+        Verdict::Pass
+    );
+    let scripted = ScriptedTarget::new([error(400, "ThrottlingException")]);
+    assert_eq!(
+        run_steps(&scripted, LIST_TABLES_STEPS).await.verdict,
+        Verdict::Indeterminate
+    );
+}
+
+#[tokio::test]
+async fn a_time_out_is_indeterminate() {
+    let run = run_steps(
+        &ScriptedTarget::new([Err(Unreachable::Timeout(30))]),
+        LIST_TABLES_STEPS,
+    )
+    .await;
+    assert_eq!(run.verdict, Verdict::Indeterminate);
+    assert_eq!(
+        run.reason.as_deref(),
+        Some("steps/0 ListTables: no answer within 30 s")
+    );
+}
+
+#[tokio::test]
+async fn an_unreachable_target_is_given_up_after_six_tries() {
+    let scripted = ScriptedTarget::new([Err(Unreachable::Refused("refused".to_owned()))]);
+    assert!(
+        try_run(&scripted, &case("", LIST_TABLES_STEPS))
+            .await
+            .is_err()
+    );
+    assert_eq!(scripted.operations().len(), 6);
+}
+
+#[tokio::test]
+async fn a_case_with_an_unmet_prerequisite_is_unsupported() {
+    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    scripted.description.lacks = [Need::TwoAccounts].into();
+    let run = try_run(
+        &scripted,
+        &case(r#", "needs": ["two-accounts"]"#, LIST_TABLES_STEPS),
+    )
+    .await
+    .unwrap();
+    assert_eq!(run.reason.as_deref(), Some("needs two accounts"));
+    assert!(scripted.operations().is_empty());
+}
+
+#[tokio::test]
+async fn a_case_whose_right_answer_is_unknown_records_the_answer_and_never_fails() {
+    let scripted = ScriptedTarget::new([error(400, "ValidationException")]);
+    let run = try_run(
+        &scripted,
+        &case(r#", "unspecified": "sources disagree""#, LIST_TABLES_STEPS),
+    )
+    .await
+    .unwrap();
+    assert_eq!(run.verdict, Verdict::Unspecified);
+    assert!(run.reason.unwrap().contains("ValidationException"));
+}
+
+#[tokio::test]
+async fn a_failure_to_create_the_tables_of_a_case_is_labelled_as_preparation() {
+    let run = try_run(
+        &ScriptedTarget::new([error(400, "ValidationException")]),
+        &case(r#", "tables": {"t": {}}"#, LIST_TABLES_STEPS),
+    )
+    .await;
+    let failure = run.unwrap().failure.unwrap();
+    assert!(
+        failure.step.contains("preparation of table t"),
+        "{}",
+        failure.step
+    );
+}
+
+#[tokio::test]
+async fn an_interrupted_run_stops_at_the_next_step() {
+    let scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let options = Options::new();
+    options.shared.interrupted.store(true, Ordering::Relaxed);
+    let run = run_case(&scripted, &case("", LIST_TABLES_STEPS), 0, &options)
+        .await
+        .unwrap();
+    assert_eq!(
+        (run.verdict, run.reason.as_deref()),
+        (Verdict::Indeterminate, Some("interrupted"))
+    );
+}

@@ -1,0 +1,126 @@
+//! Reads a DynamoDB or STS call from its HTTP request, identifies the caller and runs the operation.
+
+use std::borrow::Cow;
+
+use axum::body::Body;
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, HeaderName, StatusCode, header};
+use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_reference::{Answer, CONTENT_TYPE, Caller};
+
+use super::reply::Reply;
+use super::{BODY_BYTES_MAX, State};
+use crate::server::body::{ReadError, read};
+use crate::server::compressed::{self, DecompressError};
+use crate::server::operation::{self, OperationRequest};
+use crate::server::s3_api::request::{Signer, credential};
+use crate::server::{endpoints, sts};
+
+const TARGET_HEADER: HeaderName = HeaderName::from_static("x-amz-target");
+
+/// Sent by clients that move the clock themselves: `Describe*` returns the current status without waiting.
+const NO_WAIT_HEADER: HeaderName = HeaderName::from_static("x-lookback-at-once");
+
+/// Answers `POST /`: a DynamoDB or STS operation.
+pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -> Reply {
+    let body = match read(body, BODY_BYTES_MAX).await {
+        Ok(body) => body,
+        Err(ReadError::TooLarge(_)) => return state.too_large_reply().await,
+        Err(error @ ReadError::Broken(_)) => {
+            return state
+                .error_reply(
+                    StatusCode::BAD_REQUEST,
+                    &ServiceError::serialization(error.to_string()),
+                )
+                .await;
+        }
+    };
+    let target = header_text(&parts.headers, &TARGET_HEADER);
+    // DynamoDB names the operation in a header, STS in the body.
+    if let Some(account) = target.is_none().then(|| sts::account(parts)).flatten() {
+        let assumed = sts::role::assume(&body, &state.accounts, state.now_us().await);
+        let (status, body) = assumed.unwrap_or_else(|| sts::answer(&account, &body));
+        return Reply {
+            status,
+            content_type: sts::CONTENT_TYPE,
+            allow: None,
+            body: body.into_bytes(),
+            now_us: state.now_us().await,
+            fault: None,
+        };
+    }
+    let encoding = header_text(&parts.headers, &header::CONTENT_ENCODING);
+    let body = match compressed::decompress(encoding.as_deref(), body, BODY_BYTES_MAX) {
+        Ok(body) => body,
+        Err(DecompressError::TooLarge) => return state.too_large_reply().await,
+        Err(DecompressError::InvalidEncoding) => {
+            let encoding = encoding.unwrap_or_default();
+            tracing::info!(%encoding, "a body is neither valid gzip nor valid deflate: the live service answers HTTP 500, too");
+            let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
+            return state
+                .error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
+                .await;
+        }
+    };
+    let caller = match caller(parts) {
+        Ok(caller) => caller,
+        Err(error) => return state.error_reply(StatusCode::BAD_REQUEST, &error).await,
+    };
+    let name = operation::name(target.as_deref());
+    let fault = state.next_fault(name, &caller, &body);
+    let fault = state.session_fault(name, &body).await.or(fault);
+    let request = OperationRequest {
+        caller,
+        target: target.map(Cow::into_owned),
+        body,
+        fault,
+        skips_waiting: parts.headers.contains_key(NO_WAIT_HEADER),
+    };
+    let Some(attempt) = request.execute(&state.scheduler, state.clock_kind).await else {
+        tracing::error!("an operation failed inside the server; this is a defect of Lookback");
+        let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
+        return state
+            .error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
+            .await;
+    };
+    // There is no answer only if an injected fault kept the request from the model.
+    let answer = attempt.answer.unwrap_or(Answer {
+        status: 200,
+        body: Vec::new(),
+    });
+    let host = header_text(&parts.headers, &header::HOST);
+    let body = match (endpoints::OPERATION == request.name(), host) {
+        (true, Some(host)) => endpoints::with_host(&host, answer.body),
+        _ => answer.body,
+    };
+    Reply {
+        status: StatusCode::from_u16(answer.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR),
+        content_type: CONTENT_TYPE,
+        allow: None,
+        body,
+        now_us: attempt.now_us,
+        fault: request.fault.clone(),
+    }
+}
+
+/// Identifies the caller from the Authorization header or, without one, from a presigned URL.
+pub(super) fn caller(parts: &Parts) -> Result<Caller, ServiceError> {
+    let header = header_text(&parts.headers, &header::AUTHORIZATION);
+    let presigned = || {
+        let credential = credential(parts)?;
+        Some(format!("AWS4-HMAC-SHA256 Credential={credential}").into())
+    };
+    let mut caller = Caller::of_authorization(header.or_else(presigned).as_deref())?;
+    if let Some(Signer(account)) = parts.extensions.get() {
+        caller.account.clone_from(account);
+    }
+    Ok(caller)
+}
+
+/// A header's text. Invalid UTF-8 is replaced, and later validation rejects it.
+fn header_text<'h>(headers: &'h HeaderMap, name: &HeaderName) -> Option<Cow<'h, str>> {
+    let value = headers.get(name)?;
+    // Strict validation is faster than the lossy conversion.
+    let bytes = value.as_bytes();
+    Some(std::str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed))
+}
