@@ -1,4 +1,7 @@
 //! Keeps `-h` short.
+//!
+//! clap wraps each line of a help text to the terminal, and never joins lines. So a paragraph is one line of its string (end
+//! source lines with `\`), a blank line separates paragraphs, and an indented line, such as an example, has at most 80 columns.
 
 use clap::Command;
 

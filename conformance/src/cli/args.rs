@@ -31,12 +31,12 @@ const EXAMPLES: &str = "\
 The options of `check` also work without the word; `lookback check --help` lists them.
 
 Examples:
-  lookback                                          all cases on the embedded reference server
-  lookback check --endpoint http://127.0.0.1:8000   all cases on your service
-  lookback serve --port 8000                        the reference server alone
+  lookback                                         check the reference server
+  lookback check --endpoint http://127.0.0.1:8000  check your service
+  lookback serve --port 8000                       the reference server alone
 
-Exit status: 0 nothing unexpected, 1 unexpected verdicts, 2 the run could not be made,
-3 an expected verdict is missing, or nothing was judged. Other commands: see their help.";
+Exit status: 0 nothing unexpected, 1 unexpected verdicts, 2 the run could not be made, 3 an expected verdict \
+is missing, or nothing was judged. Other commands: see their help.";
 
 const USAGE: &str = "lookback [OPTIONS]
        lookback <COMMAND>";
@@ -126,31 +126,38 @@ pub enum Command {
 const CHECK_EXAMPLES: &str = "\
 Examples:
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
-  lookback check --endpoint http://127.0.0.1:8000 --filter 'restore/*' --html report.html
-  lookback check --endpoint http://127.0.0.1:8000 --expectations lookback.json --update-expectations
+  lookback check --endpoint http://127.0.0.1:8000 --filter 'restore/*' \\
+    --html report.html
+  lookback check --endpoint http://127.0.0.1:8000 --expectations lookback.json \\
+    --update-expectations
 
-Exit status: 0 nothing unexpected, 1 unexpected verdicts, 2 the run could not be made,
-3 an expected verdict is missing, or nothing was judged.";
+Exit status: 0 nothing unexpected, 1 unexpected verdicts, 2 the run could not be made, 3 an expected verdict \
+is missing, or nothing was judged.";
 
 const MORE_CHECK_EXAMPLES: &str = "\
 Examples:
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
-  lookback check --endpoint http://127.0.0.1:8000 --filter 'restore/*' --json report.json
-  lookback check --endpoint http://127.0.0.1:8000 --case-file swarm-17-item-order.case.json
-  lookback check --endpoint http://127.0.0.1:8000 --expectations lookback.json --update-expectations
+  lookback check --endpoint http://127.0.0.1:8000 --filter 'restore/*' \\
+    --json report.json
+  lookback check --endpoint http://127.0.0.1:8000 \\
+    --case-file swarm-17-item-order.case.json
+  lookback check --endpoint http://127.0.0.1:8000 --expectations lookback.json \\
+    --update-expectations
   lookback check --endpoint http://127.0.0.1:5001 --target moto
   lookback check --explain restore/answer-says-creating
   lookback check --in-process --choices adversarial --seed 7
   lookback check --aws --region eu-west-1 --i-accept-costs --resume run.json
-  lookback check --aws --region eu-west-1 --i-accept-costs --budget 2 --record run.jsonl.gz
+  lookback check --aws --region eu-west-1 --i-accept-costs --budget 2 \\
+    --record run.jsonl.gz
   lookback check --replay run.jsonl.gz
 
-Exit status: 0 nothing unexpected, 1 unexpected verdicts, 2 the run could not be made,
-3 an expected verdict is missing, or nothing was judged.";
+Exit status: 0 nothing unexpected, 1 unexpected verdicts, 2 the run could not be made, 3 an expected verdict \
+is missing, or nothing was judged.";
 
 const COMPLETIONS_EXAMPLE: &str = "\
 Example:
-  lookback completions bash > ~/.local/share/bash-completion/completions/lookback";
+  lookback completions bash \\
+    > ~/.local/share/bash-completion/completions/lookback";
 
 const HEALTH_HELP: &str = "\
 For the health check of a container. Exit status: 0 the server answers, 2 it does not.";
@@ -310,8 +317,7 @@ Examples:
   lookback sweep --aws --region eu-west-1 --i-accept-costs --older-than 12h
   lookback sweep --endpoint http://127.0.0.1:8000 --older-than 0s
 
-Exit status: 0 nothing is left, 1 something could not be deleted, 2 the service could
-not be searched.";
+Exit status: 0 nothing is left, 1 something could not be deleted, 2 the service could not be searched.";
 
 /// The options of `lookback sweep`.
 #[derive(Clone, Debug, Args)]

@@ -15,16 +15,17 @@ use super::progress::Bar;
 
 /// The text after the options in the help.
 pub const EXAMPLES: &str = "\
-Each run gets an empty server through AWS_ENDPOINT_URL, with dummy keys and no AWS profiles.
-The command creates its tables, recovers them, and exits with 0 only if the data is right.
+Each run gets an empty server through AWS_ENDPOINT_URL, with dummy keys and no AWS profiles. The command \
+creates its tables, recovers them, and exits with 0 only if the data is right.
 
 Examples:
   lookback rehearse --seeds 200 -- python restore_orders.py
-  lookback rehearse --jobs 4 --without CreateTable -- pytest -x tests/test_recovery.py
+  lookback rehearse --jobs 4 --without CreateTable \\
+    -- pytest -x tests/test_recovery.py
   lookback rehearse --replay rehearsal-17.json -- python restore_orders.py
 
-Exit status: 0 every seed passed, 1 a failure was found, 2 the run could not be made,
-3 not judged: the command fails without faults, does not repeat, or never calls the server.";
+Exit status: 0 every seed passed, 1 a failure was found, 2 the run could not be made, 3 not judged: the \
+command fails without faults, does not repeat, or never calls the server.";
 
 const DEFAULT_TIMEOUT_S: u32 = 300;
 

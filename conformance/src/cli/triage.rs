@@ -16,11 +16,13 @@ use crate::run::Verdict;
 /// The end of the help text.
 pub const EXAMPLES: &str = "\
 Examples:
-  lookback check --endpoint http://127.0.0.1:8000 --expectations lookback.json --json report.json
+  lookback check --endpoint http://127.0.0.1:8000 --expectations lookback.json \\
+    --json report.json
   lookback triage report.json --expectations lookback.json
 
-Cases with the same cause are shown as a group, data first. Type a reason to list the group as known,
-Enter to leave it, s to split it into single cases, q to stop.
+Cases with the same cause are shown as a group, data first. Type a reason to list the group as known, Enter to \
+leave it, s to split it into single cases, q to stop.
+
 Exit status: 0 every unexpected verdict was settled, 1 some are left, 2 a file cannot be used.";
 
 /// The options of `lookback triage`.

@@ -30,10 +30,13 @@ const EXIT_DAMAGED: u8 = 1;
 pub const EXAMPLES: &str = "\
 Examples:
   lookback verify-export ./AWSDynamoDB/01801627506789-0a1b2c3d
-  lookback verify-export s3://backups/nightly/AWSDynamoDB/01801627506789-0a1b2c3d --key id,sort
-  lookback verify-export MONDAY --incremental MONDAY_TO_TUESDAY --against TUESDAY
-  lookback verify-export s3://backups/orders          a full export and its incremental ones
-  lookback verify-export MONDAY --against dynamodb://orders --repair repair.jsonl
+  lookback verify-export \\
+    s3://backups/nightly/AWSDynamoDB/01801627506789-0a1b2c3d --key id,sort
+  lookback verify-export MONDAY --incremental MONDAY_TO_TUESDAY \\
+    --against TUESDAY
+  lookback verify-export s3://backups/orders    full and incremental exports
+  lookback verify-export MONDAY --against dynamodb://orders \\
+    --repair repair.jsonl
 
 Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
 
@@ -41,21 +44,26 @@ Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
 pub const MORE_EXAMPLES: &str = "\
 Examples:
   lookback verify-export ./AWSDynamoDB/01801627506789-0a1b2c3d
-  lookback verify-export s3://backups/nightly/AWSDynamoDB/01801627506789-0a1b2c3d --key id,sort
-  lookback verify-export MONDAY --incremental MONDAY_TO_TUESDAY --against TUESDAY
-  lookback verify-export s3://backups/orders          a full export and its incremental ones
-  lookback verify-export MONDAY --against dynamodb://orders --repair repair.jsonl
-  lookback verify-export dynamodb://restored --against dynamodb://orders --read-rate 500
+  lookback verify-export \\
+    s3://backups/nightly/AWSDynamoDB/01801627506789-0a1b2c3d --key id,sort
+  lookback verify-export MONDAY --incremental MONDAY_TO_TUESDAY \\
+    --against TUESDAY
+  lookback verify-export s3://backups/orders    full and incremental exports
+  lookback verify-export MONDAY --against dynamodb://orders \\
+    --repair repair.jsonl
+  lookback verify-export dynamodb://restored --against dynamodb://orders \\
+    --read-rate 500
   lookback verify-export IN_JSON --against IN_ION --key id --differences 100
-  lookback verify-export s3://demo-bucket/nightly --s3-endpoint http://127.0.0.1:8000
+  lookback verify-export s3://demo-bucket/nightly \\
+    --s3-endpoint http://127.0.0.1:8000
 
-What is checked: the layout, the manifests, every MD5 and ETag, counts, every record of every data
-file, and keys that occur twice. With --against: whether the export with its incremental ones applied
-equals the later export, or whether incremental exports of adjoining periods add up to the one of the
-whole period. Without it, a full export and its incremental ones are checked for gaps and old images.
+What is checked: the layout, the manifests, every MD5 and ETag, counts, every record of every data file, and \
+keys that occur twice. With --against: whether the export with its incremental ones applied equals the later \
+export, or whether incremental exports of adjoining periods add up to the one of the whole period. Without it, \
+a full export and its incremental ones are checked for gaps and old images.
 
-A full export does not contain the key of its table. The key comes from an incremental export, if one
-is given, or from --key; without it, items are compared as a whole.
+A full export does not contain the key of its table. The key comes from an incremental export, if one is \
+given, or from --key; without it, items are compared as a whole.
 
 Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
 

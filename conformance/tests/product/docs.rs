@@ -1,4 +1,4 @@
-//! Checks the commands, links and figures in the README and docs/, and the length of the short help.
+//! Checks the commands, links and figures in the README and docs/, and the layout of the help.
 
 use std::path::{Path, PathBuf};
 
@@ -103,6 +103,59 @@ fn short_help_fits_a_screen() {
         let lines = help.lines().count();
         assert!(lines <= SCREEN_LINES, "{lines} lines:\n{help}");
     }
+}
+
+/// The width of the narrowest terminal that the help is written for.
+const SCREEN_COLUMNS: usize = 80;
+
+/// The lines of a help text that clap breaks badly: prose that is already wrapped, and indented lines that are too wide.
+fn badly_wrapped_lines(text: &str) -> Vec<&str> {
+    let is_prose = |line: &str| !line.is_empty() && !line.starts_with(' ');
+    let next_lines = text.lines().skip(1).chain([""]);
+    text.lines()
+        .zip(next_lines)
+        .filter(|&(line, next)| {
+            if is_prose(line) {
+                is_prose(next)
+            } else {
+                line.chars().count() > SCREEN_COLUMNS
+            }
+        })
+        .map(|(line, _)| line)
+        .collect()
+}
+
+#[test]
+fn help_texts_wrap_cleanly() {
+    let long = "word ".repeat(20);
+    assert_eq!(badly_wrapped_lines("one,\ntwo."), ["one,"]);
+    assert_eq!(badly_wrapped_lines(&format!("  {long}")).len(), 1);
+    assert!(badly_wrapped_lines(&format!("{long}\n\nExamples:\n  a \\\n    b")).is_empty());
+
+    let mut problems = Vec::new();
+    let mut commands = vec![Cli::parser()];
+    while let Some(command) = commands.pop() {
+        commands.extend(command.get_subcommands().cloned());
+        let own_texts = [
+            command.get_about(),
+            command.get_long_about(),
+            command.get_after_help(),
+            command.get_after_long_help(),
+        ];
+        let option_texts = command
+            .get_arguments()
+            .flat_map(|option| [option.get_help(), option.get_long_help()]);
+        for text in own_texts.into_iter().chain(option_texts).flatten() {
+            for line in badly_wrapped_lines(&text.to_string()) {
+                problems.push(format!("{}: {line}", command.get_name()));
+            }
+        }
+    }
+    assert!(
+        problems.is_empty(),
+        "write a paragraph as one line, and keep indented lines within {SCREEN_COLUMNS} columns:\n{}",
+        problems.join("\n")
+    );
 }
 
 /// The text between `<!-- name:begin -->` and `<!-- name:end -->`.

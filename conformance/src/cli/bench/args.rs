@@ -9,13 +9,16 @@ use crate::cli::args::url;
 /// The text after the options in the help.
 pub const EXAMPLES: &str = "\
 Examples:
-  lookback bench --endpoint http://127.0.0.1:8000 --endpoint http://127.0.0.1:5001
-  lookback bench --peers --html bench.html       the reference server and all emulators
-  lookback bench --start-cmd 'lookback serve --port {port}' --start-cmd './yours --port {port}'
+  lookback bench --endpoint http://127.0.0.1:8000 \\
+    --endpoint http://127.0.0.1:5001
+  lookback bench --peers --html bench.html    reference server and all emulators
+  lookback bench --start-cmd 'lookback serve --port {port}' \\
+    --start-cmd './yours --port {port}'
 
-All are compared with the first service. It runs twice per round, and differences within its own
-variation count as noise. Keep the machine otherwise idle. Tables whose names begin with
-lookback-bench- are created, and deleted at the end.
+All are compared with the first service. It runs twice per round, and differences within its own variation \
+count as noise. Keep the machine otherwise idle. Tables whose names begin with lookback-bench- are created, \
+and deleted at the end.
+
 Exit status: 0 it was measured, 2 the run could not be made, 130 interrupted.";
 
 /// The options of `lookback bench`.

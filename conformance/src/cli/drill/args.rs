@@ -16,12 +16,14 @@ use crate::cli::verify_export::segments;
 
 const EXAMPLES: &str = "\
 Examples:
-  lookback drill --aws --region eu-west-1 --table orders     the plan and its cost; changes nothing
-  lookback drill --aws --region eu-west-1 --table orders --bucket drills --i-accept-costs
-  lookback drill --endpoint http://127.0.0.1:8000 --table orders --max-restore-time 30m
+  lookback drill --aws --region eu-west-1 --table orders  only the plan and cost
+  lookback drill --aws --region eu-west-1 --table orders --bucket drills \\
+    --i-accept-costs
+  lookback drill --endpoint http://127.0.0.1:8000 --table orders \\
+    --max-restore-time 30m
 
-Exit status: 0 passed, 1 the restore is wrong or too slow, 2 the drill could not finish,
-3 the data is not proved right (drift, or undecided keys). See docs/drill.md.";
+Exit status: 0 passed, 1 the restore is wrong or too slow, 2 the drill could not finish, 3 the data is not \
+proved right (drift, or undecided keys). See docs/drill.md.";
 
 // Headings in the help text.
 const COMPARISON: &str = "Comparison";

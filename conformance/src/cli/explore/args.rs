@@ -21,29 +21,37 @@ use crate::tier::Tier;
 /// The text after the short help.
 pub const EXAMPLES: &str = "\
 Examples:
-  lookback explore --seed 7                        the reference server, compared with the model
-  lookback explore --endpoint http://127.0.0.1:8000 --focus recovery --regressions found/
-  lookback explore --endpoint http://127.0.0.1:5001 --against http://127.0.0.1:5004
+  lookback explore --seed 7        the reference server, compared with the model
+  lookback explore --endpoint http://127.0.0.1:8000 --focus recovery \\
+    --regressions found/
+  lookback explore --endpoint http://127.0.0.1:5001 \\
+    --against http://127.0.0.1:5004
 
 A new difference is shrunk and saved as a case (docs/exploration.md).
-Exit status: 0 no new difference, 1 a new difference, 2 the run could not be made, 3 not everything
-was compared, 130 interrupted.";
+
+Exit status: 0 no new difference, 1 a new difference, 2 the run could not be made, 3 not everything was \
+compared, 130 interrupted.";
 
 /// The text after the long help.
 pub const MORE_EXAMPLES: &str = "\
 Examples:
-  lookback explore --seed 7                        the reference server, compared with the model
-  lookback explore --endpoint http://127.0.0.1:8000 --focus recovery --regressions found/
-  lookback explore --endpoint http://127.0.0.1:8000 --expectations known.json --update-expectations
-  lookback explore --endpoint http://127.0.0.1:8000 --focus items --tier data --keep-going
-  lookback explore --endpoint http://127.0.0.1:5001 --against http://127.0.0.1:5004 --steps 5000
+  lookback explore --seed 7        the reference server, compared with the model
+  lookback explore --endpoint http://127.0.0.1:8000 --focus recovery \\
+    --regressions found/
+  lookback explore --endpoint http://127.0.0.1:8000 --expectations known.json \\
+    --update-expectations
+  lookback explore --endpoint http://127.0.0.1:8000 --focus items --tier data \\
+    --keep-going
+  lookback explore --endpoint http://127.0.0.1:5001 \\
+    --against http://127.0.0.1:5004 --steps 5000
   lookback explore --endpoint model --choices adversarial --seed 7 --shard 0/4
-  lookback explore --aws --region eu-west-1 --seed 7                      the plan for real DynamoDB, and its cost
-  lookback explore --report found.json --target dynamodb-local            classifies a report again
+  lookback explore --aws --region eu-west-1 --seed 7     the plan and its cost
+  lookback explore --report found.json --target moto     classify a report again
 
 A new difference is shrunk and saved as a case (docs/exploration.md).
-Exit status: 0 no new difference, 1 a new difference, 2 the run could not be made, 3 not everything
-was compared, 130 interrupted.";
+
+Exit status: 0 no new difference, 1 a new difference, 2 the run could not be made, 3 not everything was \
+compared, 130 interrupted.";
 
 /// The endpoint name that selects the in-process model.
 pub const MODEL: &str = "model";

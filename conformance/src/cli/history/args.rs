@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 const EXAMPLES: &str = "\
 Examples:
-  lookback history check run.jsonl                              by the contract named in the history
+  lookback history check run.jsonl          by the contract named in the history
   lookback history check run.jsonl --contract snapshot --html run.html
   lookback history show run.jsonl --table music --key '{\"pk\":{\"S\":\"a\"}}'
   lookback history stats run.jsonl --json
@@ -42,8 +42,8 @@ Examples:
   lookback history check run.jsonl --contract dynamodb-observed
   lookback history check run.jsonl --contract ours.contract.json --json
 
-Exit status: 0 no violation was found, 1 a violation, 2 the file cannot be read,
-3 no violation was found, but something could not be judged.";
+Exit status: 0 no violation was found, 1 a violation, 2 the file cannot be read, 3 no violation was found, but \
+something could not be judged.";
 
 /// The options of `lookback history check`.
 #[derive(Clone, Debug, Args)]

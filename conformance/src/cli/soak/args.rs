@@ -12,17 +12,20 @@ use crate::serve::ChoiceMode;
 /// The text after the options in the help.
 pub const EXAMPLES: &str = "\
 Examples:
-  lookback soak                                    the embedded reference server
-  lookback soak --choices adversarial --seed 7     the worst that the documentation allows
-  lookback soak --endpoint http://127.0.0.1:8000 --seconds 300 --history run.jsonl --html run.html
-  lookback soak --endpoint http://127.0.0.1:8000 --restart-cmd 'docker restart db'
-  lookback soak --aws --region eu-west-1           the plan for real DynamoDB, and its cost
-  lookback soak --sql postgres                                    a PostgreSQL of its own: dumps, and restores to many times
-  lookback soak --sql ours.toml --url postgresql://db/empty       your own backup and restore commands: docs/postgresql.md
+  lookback soak                                 the embedded reference server
+  lookback soak --choices adversarial --seed 7  the worst documented behaviour
+  lookback soak --endpoint http://127.0.0.1:8000 --seconds 300 \\
+    --history run.jsonl --html run.html
+  lookback soak --endpoint http://127.0.0.1:8000 \\
+    --restart-cmd 'docker restart db'
+  lookback soak --aws --region eu-west-1        the plan for AWS, and its cost
+  lookback soak --sql postgres                  a PostgreSQL of its own
+  lookback soak --sql ours.toml --url postgresql://db/empty    your own commands
 
 A violation is reported with the fewest facts that contradict each other (docs/soak.md).
-Exit status: 0 no violation was found, 1 a violation, 2 the run could not be made,
-3 no violation was found, but something could not be judged.";
+
+Exit status: 0 no violation was found, 1 a violation, 2 the run could not be made, 3 no violation was found, \
+but something could not be judged.";
 
 pub(super) const DEFAULT_MAX_WAIT_S: &str = "120";
 
