@@ -14,7 +14,8 @@ use crate::report::{Report, VERSION};
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Exploration {
-    /// The results of the programs of item operations, and the run's metadata.
+    /// The results of the programs of item operations, and the run's metadata. In JSON they are the top-level members, whose
+    /// counts therefore exclude recovery programs.
     #[serde(flatten)]
     pub items: Report,
     /// The results of the backup and restore programs, and of the saved regression cases.

@@ -203,8 +203,11 @@ impl Report {
         let rate = self.steps as f64 / self.took_s.max(1e-9);
         let _ = writeln!(
             text,
-            "items: {} steps in {} programs, {:.1} s, {rate:.0} steps/s",
-            self.steps, self.programs, self.took_s
+            "items: {} steps in {} program{}, {:.1} s, {rate:.0} steps/s",
+            self.steps,
+            self.programs,
+            plural_suffix(self.programs),
+            self.took_s
         );
         let rejected = self.steps.saturating_sub(self.accepted);
         let _ = writeln!(
@@ -249,12 +252,14 @@ impl Report {
                 .keys()
                 .filter_map(|error| error.strip_prefix(name.as_str())?.strip_prefix(' '))
                 .collect();
+            let parameters = parameter_count(name);
             let _ = writeln!(
                 text,
-                "  {name:20} {:7} {:7}  {:2} parameters; {}",
+                "  {name:20} {:7} {:7}  {parameters:2} parameter{}{}{}",
                 counts.sent,
                 counts.accepted,
-                parameter_count(name),
+                plural_suffix(parameters as u64),
+                if errors.is_empty() { "" } else { "; " },
                 errors.join(", ")
             );
         }
@@ -318,6 +323,11 @@ fn sort_causes(mut causes: Vec<CauseReport>) -> Vec<CauseReport> {
         )
     });
     causes
+}
+
+/// The ending of a regular noun after `count`.
+pub(super) fn plural_suffix(count: u64) -> &'static str {
+    if count == 1 { "" } else { "s" }
 }
 
 /// Truncates a text for the terminal.

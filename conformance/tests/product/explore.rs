@@ -98,6 +98,24 @@ async fn the_model_matches_itself_with_full_coverage() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_summary_has_no_dangling_separator() {
+    let known = KnownCauses::default();
+    let campaign = run_campaign(&pair(model(), &known), &plan(1, true)).await;
+    let info = RunInfo {
+        target: "model",
+        against: "model",
+        seed: 7,
+        took_s: 1.0,
+        command: "lookback explore",
+    };
+    let text = Report::new(info, campaign).text(&known);
+    assert!(text.contains(" in 1 program,"), "{text}");
+    // The line of an operation that returned no error ends after its parameters.
+    assert!(text.contains(" parameters\n"), "{text}");
+    assert!(!text.contains("; \n"), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_bug_is_found_shrunk_and_saved_as_a_case() {
     let pair = pair(forward_only_model(), &KnownCauses::default());
     let plan = plan(50_000, false);

@@ -8,7 +8,7 @@ use lookback_traffic::recovery::Program;
 use serde::{Deserialize, Serialize};
 
 use crate::expectations::Gate;
-use crate::report::truncate;
+use crate::report::{plural_suffix, truncate};
 
 /// The most entries of `not_compared`, and of `leftovers`, that the text report lists.
 const LISTED_MAX: usize = 5;
@@ -140,8 +140,11 @@ impl fmt::Display for Summary {
             let rate = self.steps as f64 / self.took_s;
             writeln!(
                 out,
-                "recovery: {} steps in {} programs, {:.1} s, {rate:.0} steps/s",
-                self.steps, self.programs, self.took_s
+                "recovery: {} steps in {} program{}, {:.1} s, {rate:.0} steps/s",
+                self.steps,
+                self.programs,
+                plural_suffix(self.programs),
+                self.took_s
             )?;
         }
         for (feature, reason) in &self.left_out {

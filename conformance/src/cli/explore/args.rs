@@ -102,7 +102,7 @@ pub struct ExploreArgs {
     /// The seed of the programs [default: that of --expectations, else the time]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
-    /// The number of steps to generate; with both kinds of programs, recovery adds a tenth [default: 10000; 1000 for recovery on a real clock]
+    /// Start programs until they have N steps, and finish each; with --focus all, recovery programs get N/10 more [default: 10000; 1000 for recovery on a real clock]
     #[arg(long, value_name = "N")]
     pub steps: Option<u64>,
     /// Continue after a new difference, and group differences by cause
@@ -114,7 +114,7 @@ pub struct ExploreArgs {
     /// Classify differences by what is known of this target: corpus/exploration/NAME.json
     #[arg(long, value_name = "NAME")]
     pub target: Option<String>,
-    /// Write the report as JSON
+    /// Write the report as JSON: item programs at the top level, recovery programs under "recovery"
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
     /// Run part K of N of the programs, with K from 0; needs --seed
