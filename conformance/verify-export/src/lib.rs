@@ -16,6 +16,7 @@
 mod cancel;
 mod compat;
 mod inputs;
+mod invariant;
 mod keys;
 mod locate;
 mod overlap;

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::compare::DifferenceKind;
 use super::finding::Finding;
+use super::invariant;
 use super::lookup::{Difference, Location};
 use super::report::{Comparison, ExportReport, Report};
 
@@ -39,7 +40,7 @@ pub fn text(report: &Report) -> String {
         "--findings",
     );
     if let Some(comparison) = &report.comparison {
-        write_comparison(&mut text, comparison);
+        write_comparison(&mut text, comparison, report.exports.len());
     }
     text.push('\n');
     text.push_str(&verdict(report, finding_count));
@@ -95,13 +96,12 @@ fn write_omitted_count(text: &mut String, total: u64, shown: usize, option: &str
     }
 }
 
-fn write_comparison(text: &mut String, comparison: &Comparison) {
-    let invariant_prefix = match (comparison.holds, comparison.difference_counts.is_empty()) {
-        (true, _) => "",
-        (false, true) => "it is not known whether ",
-        (false, false) => "it is NOT true that ",
-    };
-    let _ = writeln!(text, "\ncompared    {invariant_prefix}{}", comparison.law);
+fn write_comparison(text: &mut String, comparison: &Comparison, input_count: usize) {
+    let _ = writeln!(
+        text,
+        "\ncompared    {}",
+        invariant::outcome(comparison, input_count)
+    );
     for difference in &comparison.differences {
         write_difference(text, difference);
     }

@@ -75,7 +75,10 @@ fn differences_are_reported_and_exit_with_1() {
         out.contains(r#"value: {"N":"20"} expected, {"N":"99"} found"#),
         "{out}"
     );
-    assert!(out.contains("compared    it is NOT true that"), "{out}");
+    assert!(
+        out.contains("with the incremental one applied differs from the last one"),
+        "{out}"
+    );
     assert!(out.ends_with("NOT SOUND: 1 difference\n"), "{out}");
 }
 

@@ -6,11 +6,11 @@ use std::sync::atomic::Ordering;
 use indicatif::ProgressBar;
 use lookback_command::CommandError;
 use lookback_formats::laws::KeyNames;
-use lookback_formats::manifest::View;
 
 use super::{Extras, Options, Verified};
 use crate::compare::{self, ComparisonInput, DifferenceKind, Differences, Relation};
 use crate::finding::Findings;
+use crate::invariant::Invariant;
 use crate::parts::ShardResults;
 use crate::repair::RepairFile;
 use crate::report::{Comparison, ExportRead, ExportReport, Report};
@@ -320,35 +320,8 @@ impl Run<'_> {
         relation: Relation,
         differences: &Differences,
     ) -> Result<Comparison, CommandError> {
-        // The first and the last input are the two that are compared.
-        let incremental_count = self.sides.kinds().len().saturating_sub(2);
-        let description = match (relation, incremental_count) {
-            _ if self.sides.ends_with_incremental_export => {
-                "each old image in the chain equals the state before it".to_owned()
-            }
-            (_, 0) if self.sides.tables().next().is_some() => {
-                "both sides hold the same items".to_owned()
-            }
-            _ if self.sides.last_table.is_some() => {
-                "the full export with its incremental ones applied equals the table".to_owned()
-            }
-            (Relation::LaterFull, 0) => "both full exports hold the same items".to_owned(),
-            (Relation::LaterFull, 1) => {
-                "the first full export with the incremental one applied equals the last one"
-                    .to_owned()
-            }
-            (Relation::LaterFull, _) => format!(
-                "the first full export with {incremental_count} incremental ones applied equals the last one"
-            ),
-            (Relation::Composed(View::NewAndOldImages), _) => {
-                "the incremental exports add up to the last one".to_owned()
-            }
-            (Relation::Composed(View::NewImage), _) => {
-                "the incremental exports do not contradict the last one".to_owned()
-            }
-        };
         Ok(Comparison {
-            law: description,
+            law: Invariant::of(relation, &self.sides).statement(),
             holds: differences.counts.is_empty()
                 && differences.undecided + differences.uncompared == 0,
             difference_counts: differences.counts.clone(),
