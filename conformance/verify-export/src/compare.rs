@@ -1,15 +1,16 @@
 //! Compares the record digests that were spilled to disk, key by key, to find duplicate keys and differences between exports.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod difference;
+mod relation;
+
 use std::num::NonZero;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
 
-use lookback_formats::laws::{ImageChange, Mismatch, check_replay_for_key, composed_key};
-use lookback_formats::manifest::{ExportKind, View};
+use lookback_formats::laws::Mismatch;
+use lookback_formats::manifest::ExportKind;
 use lookback_formats::verify::Digest;
-use serde::Serialize;
 
 use super::finding::{Check, Finding, Findings};
 use super::manifests::Export;
@@ -18,133 +19,15 @@ use super::spill::{
     IMAGES_BYTES, PARTS, PartitionContent, RecordDigests, RecordPosition, Spill, SpillError,
 };
 use crate::sides::ComparedInputs;
+use relation::Image;
 
 #[allow(deprecated)]
 pub use crate::compat::{Found, Law, Stands};
+pub use difference::{DifferenceKind, Differences, ImagePosition, KeyDifference, Side};
+pub use relation::Relation;
 
 /// How many bytes of encoded record digests (entries) are sorted at once, by all threads together.
 const SORTED_BYTES_MAX: u64 = 64 * 1024 * 1024;
-
-/// How a key differs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum DifferenceKind {
-    /// The later export lacks an expected item.
-    Missing,
-    /// The later export has an item that should not exist.
-    Unexpected,
-    /// The item's content differs.
-    Differs,
-    /// The OldImage in an incremental export is not the item's state before the period.
-    OldImage,
-}
-
-/// One of the images of a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Side {
-    /// OldImage.
-    Old,
-    /// Item, or NewImage.
-    New,
-}
-
-/// An image's digest and position. Equality ignores the position.
-#[derive(Clone, Copy, Debug)]
-struct Image {
-    digest: Digest,
-    position: RecordPosition,
-    side: Side,
-}
-
-impl PartialEq for Image {
-    fn eq(&self, other: &Self) -> bool {
-        self.digest == other.digest
-    }
-}
-
-/// The position of an image: its record, and which image of the record.
-pub type ImagePosition = (RecordPosition, Side);
-
-/// A difference, given by the positions of its images. Ordered by key digest, so that reports are deterministic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct KeyDifference {
-    /// The digest of the item's key.
-    pub key: Digest,
-    /// How the item differs.
-    pub kind: DifferenceKind,
-    /// The expected image.
-    pub expected: Option<ImagePosition>,
-    /// The actual image.
-    pub found: Option<ImagePosition>,
-}
-
-/// The counts of all differences, and a bounded sample of them.
-#[derive(Debug, Default)]
-pub struct Differences {
-    /// The number of differences of each kind.
-    pub counts: BTreeMap<DifferenceKind, u64>,
-    /// The first differences in key digest order, up to the limit.
-    pub kept: BTreeSet<KeyDifference>,
-    /// How many keys differ in a way that overlapping periods may explain.
-    pub undecided: u64,
-    /// The first of the undecided keys.
-    pub undecided_first: Option<KeyDifference>,
-    /// If the key attributes are unknown, the number of items that equal an earlier item of the same export.
-    pub repeated: u64,
-    /// How many items were not compared, because there are more identical items than can be sorted in memory.
-    pub uncompared: u64,
-}
-
-/// The relation that the compared exports must satisfy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Relation {
-    /// The first full export, with the incremental exports applied, equals the last full export.
-    LaterFull,
-    /// All incremental exports but the last, combined, have the same effect as the last. The view says whether old images are
-    /// compared too.
-    Composed(View),
-}
-
-impl Relation {
-    /// Chooses the relation from the types of the first and the last export.
-    ///
-    /// # Errors
-    /// The first and the last are of different kinds, or one between them is a full export.
-    pub fn of(exports: &[Export]) -> Result<Self, String> {
-        let (Some(first), Some(last)) = (exports.first(), exports.last()) else {
-            return Err("there is nothing to compare".to_owned());
-        };
-        let between = exports.get(1..exports.len() - 1).unwrap_or_default();
-        if between.iter().any(|export| !export.kind.is_incremental()) {
-            return Err(
-                "--incremental wants incremental exports, and one is a full one".to_owned(),
-            );
-        }
-        match (first.kind.is_incremental(), last.kind.is_incremental()) {
-            (false, false) => Ok(Self::LaterFull),
-            (true, true) => {
-                let has_new_image_only = |export: &Export| {
-                    matches!(export.kind, ExportKind::Incremental { view: View::NewImage, .. })
-                };
-                Ok(Self::Composed(if exports.iter().any(has_new_image_only) || overlap::classify_periods(&ComparedInputs::of(exports).kinds()).contains(&Continuity::Overlapping) {
-                    View::NewImage
-                } else {
-                    View::NewAndOldImages
-                }))
-            }
-            (false, true) => Err(
-                "a full export is compared with a full one: give the later full export as --against, and what lies \
-                 between as --incremental"
-                    .to_owned(),
-            ),
-            (true, false) => Err(
-                "an incremental export is compared with an incremental one: give the earlier full export first, \
-                 and this one as --incremental"
-                    .to_owned(),
-            ),
-        }
-    }
-}
 
 /// Compares all spilled records, on `threads` threads.
 ///
@@ -367,7 +250,7 @@ impl Comparison<'_> {
                 .any(|entry| usize::from(entry.spot.export) == input_index)
         };
         if let (Some(relation), Some(first)) = (self.relation, records.first()) {
-            for mismatch in self.mismatches(relation, records) {
+            for mismatch in relation.mismatches(&self.kinds, &self.continuities, records) {
                 if self.sides.ends_with_incremental_export
                     && !matches!(mismatch, Mismatch::OldImage { .. })
                 {
@@ -400,55 +283,6 @@ impl Comparison<'_> {
                 "a Scan returns one key twice".to_owned()
             },
         });
-    }
-
-    fn mismatches(&self, relation: Relation, records: &[RecordDigests]) -> Vec<Mismatch<Image>> {
-        let image = |entry: &RecordDigests, side| {
-            let digest = match side {
-                Side::Old => entry.old?,
-                Side::New => entry.new?,
-            };
-            Some(Image {
-                digest,
-                position: entry.spot,
-                side,
-            })
-        };
-        let record = |input_index: usize| {
-            let record = records.iter();
-            let mut record = record.filter(|entry| usize::from(entry.spot.export) == input_index);
-            record.next()
-        };
-        let change = |input_index: usize| {
-            record(input_index).map(|entry| ImageChange {
-                old: image(entry, Side::Old),
-                new: image(entry, Side::New),
-            })
-        };
-        let last = self.kinds.len().saturating_sub(1);
-        match relation {
-            Relation::LaterFull => {
-                let item =
-                    |input_index| record(input_index).and_then(|entry| image(entry, Side::New));
-                let changes: Vec<_> = (1..last).map(change).collect();
-                let chain = self.kinds.iter().zip(&self.continuities).skip(1);
-                let views = chain.map(|(kind, continuity)| match (*kind, continuity) {
-                    (ExportKind::Incremental { view, .. }, Continuity::Adjacent) => view,
-                    _ => View::NewImage,
-                });
-                let changes = views.zip(changes.iter().map(Option::as_ref));
-                check_replay_for_key(item(0).as_ref(), changes, item(last).as_ref())
-            }
-            Relation::Composed(view) => {
-                let partial_changes: Vec<_> = (0..last).map(change).collect();
-                let overall_change = change(last);
-                composed_key(
-                    view,
-                    partial_changes.iter().map(Option::as_ref),
-                    overall_change.as_ref(),
-                )
-            }
-        }
     }
 
     fn differences(&self) -> MutexGuard<'_, Differences> {
@@ -489,7 +323,6 @@ impl Comparison<'_> {
                 }
             }
         }
-        let mut differences = self.differences();
         let difference = KeyDifference {
             key,
             kind,
@@ -497,18 +330,9 @@ impl Comparison<'_> {
             found: found.map(position),
         };
         if is_undecided {
-            differences.undecided += 1;
-            differences.undecided_first = Some(
-                differences
-                    .undecided_first
-                    .map_or(difference, |first| first.min(difference)),
-            );
-            return;
-        }
-        *differences.counts.entry(kind).or_default() += 1;
-        differences.kept.insert(difference);
-        if differences.kept.len() > self.differences_max {
-            differences.kept.pop_last();
+            self.differences().add_undecided(difference);
+        } else {
+            self.differences().add(difference, self.differences_max);
         }
     }
 }
