@@ -61,7 +61,8 @@ for each overwritten item of 1 KB. --history-hours keeps less.
 
   GET /_lookback/health          200 when it answers
   GET, POST /_lookback/clock     shows and moves the clock: {\"advance_s\": 3600}
-  GET, POST /_lookback/faults    makes calls fail: [{\"nth\": 1, \"kind\": \"lose_answer\"}]
+  GET, POST /_lookback/faults    makes calls fail:
+                                 [{\"nth\": 1, \"kind\": \"lose_answer\"}]
 
 The server prints to standard error why an export or an import failed.";
 

@@ -15,36 +15,36 @@ use super::systems::{AnyBug, SystemName};
 /// The footer of `-h`.
 pub const EXAMPLES: &str = "\
 Examples:
-  lookback simulate                                  200 seeds of quick on all cores
-  lookback simulate --system reference --seeds 1000  weeks of backups and restores on the reference model
-  lookback simulate --profile swarm --seeds 1000     every family of faults: off, usual or heavy
+  lookback simulate                          200 seeds of quick on all cores
+  lookback simulate --system reference       the reference model, over weeks
+  lookback simulate --profile swarm          random mixes of all faults
   lookback simulate --profile swarm --seed 17 --html 17.html
-  lookback simulate --bug segment-cut-short          a planted bug, until it is caught
+  lookback simulate --bug segment-cut-short  a planted bug, until it is caught
 
 The first finding of each kind is shrunk and saved (docs/simulation.md).
-Exit status: 0 nothing was found, 1 something was found, 2 the run could not be made,
-130 Ctrl-C ended it.";
+
+Exit status: 0 nothing was found, 1 something was found, 2 the run could not be made, 130 Ctrl-C ended it.";
 
 /// The footer of `--help`.
 pub const LONG_HELP_EXAMPLES: &str = "\
 Examples:
-  lookback simulate                                  200 seeds of quick on all cores
-  lookback simulate --system reference --seeds 1000  weeks of backups and restores on the reference model
-  lookback simulate --profile swarm --seeds 1000     every family of faults: off, usual or heavy
+  lookback simulate                          200 seeds of quick on all cores
+  lookback simulate --system reference       the reference model, over weeks
+  lookback simulate --profile swarm          random mixes of all faults
   lookback simulate --profile swarm --seed 17 --html 17.html --trace > 17.log
-  lookback simulate --meta --seeds 20                compares the logs of two processes for each seed
-  lookback simulate --bugs                           every planted bug until it is caught, shrunk
-  lookback simulate --bug segment-cut-short          one of them
+  lookback simulate --meta --seeds 20        checks that runs are deterministic
+  lookback simulate --bugs                   each planted bug, caught and shrunk
+  lookback simulate --bug segment-cut-short  one of them
   lookback simulate --plan target/simulate/swarm-17-item-order.plan.json
   lookback simulate --seeds 100000 --shard 3/16 --json part-3.json
 
 The first finding of each kind is shrunk and saved (docs/simulation.md).
-Exit status: 0 nothing was found, 1 something was found (a violation, an operation that does not
-finish, logs that differ, a planted bug that escapes, a declared situation that was not reached),
-2 the run could not be made, 130 Ctrl-C ended it.
 
-After the first Ctrl-C, runs under way finish, and the results are printed and written to the file of
---json. The second one ends the process at once.";
+Exit status: 0 nothing was found, 1 something was found (a violation, an operation that does not finish, logs that differ, \
+a planted bug that escapes, a declared situation that was not reached), 2 the run could not be made, 130 Ctrl-C ended it.
+
+After the first Ctrl-C, runs under way finish, and the results are printed and written to the file of --json. The second one \
+ends the process at once.";
 
 // Options under these headings appear only in `--help`.
 const CAMPAIGNS: &str = "Campaigns";
