@@ -2,6 +2,7 @@
 //!
 //! An unexpected pass fails a run too: an expectation that is no longer true hides the next regression.
 
+mod checksum;
 pub(crate) mod known;
 mod policy;
 pub mod standing;

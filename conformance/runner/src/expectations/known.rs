@@ -11,6 +11,7 @@ use regex::Regex;
 use serde::{Deserialize, Serialize};
 
 use super::Standing;
+use super::checksum::checksum;
 use crate::pattern::Difference;
 use crate::run::reason::ReasonKind;
 use crate::run::{Failure, Verdict};
@@ -121,6 +122,13 @@ impl KnownDifferences {
                 .is_none_or(|count_max| *count > count_max)
         });
         new.map(|(text, _)| Entry::parse(text))
+    }
+
+    /// Whether a failure shows wrong items that are not among the known differences.
+    pub(crate) fn misses_wrong_items_of(&self, failure: &Failure) -> bool {
+        let found = Self::of(failure);
+        let mut new = found.not_covered_by(self);
+        new.any(|entry| finding::is_about_returned_items(entry.tier, entry.location))
     }
 
     /// Whether `reason` says that the run's time limit ended a poll early, at a step that is known to fail.
@@ -312,26 +320,6 @@ fn mismatch_and_total_counts(finding: &Finding<'_>) -> Option<(u64, u64)> {
 /// Whether an entry counts so many missing items that its count is rounded up to a power of ten.
 fn is_rounded(entry: &str, count: u64) -> bool {
     count > EXACT_COUNT_MAX && entry.contains(" items of ") && entry.contains(" | /Items/missing")
-}
-
-/// A checksum of the expected and the actual text. It ignores the order of the bytes, because sets and scans have no defined
-/// order.
-fn checksum(finding: &Finding<'_>) -> String {
-    // A truncated answer is left out, because the order decides which part was kept. Of an error, only status and type count.
-    let got = match finding.got {
-        got if got.ends_with(" characters)") => "",
-        got if got.starts_with("HTTP ") => finding.status_and_error(),
-        got => got,
-    };
-    // Only the first 150 bytes count: names and times vary in length, which shifts the point at which a long expected text was
-    // truncated.
-    let expected = mask_volatile(finding.expected)
-        .into_bytes()
-        .into_iter()
-        .take(150);
-    let mut bytes: Vec<u8> = expected.chain(mask_volatile(got).into_bytes()).collect();
-    bytes.sort_unstable();
-    format!("{:08x}", crc32fast::hash(&bytes))
 }
 
 #[cfg(test)]

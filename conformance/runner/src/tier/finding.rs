@@ -61,6 +61,12 @@ pub fn all(failure: &Failure) -> Vec<Finding<'_>> {
         .collect()
 }
 
+/// Whether a difference shows that the service returned wrong items. A placeholder location, such as `(status)` or
+/// [`NOT_RETURNED`], means that there were no items to compare.
+pub(crate) fn is_about_returned_items(tier: Option<Tier>, pointer: &str) -> bool {
+    tier == Some(Tier::Data) && !pointer.starts_with('(')
+}
+
 /// The verdict and its reason if only the findings that `is_counted` selects can fail the case. A check that was not made never
 /// becomes a pass.
 pub fn verdict_counting_only(
