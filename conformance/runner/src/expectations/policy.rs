@@ -40,15 +40,12 @@ impl Policy {
     /// Decides which cases run a second time to confirm an unexpected verdict. `confirm_all` lifts the limit on such reruns,
     /// for a run whose verdicts will be written to the expectation file.
     pub fn into_rerun_policy(self, confirm_all: bool) -> RerunPolicy {
-        // A run with an expectation file is typically a CI gate. The file cannot describe an intermittent failure, so such a run
-        // repeats a case even if it returned wrong data.
-        let has_expectation_file = self.rules.expectations.is_some();
         RerunPolicy {
             // Returns true for a result that needs no rerun.
             expects: Arc::new(move |run| match self.standing(run) {
                 Standing::Expected => true,
                 // No rerun: wrong data is a failure even if a second run would pass.
-                _ if !has_expectation_file && has_returned_wrong_data(run) => true,
+                _ if self.has_unexpected_data_loss(run) => true,
                 // A failure on weak evidence is rerun only if it is a server error, which may be transient.
                 Standing::Weak => !run.is_server_error(),
                 Standing::Unexpected | Standing::Unsettled => false,
@@ -59,6 +56,20 @@ impl Policy {
                 CONFIRMATIONS_MAX
             },
         }
+    }
+
+    /// Whether a case has returned wrong items that the expectation file does not list. Without such a file, a restore, export or
+    /// import that did not complete counts too.
+    fn has_unexpected_data_loss(&self, run: &CaseRun) -> bool {
+        let Some(failure) = &run.failure else {
+            return false;
+        };
+        if let Some(known) = self.rules.known_differences(&run.id) {
+            return known.misses_wrong_items_of(failure);
+        }
+        let request_succeeded = failure.answer.iter().all(|it| it.starts_with("HTTP 200"));
+        let is_data_failure = request_succeeded && Tier::of_failure(failure) == Tier::Data;
+        failure.has_wrong_items() || (is_data_failure && self.rules.expectations.is_none())
     }
 
     /// The result to report: the verdict is recomputed without the differences that are less severe than the policy's `tier`.
@@ -103,33 +114,56 @@ impl Policy {
     }
 }
 
-fn has_returned_wrong_data(run: &CaseRun) -> bool {
-    run.failure.as_ref().is_some_and(|failure| {
-        let request_succeeded = failure.answer.iter().all(|it| it.starts_with("HTTP 200"));
-        request_succeeded && Tier::of_failure(failure) == Tier::Data
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
     use crate::corpus::Source;
+    use crate::expectations::{Expectations, Expected};
+
+    const ID: &str = "restore/all-items";
+
+    /// A failure with HTTP 500 in one step and, if `wrong_items` describes them, wrong items in another.
+    fn failed_run(wrong_items: Option<&str>) -> CaseRun {
+        let mut differences =
+            vec![json!({ "at": "(status)", "expected": "HTTP 200", "got": "HTTP 500" })];
+        differences.extend(wrong_items.map(
+            |got| json!({ "at": "steps/5 items of u -> ", "expected": "the item a", "got": got }),
+        ));
+        let failure = json!({ "step": "steps/4 items of t", "differences": differences, "answer": "HTTP 500" });
+        let run = json!({ "id": ID, "verdict": "fail", "failure": failure, "took_s": 0 });
+        serde_json::from_value(run).unwrap()
+    }
+
+    fn is_rerun(corpus: &Corpus, expectations: Option<Expectations>, run: &CaseRun) -> bool {
+        let rules = Rules {
+            expectations,
+            ..Rules::default()
+        };
+        let policy = Policy::new(corpus, &rules, Tier::Wording).into_rerun_policy(false);
+        !(policy.expects)(run)
+    }
 
     #[test]
-    fn server_errors_are_rerun_but_wrong_items_are_not() {
+    fn server_errors_are_rerun_but_new_wrong_items_are_not() {
         let corpus = Corpus::load(&Source::BuiltIn).unwrap();
-        let policy = Policy::new(&corpus, &Rules::default(), Tier::Wording);
-        let needs_no_rerun = policy.into_rerun_policy(false).expects;
-        for (answer, is_final) in [("HTTP 200 {}", true), ("HTTP 500", false)] {
-            let difference = json!({ "at": "", "expected": "the item a", "got": "no items" });
-            let failure = json!({ "step": "steps/4 items of t", "differences": [difference], "answer": answer });
-            let run = json!({ "id": "restore/all-items", "verdict": "fail", "failure": failure, "took_s": 0 });
-            assert_eq!(
-                needs_no_rerun(&serde_json::from_value(run).unwrap()),
-                is_final
-            );
+        let (server_error, data_loss) = (failed_run(None), failed_run(Some("no items")));
+        for file in [None, Some(Expectations::default())] {
+            assert!(is_rerun(&corpus, file.clone(), &server_error));
+            assert!(!is_rerun(&corpus, file, &data_loss));
         }
+        // The file lists the wrong items, but not the server error.
+        let mut known_failure = data_loss.failure.clone().unwrap();
+        known_failure.differences.remove(0);
+        let expected = Expected {
+            verdict: Verdict::Fail,
+            reason: String::new(),
+        };
+        let mut file = Expectations::default();
+        file.list(ID, expected, Some(&known_failure));
+        assert!(is_rerun(&corpus, Some(file.clone()), &data_loss));
+        let other_loss = failed_run(Some("the item b"));
+        assert!(!is_rerun(&corpus, Some(file), &other_loss));
     }
 }

@@ -5,6 +5,8 @@
 //! - Some steps must send a request while a resource has a [`transient`](super::transient) status such as CREATING. If the
 //!   request may itself end that status, nothing shows afterwards that it arrived in time. A control attempt then leaves the
 //!   request out and measures whether the status lasts long enough.
+//!
+//! Wrong items that were returned before either event are reliable, and end the attempts: a later pass must not hide them.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -15,8 +17,10 @@ use super::slots::Slot;
 use super::transient::{Probe, Transient};
 use super::{CaseRun, Failure, Options, TargetLost, Verdict};
 use crate::case::Case;
+use crate::pattern::Difference;
 use crate::recording::{Event, Tape};
 use crate::target::{Caller, Target};
+use crate::tier::finding::early_end_location;
 
 /// The maximum number of attempts per case.
 const ATTEMPTS_MAX: usize = 10;
@@ -143,7 +147,9 @@ impl Session<'_> {
             status,
         }) = attempt.ambiguous_write.take()
         else {
-            if let probe @ Some(_) = attempt.next_probe.take() {
+            if let probe @ Some(_) = attempt.next_probe.take()
+                && !run.has_wrong_items()
+            {
                 attempt.next_plan.get_or_init(|| AttemptPlan {
                     strikes: None,
                     probe,
@@ -164,17 +170,35 @@ impl Session<'_> {
                 ..run
             };
         }
-        if consecutive_500s < CONSECUTIVE_500S_MAX {
-            let probe = attempt.plan.probe.take();
-            attempt.next_plan.get_or_init(|| AttemptPlan {
-                strikes: Some((path, consecutive_500s)),
-                probe,
-            });
-        }
         let reason = format!(
             "a write may have been applied twice, so that nothing after it is judged: {}",
             failure.summary()
         );
+        let location = early_end_location(Verdict::Indeterminate);
+        let early_end = Failure {
+            step: failure.step,
+            differences: vec![Difference::words(
+                &location,
+                "the rest of the case",
+                &reason,
+            )],
+            request: None,
+            answer: None,
+        };
+        let before_write = self.failure_up_to_step(path.clone(), early_end, run.failure.as_ref());
+        if before_write.has_wrong_items() {
+            return CaseRun {
+                failure: Some(before_write),
+                ..run
+            };
+        }
+        if consecutive_500s < CONSECUTIVE_500S_MAX {
+            let probe = self.attempt.plan.probe.take();
+            self.attempt.next_plan.get_or_init(|| AttemptPlan {
+                strikes: Some((path, consecutive_500s)),
+                probe,
+            });
+        }
         CaseRun {
             verdict: Verdict::Indeterminate,
             reason: Some(reason),

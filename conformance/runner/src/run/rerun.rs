@@ -1,7 +1,8 @@
 //! Reruns cases whose verdict may have been caused by other cases.
 //!
 //! Another case can cause an HTTP 5xx or a closed connection, and a target may confuse resources that were created concurrently.
-//! Suspect cases therefore run again, one at a time, and the second verdict counts.
+//! Suspect cases therefore run again, one at a time, and the second verdict counts. A case that has unexpectedly returned
+//! wrong items is no suspect: a second result could only hide them.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -52,7 +53,7 @@ impl Options {
         // A poll that hit the run's time limit would hit it again if its case ran alone.
         let is_suspect = match &self.expecting {
             Some(_) => !self.expects(run) && !run.is_cut_short(),
-            None => was_disturbed,
+            None => was_disturbed && !run.has_wrong_items(),
         };
         is_suspect && !was_resumed && run.verdict != Verdict::Pending
     }

@@ -6,14 +6,13 @@ use std::time::Instant;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::Answer;
 use super::service_clock::service_now_s;
 use super::session::{Session, Stop};
 use super::teardown::CreatedResources;
 use super::verdict::{CaseRun, Verdict};
 use crate::resume::state::ExistingTable;
 use crate::resume::{ResumeStore, Waiting};
-use crate::target::{Request, Target};
+use crate::target::{Caller, Request, Target, retry};
 
 /// The minimum grace period, in seconds: how long after the end of its wait a case may be resumed without counting as late.
 const GRACE_S_MIN: f64 = 30.0;
@@ -161,17 +160,17 @@ async fn existing_tables(
 ) -> Result<Vec<ExistingTable>, Stop> {
     let mut tables = Vec::new();
     for (caller, table) in created.tables() {
-        let request = Request {
-            caller,
-            ..Request::of("DescribeTable", &json!({ "TableName": table }))
-        };
-        let raw = target.call(&request).await;
-        let answer = Answer::new(raw.map_err(|error| Stop::Indeterminate(error.to_string()))?);
-        if let Some(arn) = answer.at("/Table/TableArn").and_then(Value::as_str) {
+        let state = table_state(target, caller, table).await;
+        let state = state.map_err(|why| {
+            Stop::Indeterminate(format!(
+                "cannot suspend the case: DescribeTable of {table}: {why}"
+            ))
+        })?;
+        if let TableState::Exists { arn: Some(arn) } = state {
             tables.push(ExistingTable {
                 caller,
                 table: table.to_owned(),
-                arn: arn.to_owned(),
+                arn,
             });
         }
     }
@@ -180,17 +179,41 @@ async fn existing_tables(
 
 /// Whether a table that existed when its case was suspended has been deleted or replaced.
 pub async fn is_gone(target: &dyn Target, existing: &ExistingTable) -> bool {
+    match table_state(target, existing.caller, &existing.table).await {
+        Ok(TableState::Exists { arn }) => arn.is_some_and(|arn| arn != existing.arn),
+        Ok(TableState::Absent) => true,
+        Err(_) => false,
+    }
+}
+
+/// What DescribeTable says about a table.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum TableState {
+    Exists { arn: Option<String> },
+    Absent,
+}
+
+/// Describes a table, with retries. The error is for an answer that proves nothing about it, such as a throttle, or for none.
+pub(super) async fn table_state(
+    target: &dyn Target,
+    caller: Caller,
+    table: &str,
+) -> Result<TableState, String> {
     let request = Request {
-        caller: existing.caller,
-        ..Request::of("DescribeTable", &json!({ "TableName": existing.table }))
+        caller,
+        ..Request::of("DescribeTable", &json!({ "TableName": table }))
     };
-    // A missing answer, like a throttle, proves nothing about the table.
-    let Ok(raw) = target.call(&request).await else {
-        return false;
-    };
-    let answer = Answer::new(raw);
-    match answer.at("/Table/TableArn").and_then(Value::as_str) {
-        Some(arn) => arn != existing.arn,
-        None => answer.error() == Some("ResourceNotFoundException"),
+    let answer = retry::call(target, &request).await;
+    let answer = answer.map_err(|error| error.to_string())?;
+    match answer.error() {
+        // A case may try to create a table whose name is invalid.
+        Some("ResourceNotFoundException" | "ValidationException") => Ok(TableState::Absent),
+        None if answer.is_ok() => {
+            let arn = answer.at("/Table/TableArn").and_then(Value::as_str);
+            Ok(TableState::Exists {
+                arn: arn.map(str::to_owned),
+            })
+        }
+        _ => Err(answer.outline()),
     }
 }

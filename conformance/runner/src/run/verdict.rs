@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::reason::ReasonKind;
 pub use super::reason::{CONTINUED_LATE, CUT_SHORT, NOT_SHOWN};
 use crate::pattern::Difference;
+use crate::tier::finding;
 
 /// The verdict of a case. A case that passes or fails counts as *attempted*.
 #[derive(
@@ -72,6 +73,14 @@ impl Failure {
         let texts: Vec<String> = self.differences.iter().map(ToString::to_string).collect();
         format!("{}: {}", self.step, texts.join("; "))
     }
+
+    /// Whether the service returned wrong items in any step.
+    pub(crate) fn has_wrong_items(&self) -> bool {
+        let findings = finding::all(self);
+        findings
+            .iter()
+            .any(|it| finding::is_about_returned_items(it.tier(), it.pointer()))
+    }
 }
 
 /// An answer that was recorded without being checked.
@@ -124,6 +133,11 @@ impl CaseRun {
     /// and load.
     pub(crate) fn missed_transient_status(&self) -> bool {
         self.is_not_shown() && self.reason_kind() == ReasonKind::TransientStatusMissed
+    }
+
+    /// Whether the case failed, and the service returned wrong items.
+    pub(crate) fn has_wrong_items(&self) -> bool {
+        self.failure.as_ref().is_some_and(Failure::has_wrong_items)
     }
 
     /// Whether the case failed with HTTP 5xx.

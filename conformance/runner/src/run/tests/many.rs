@@ -1,4 +1,4 @@
-//! Scheduling and reruns of many cases.
+//! Scheduling, suspension and reruns of many cases.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -7,7 +7,9 @@ use futures::poll;
 
 use super::*;
 use crate::run::slots::Slots;
+use crate::run::suspend::{TableState, table_state};
 use crate::run::{RerunPolicy, run_many};
+use crate::target::Caller;
 
 #[tokio::test]
 async fn a_server_error_fails_only_if_it_repeats() {
@@ -26,6 +28,25 @@ async fn a_server_error_fails_only_if_it_repeats() {
         .await
         .unwrap();
     assert_eq!(runs[0].verdict, Verdict::Fail);
+}
+
+#[tokio::test]
+async fn a_further_attempt_never_hides_wrong_items() {
+    let steps = r#"[
+        {"call": "Scan", "expect": {"body": {"Count": 1}}},
+        {"call": "DeleteTable", "in": {"TableName": "t"}}
+    ]"#;
+    for (first_count, verdict) in [(0, Verdict::Fail), (1, Verdict::Pass)] {
+        // The first DeleteTable takes effect despite its error, so that its retry is rejected.
+        let scripted = ScriptedTarget::new([
+            Ok((200, json!({ "Count": first_count }))),
+            error(500, "InternalServerError"),
+            error(400, "ResourceNotFoundException"),
+            Ok((200, json!({ "Count": 1 }))),
+        ]);
+        let run = run_steps(&scripted, steps).await;
+        assert_eq!(run.verdict, verdict, "{run:?}");
+    }
 }
 
 /// A target on which a wait ends only when a second case also waits.
@@ -109,6 +130,28 @@ async fn an_unexpected_verdict_causes_a_rerun() {
     assert!(run.reason.unwrap().contains("ValidationException"));
     let run = run_after_unexpected_error(error(400, "ValidationException")).await;
     assert_eq!(run.verdict, Verdict::Fail);
+}
+
+#[tokio::test]
+async fn a_throttle_or_a_server_error_does_not_mean_that_a_table_is_absent() {
+    let exists = TableState::Exists {
+        arn: Some("a".to_owned()),
+    };
+    for (next_answer, state) in [
+        (
+            Ok((200, json!({ "Table": { "TableArn": "a" } }))),
+            Some(exists),
+        ),
+        (
+            error(400, "ResourceNotFoundException"),
+            Some(TableState::Absent),
+        ),
+        (error(500, "InternalServerError"), None),
+        (error(400, "AccessDeniedException"), None),
+    ] {
+        let scripted = ScriptedTarget::new([error(400, "ThrottlingException"), next_answer]);
+        assert_eq!(table_state(&scripted, Caller::Own, "t").await.ok(), state);
+    }
 }
 
 #[tokio::test]
