@@ -106,26 +106,31 @@ pub(super) fn common_figures(before: &Report, now: &Report) -> (Figures, Figures
     (Figures::of(before), Figures::of(now))
 }
 
-/// The outcome of a comparison. It fails on a regression, or on wrong data in a case that was unsupported or indeterminate
-/// before. It is inconclusive if an earlier pass is now indeterminate, or if no case of both runs passed or failed in the later
-/// one. Cases that only one run has are ignored.
+/// Whether a case has neither passed nor failed.
+fn is_unjudged(verdict: Verdict) -> bool {
+    !matches!(verdict, Verdict::Pass | Verdict::Fail)
+}
+
+/// The outcome of a comparison. It fails on a regression, or on wrong data in a case that was not judged before. It is
+/// inconclusive if an earlier pass is now indeterminate, unspecified or pending, or if no case of both runs passed or failed in
+/// the later one. Cases that only one run has are ignored.
 pub fn outcome(before: &Report, now: &Report) -> Outcome {
     let changes = moves(before, now);
     let regressions = changes.iter().filter(|change| change.is_loss()).count();
-    let now_indeterminate = changes
+    let now_unjudged = changes
         .iter()
         .filter(|change| {
-            (change.from, change.to) == (Some(Verdict::Pass), Some(Verdict::Indeterminate))
+            change.from == Some(Verdict::Pass)
+                && change.to.is_some_and(is_unjudged)
+                && !change.is_loss()
         })
         .count();
     // A new feature may start with failures, but wrong items are worse than no feature.
     let newly_wrong = common_cases(before, now)
         .into_iter()
         .filter(|(before, now)| {
-            matches!(
-                before.verdict,
-                Verdict::Unsupported | Verdict::Indeterminate
-            ) && now.verdict == Verdict::Fail
+            is_unjudged(before.verdict)
+                && now.verdict == Verdict::Fail
                 && now.failure.as_ref().map(Tier::of_failure) == Some(Tier::Data)
         })
         .count();
@@ -148,11 +153,11 @@ pub fn outcome(before: &Report, now: &Report) -> Outcome {
         ),
     )
     .and_if(
-        now_indeterminate > 0,
+        now_unjudged > 0,
         NOT_JUDGED,
         &format!(
             "no verdict for {} that passed before",
-            counted(now_indeterminate, "case")
+            counted(now_unjudged, "case")
         ),
     )
     .and_if(

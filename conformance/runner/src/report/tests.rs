@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use super::{Figures, Report, RunInfo, TargetReport, compare, json, junit, terminal};
+use super::{Figures, Report, RunInfo, TargetReport, compare, json, junit, moved, terminal};
 use crate::case::load;
 use crate::corpus::Corpus;
 use crate::expectations::standing::Rules;
@@ -174,6 +174,31 @@ fn exit_status_is_1_for_an_unexpected_verdict_3_for_a_missing_one_and_else_0() {
     assert_eq!(filtered.exit_status(), 3);
     filtered.cases.retain(|case| case.id != "restore/slow");
     assert_eq!(filtered.exit_status(), 0);
+}
+
+#[test]
+fn a_comparison_does_not_succeed_if_a_pass_has_become_any_other_verdict() {
+    let with_verdict = |verdict| {
+        let mut report = report(&Rules::default());
+        report.cases.last_mut().unwrap().verdict = verdict;
+        report
+    };
+    let passed = with_verdict(Verdict::Pass);
+    for verdict in Verdict::ALL {
+        let status = match verdict {
+            Verdict::Pass => 0,
+            Verdict::Fail | Verdict::Unsupported => 1,
+            Verdict::Indeterminate | Verdict::Unspecified | Verdict::Pending => 3,
+        };
+        let other = with_verdict(verdict);
+        assert_eq!(
+            moved::outcome(&passed, &other).status,
+            status,
+            "{verdict:?}"
+        );
+        assert_eq!(moved::outcome(&other, &other).status, 0, "{verdict:?}");
+        assert_eq!(moved::outcome(&other, &passed).status, 0, "{verdict:?}");
+    }
 }
 
 #[test]
