@@ -16,6 +16,7 @@ pub mod consent;
 pub mod cost;
 pub mod guard;
 pub(crate) mod listing;
+mod listing_error;
 pub mod names;
 #[cfg(feature = "embedded")]
 pub mod plan;

@@ -16,15 +16,6 @@ use lookback_drill::sweep::Sweep;
 /// The exit status if something could not be deleted.
 const EXIT_LEFTOVERS: u8 = 1;
 
-/// The error codes with which a policy, a region that the account has not enabled, or a service with only one region denies a
-/// listing.
-const DENIALS: [&str; 4] = [
-    "InvalidSignatureException",
-    "AccessDenied",
-    "UnrecognizedClientException",
-    "InvalidClientTokenId",
-];
-
 /// Runs the command and returns the exit status: 2 if the search was incomplete, 1 if something could not be deleted,
 /// otherwise 0.
 ///
@@ -73,8 +64,6 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
         let report = clean(cleanup_target.as_ref(), &filter, wait_max, on_progress).await;
         (String::new(), report.map_err(CommandError)?)
     };
-    // This is decided before the search for the exports of drills, which is optional.
-    let is_incomplete = has_failed_listing(&report);
     // The leftovers of `lookback drill`, which test-restores a user's table, are deleted separately.
     let drill_sweep = Sweep {
         filter,
@@ -85,21 +74,13 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
     drill_sweep.run(target, &mut report, &on_progress).await?;
     text.push_str(&summary(args, &report));
     print(&text);
-    Ok(if is_incomplete {
+    Ok(if report.has_failed_listing {
         EXIT_ERROR
     } else if report.left.is_empty() {
         0
     } else {
         EXIT_LEFTOVERS
     })
-}
-
-/// Whether a listing failed other than by a denial, which an account may intend.
-fn has_failed_listing(report: &CleanupReport) -> bool {
-    report
-        .unseen
-        .iter()
-        .any(|why| !DENIALS.iter().any(|code| why.contains(code)))
 }
 
 fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
@@ -151,29 +132,4 @@ async fn connect(args: &SweepArgs) -> Result<Arc<RateLimitedTarget>, CommandErro
     let endpoint = args.at.connect(url, "endpoint").await?;
     let target: Arc<dyn Target> = Arc::new(endpoint);
     Ok(Arc::new(RateLimitedTarget::new(target)))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_failed_listing_makes_the_search_incomplete_unless_it_was_denied() {
-        for (why, is_incomplete) in [
-            ("ListTables: HTTP 500 InternalServerError: no message", true),
-            (
-                "ListTables: HTTP 400 UnrecognizedClientException: no",
-                false,
-            ),
-            ("ListTables: HTTP 400 InvalidSignatureException: no", false),
-            ("ListBackups: HTTP 400 AccessDeniedException: no", false),
-            ("HTTP 403 for the buckets: <Code>AccessDenied</Code>", false),
-        ] {
-            let report = CleanupReport {
-                unseen: vec![why.to_owned()],
-                ..CleanupReport::default()
-            };
-            assert_eq!(has_failed_listing(&report), is_incomplete, "{why}");
-        }
-    }
 }

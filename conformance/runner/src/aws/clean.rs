@@ -39,6 +39,8 @@ pub struct CleanupReport {
     /// A message for each listing that failed without ending the clean-up: of the second region, of the buckets, or of a
     /// restore drill's exports.
     pub unseen: Vec<String>,
+    /// Whether the listing of the second region or of the buckets failed other than by a denial, which an account may intend.
+    pub has_failed_listing: bool,
 }
 
 impl CleanupReport {
@@ -132,6 +134,7 @@ impl CleanupReport {
         self.held = inventory.held;
         self.system = inventory.system.max(self.system);
         self.unseen = inventory.unseen;
+        self.has_failed_listing = inventory.has_failed_listing;
     }
 }
 

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::listing_error::ListingError;
 use super::names::{Disposition, ResourceFilter};
 use super::removal::Resource;
 use crate::target::buckets::S3Error;
@@ -21,6 +22,8 @@ pub(super) struct Inventory {
     pub system: usize,
     /// A message for each listing that failed without ending the clean-up: of the second region, or of the buckets.
     pub unseen: Vec<String>,
+    /// Whether one of those listings failed other than by a denial.
+    pub has_failed_listing: bool,
 }
 
 /// Lists the selected resources, in the run's region and in the second region that cases use.
@@ -37,20 +40,23 @@ pub(super) async fn list(
         .into_iter()
         .chain(second_region.map(|_| Caller::OtherRegion))
     {
-        if let Err(why) = list_tables_and_backups(target, caller, filter, &mut inventory).await {
+        if let Err(error) = list_tables_and_backups(target, caller, filter, &mut inventory).await {
             let region = target.describe().identities.of(caller).2.to_owned();
-            let why = format!("cannot list what is in {region}: {why}");
+            let why = format!("cannot list what is in {region}: {error}");
             if caller == Caller::Own {
                 return Err(why);
             }
             inventory.unseen.push(why);
+            inventory.has_failed_listing |= !error.is_denial();
         }
     }
     if target
         .buckets()
         .is_some_and(|buckets| buckets.are_prefixes())
     {
-        list_running_exports(target, filter, &mut inventory).await?;
+        list_running_exports(target, filter, &mut inventory)
+            .await
+            .map_err(|error| error.to_string())?;
         list_buckets(target, filter, &mut inventory)
             .await
             .map_err(|why| format!("cannot list --bucket: {why}"))?;
@@ -58,6 +64,7 @@ pub(super) async fn list(
         inventory
             .unseen
             .push(format!("cannot list the buckets: {why}"));
+        inventory.has_failed_listing |= !ListingError::from(why).is_denial();
     }
     inventory.resources.sort();
     Ok(inventory)
@@ -69,7 +76,7 @@ async fn list_running_exports(
     target: &dyn Target,
     filter: &ResourceFilter,
     inventory: &mut Inventory,
-) -> Result<(), String> {
+) -> Result<(), ListingError> {
     for export in read_all_pages(target, Caller::Own, &LIST_EXPORTS).await? {
         let text = |member: &str| {
             export
@@ -116,7 +123,7 @@ async fn list_tables_and_backups(
     caller: Caller,
     filter: &ResourceFilter,
     inventory: &mut Inventory,
-) -> Result<(), String> {
+) -> Result<(), ListingError> {
     for name in read_all_pages(target, caller, &LIST_TABLES).await? {
         let Some(name) = name.as_str() else { continue };
         match filter.classify(name) {
@@ -206,7 +213,7 @@ async fn read_all_pages(
     target: &dyn Target,
     caller: Caller,
     listing: &Listing<'_>,
-) -> Result<Vec<Value>, String> {
+) -> Result<Vec<Value>, ListingError> {
     let mut elements = Vec::new();
     let mut cursor: Option<Value> = None;
     let mut cursors = Cursors::default();
@@ -228,13 +235,12 @@ async fn read_all_pages(
             caller,
             ..Request::of(listing.operation, &body)
         };
-        let answer = retry::call(target, &request).await;
-        let answer = answer.map_err(|error| error.to_string())?;
+        let answer = retry::call(target, &request).await?;
         if answer.not_implemented().is_some() {
             return Ok(elements);
         }
         if !answer.is_ok() {
-            return Err(format!("{}: {}", listing.operation, answer.outline()));
+            return Err(ListingError::rejected(listing.operation, &answer));
         }
         let page = answer
             .json
@@ -256,6 +262,8 @@ async fn read_all_pages(
             return Ok(elements);
         };
         let advanced = cursors.advance_within_limits(cursor, elements.len());
-        advanced.map_err(|problem| format!("{} returns {problem}", listing.operation))?;
+        advanced.map_err(|problem| {
+            ListingError::without_code(format!("{} returns {problem}", listing.operation))
+        })?;
     }
 }
