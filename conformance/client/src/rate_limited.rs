@@ -4,13 +4,13 @@
 //! table that one of them creates could otherwise appear after cleanup has listed the tables to delete.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
 use tokio::sync::SetOnce;
 
 use crate::Answer;
+use crate::in_flight::InFlight;
 use crate::pace::Pacer;
 use crate::s3::Buckets;
 use crate::target::{Caller, Description, RawAnswer, Request, Target, Unreachable};
@@ -21,32 +21,14 @@ const RETRIES_MAX: u32 = 12;
 const FIRST_PAUSE_MS: u64 = 400;
 /// The longest pause after a throttle, in milliseconds.
 const PAUSE_MS_MAX: u64 = 10_000;
-/// The polling interval while waiting for in-flight calls.
-const IDLE_POLL_MS: u64 = 20;
 
 /// A target whose calls stay within DynamoDB's account-level rate limits.
 pub struct RateLimitedTarget {
     inner: Arc<dyn Target>,
     pacer: Pacer,
-    in_flight: Arc<AtomicUsize>,
+    in_flight: InFlight,
     /// The error message, once the credentials have stopped working. No call is sent after that.
     expired: SetOnce<String>,
-}
-
-/// Counts a call as in flight until dropped.
-struct InFlightGuard(Arc<AtomicUsize>);
-
-impl InFlightGuard {
-    fn enter(count: &Arc<AtomicUsize>) -> Self {
-        count.fetch_add(1, Ordering::SeqCst);
-        Self(count.clone())
-    }
-}
-
-impl Drop for InFlightGuard {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::SeqCst);
-    }
 }
 
 impl RateLimitedTarget {
@@ -55,7 +37,7 @@ impl RateLimitedTarget {
         Self {
             inner,
             pacer: Pacer::default(),
-            in_flight: Arc::default(),
+            in_flight: InFlight::default(),
             expired: SetOnce::new(),
         }
     }
@@ -93,16 +75,13 @@ impl RateLimitedTarget {
 
     /// Waits until no call is in flight, for at most `limit`.
     pub async fn wait_until_idle(&self, limit: Duration) {
-        let started = Instant::now();
-        while self.in_flight.load(Ordering::SeqCst) > 0 && started.elapsed() < limit {
-            tokio::time::sleep(Duration::from_millis(IDLE_POLL_MS)).await;
-        }
+        self.in_flight.wait_until_idle(limit).await;
     }
 
     /// Sends a call in its own task, so that it completes even if the caller is cancelled.
     async fn call_detached(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         let (inner, request) = (self.inner.clone(), request.clone());
-        let guard = InFlightGuard::enter(&self.in_flight);
+        let guard = self.in_flight.enter();
         let call = tokio::spawn(async move {
             let _guard = guard;
             inner.call(&request).await

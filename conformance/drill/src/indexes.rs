@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use lookback_client::definition::Definition;
 use lookback_command::CommandError;
 use lookback_formats::laws::KeyNames;
 use lookback_formats::verify::{Digest, JsonItem};
@@ -49,12 +50,7 @@ fn key_type(table: &Value, name: &str) -> Option<KeyType> {
 
 /// Checks that the copy has the key schema and the indexes of the source (RESTORED-SETTINGS-001, -002).
 pub fn check_schema(source: &Value, copy: &Value) -> Check {
-    let is_same = |left: &Value, right: &Value| {
-        ["/IndexName", "/KeySchema", "/Projection/ProjectionType"]
-            .iter()
-            .all(|member| left.at(member) == right.at(member))
-            && non_key_attributes(left) == non_key_attributes(right)
-    };
+    let is_same = |left: &Value, right: &Value| Definition::of(left) == Definition::of(right);
     let mut problems =
         Vec::from_iter((!is_same(source, copy)).then(|| "the key differs".to_owned()));
     for index in descriptions(source)
@@ -279,4 +275,26 @@ async fn scan_checksum(
         .set_with_counter(&format!("reading the index {index}"), &scan.items_read);
     blocking(move |runtime| scan.observe(runtime, &cancel)).await?;
     Ok(checksum.get())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn key_attributes_may_be_listed_in_either_order_but_keep_their_roles() {
+        let table = |key: [(&str, &str); 2]| {
+            let key = key.map(|(name, role)| json!({ "AttributeName": name, "KeyType": role }));
+            json!({ "KeySchema": key, "GlobalSecondaryIndexes": [{ "IndexName": "by-a", "KeySchema": key }] })
+        };
+        let source = table([("a", "HASH"), ("b", "RANGE")]);
+        let reordered = check_schema(&source, &table([("b", "RANGE"), ("a", "HASH")]));
+        assert_eq!(reordered.status, Status::Passed, "{reordered:?}");
+        let swapped = check_schema(&source, &table([("b", "HASH"), ("a", "RANGE")]));
+        assert_eq!(swapped.status, Status::Failed);
+        assert_eq!(
+            swapped.detail,
+            "the key differs; the index by-a is missing or differs"
+        );
+    }
 }

@@ -1,9 +1,9 @@
 //! Reads the items and indexes of a restored table.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use lookback_checker::history::{Artefact, IndexContents};
+use lookback_client::definition::Definition;
 use lookback_traffic::Cursors;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -66,7 +66,10 @@ impl Driver {
             serde_json::from_slice(&request_body(&create_table)).unwrap_or_default();
         for (field, _) in INDEX_FIELDS {
             for index in listed_indexes(&source, field) {
-                if !listed_indexes(restored, field).any(|copy| is_same_index(index, copy)) {
+                // `read_index` reports an incomplete description, as inconclusive.
+                let expected = Definition::of(index);
+                let mut copies = listed_indexes(restored, field).map(Definition::of);
+                if !copies.any(|copy| copy.is_consistent_with(&expected)) {
                     return Err(AdminError::Violation(format!(
                         "a restored table lacks one of its source's {field}, or has it with other keys or another \
                          projection (RESTORE-017)"
@@ -175,47 +178,8 @@ fn listed_indexes<'a>(table: &'a Value, field: &str) -> impl Iterator<Item = &'a
     indexes.into_iter().flatten()
 }
 
-/// Whether a restored index has the name, keys and projection of `source`. A member that the description omits is not
-/// compared here, because [`Driver::read_index`] reports it as inconclusive.
-fn is_same_index(source: &Value, restored: &Value) -> bool {
-    fn key_attributes(index: &Value) -> Option<BTreeSet<(Option<&str>, Option<&str>)>> {
-        let elements = index.get("KeySchema")?.as_array()?.iter();
-        let text = |element, member| Value::get(element, member).and_then(Value::as_str);
-        let keys = elements.map(|key| (text(key, "KeyType"), text(key, "AttributeName")));
-        Some(keys.collect())
-    }
-    fn included_attributes(index: &Value) -> Option<BTreeSet<Option<&str>>> {
-        let names = index.get("Projection")?.get("NonKeyAttributes");
-        let names = names.and_then(Value::as_array).into_iter().flatten();
-        Some(names.map(Value::as_str).collect())
-    }
-    let agrees_at = |pointer| {
-        let described = restored.pointer(pointer);
-        described.is_none() || described == source.pointer(pointer)
-    };
-    agrees_at("/IndexName")
-        && agrees_at("/Projection/ProjectionType")
-        && included_attributes(restored).is_none_or(|it| Some(it) == included_attributes(source))
-        && key_attributes(restored).is_none_or(|keys| Some(keys) == key_attributes(source))
-}
-
 fn sorted_texts(items: &[Box<RawValue>]) -> Vec<&str> {
     let mut texts: Vec<&str> = items.iter().map(|item| item.get()).collect();
     texts.sort_unstable();
     texts
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_index_must_include_the_same_attributes_in_any_order() {
-        let index = |names: &[&str]| {
-            let projection = json!({ "ProjectionType": "INCLUDE", "NonKeyAttributes": names });
-            json!({ "IndexName": "by-owner", "Projection": projection })
-        };
-        assert!(is_same_index(&index(&["a", "b"]), &index(&["b", "a"])));
-        assert!(!is_same_index(&index(&["a", "b"]), &index(&["a"])));
-    }
 }

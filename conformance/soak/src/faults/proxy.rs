@@ -11,6 +11,7 @@ use hyper::body::{Bytes, Incoming};
 use hyper::service::service_fn;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
+use lookback_client::in_flight::InFlight;
 use lookback_client::transport::Transport;
 use lookback_faults::Fault;
 use tokio::net::TcpListener;
@@ -46,8 +47,8 @@ struct ProxyState {
     seed: u64,
     client: Transport,
     recorder: Mutex<Option<Arc<Recorder>>>,
-    /// Each request that is delayed or waits for the target holds a clone, which is released even if it is cancelled.
-    in_flight: Arc<()>,
+    /// The requests that are delayed or wait for the target.
+    in_flight: InFlight,
 }
 
 /// Why the proxy closes a connection without a response.
@@ -72,7 +73,7 @@ impl Proxy {
             seed,
             client: Transport::default(),
             recorder: Mutex::default(),
-            in_flight: Arc::default(),
+            in_flight: InFlight::default(),
         });
         let task = tokio::spawn(serve(listener, state.clone()));
         Ok(Self { addr, state, task })
@@ -90,13 +91,8 @@ impl Proxy {
 
     /// Waits until no request to the target is in flight, or until a timeout.
     pub async fn settled(&self) {
-        let drained = async {
-            while self.state.requests_in_flight() > 0 {
-                tokio::time::sleep(Duration::from_millis(10)).await;
-            }
-        };
         // A request that outlasts the timeout is recorded as uncertain, so the verdict does not depend on it.
-        let _ = tokio::time::timeout(DRAIN_TIMEOUT, drained).await;
+        self.state.in_flight.wait_until_idle(DRAIN_TIMEOUT).await;
     }
 }
 
@@ -122,10 +118,6 @@ async fn serve(listener: TcpListener, state: Arc<ProxyState>) {
 }
 
 impl ProxyState {
-    fn requests_in_flight(&self) -> usize {
-        Arc::strong_count(&self.in_flight) - 1
-    }
-
     fn recorder(&self) -> std::sync::MutexGuard<'_, Option<Arc<Recorder>>> {
         self.recorder.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -182,7 +174,7 @@ impl ProxyState {
         request: (hyper::http::request::Parts, Bytes),
         delay: Duration,
     ) -> JoinHandle<Result<Response<Full<Bytes>>, Disconnect>> {
-        let (state, in_flight) = (self.clone(), self.in_flight.clone());
+        let (state, in_flight) = (self.clone(), self.in_flight.enter());
         tokio::spawn(async move {
             tokio::time::sleep(delay).await;
             let response = state.forward(&request).await;
@@ -195,7 +187,7 @@ impl ProxyState {
         &self,
         (head, body): &(hyper::http::request::Parts, Bytes),
     ) -> Result<Response<Full<Bytes>>, Disconnect> {
-        let _in_flight = self.in_flight.clone();
+        let _in_flight = self.in_flight.enter();
         let answer = self.exchange(head, body.clone()).await;
         answer.map_err(Disconnect::Upstream)
     }
@@ -294,9 +286,9 @@ mod tests {
             connection = upstream.accept() => connection,
             response = &mut forwarding => panic!("the target answered: {response:?}"),
         };
-        assert_eq!(proxy.state.requests_in_flight(), 1);
+        assert_eq!(proxy.state.in_flight.count(), 1);
         drop(forwarding);
-        assert_eq!(proxy.state.requests_in_flight(), 0);
+        assert_eq!(proxy.state.in_flight.count(), 0);
     }
 
     #[tokio::test]
@@ -304,6 +296,6 @@ mod tests {
         let (proxy, _upstream) = proxy_to_silent_target().await;
         let request = Request::new(Bytes::new()).into_parts();
         proxy.state.forward_after(request, Duration::from_secs(60));
-        assert_eq!(proxy.state.requests_in_flight(), 1);
+        assert_eq!(proxy.state.in_flight.count(), 1);
     }
 }
