@@ -178,13 +178,9 @@ impl Driver {
         self.join_all(tasks).await;
     }
 
-    /// Waits for tasks. One that has panicked leaves its checks undone, which makes the outcome unknown.
-    pub(crate) async fn join_all(&self, mut tasks: JoinSet<()>) {
-        while let Some(result) = tasks.join_next().await {
-            if result.is_err() {
-                self.record_inconclusive("a task of Lookback has panicked".to_owned());
-            }
-        }
+    /// Waits for tasks, and notes those that have panicked.
+    pub(crate) async fn join_all(&self, tasks: JoinSet<()>) {
+        crate::tasks::join_all(tasks, &self.notes).await;
     }
 
     /// Counts a check that could not be completed.

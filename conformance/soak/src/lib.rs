@@ -20,6 +20,7 @@ pub mod pacer;
 pub mod recorder;
 mod report;
 pub mod run;
+pub mod tasks;
 pub mod time;
 
 pub use lacks::{MissingCapabilities, UnknownCapability};

@@ -10,6 +10,7 @@ use lookback_checker::history::Header;
 use lookback_soak::Recorded;
 use lookback_soak::recorder::{CallOutcome, Recorder};
 use lookback_soak::run::Progress;
+use lookback_soak::tasks::join_all;
 use lookback_soak::time::Time;
 use tempfile::TempDir;
 use tokio::sync::watch;
@@ -368,7 +369,7 @@ impl LoadPhase<'_> {
                 load_finished: &load_finished,
             };
             let loading = async {
-                while clients.join_next().await.is_some() {}
+                join_all(clients, &driver.notes).await;
                 let committed = unless_stopped(time, self.commit_out_of_order())
                     .await
                     .transpose();
@@ -409,7 +410,8 @@ impl LoadPhase<'_> {
         let interrupted = time.is_stopped();
         driver.recorder.end();
         time.stop();
-        clock_poller.shutdown().await;
+        clock_poller.abort_all();
+        join_all(clock_poller, &driver.notes).await;
         result?;
         Ok(interrupted)
     }
