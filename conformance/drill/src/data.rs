@@ -5,12 +5,13 @@
 
 use std::num::NonZero;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use indicatif::ProgressBar;
 use lookback_command::{CommandError, Shard};
 use lookback_formats::manifest::ManifestTime;
+use lookback_formats::verify::JsonItem;
 use lookback_verify_export::band::RestoreWindow;
 use lookback_verify_export::lookup::Difference;
 use lookback_verify_export::table::TableScan;
@@ -61,11 +62,13 @@ pub async fn check_location(options: &Options, location: &str) -> Result<(), Com
 /// copy is only scanned, and the result is [`Status::Unproved`].
 pub async fn compare(
     drill: &Drill,
-    copy: TableScan,
+    mut copy: TableScan,
     export_arn: Option<String>,
     report: &mut Report,
 ) -> Result<(), CommandError> {
     let (plan, service) = (&drill.plan, &drill.plan.service);
+    let shard = plan.options.shard;
+    let items_in_shard = (shard != Shard::default()).then(|| count_in_shard(&mut copy, shard));
     let mut tables = vec![copy.clone()];
     let (location, reference) = match &plan.reference {
         Reference::NewExport(bucket) => {
@@ -132,6 +135,7 @@ pub async fn compare(
         reference,
         copy.items_read.load(Ordering::Relaxed),
     )?;
+    data.items_in_shard = items_in_shard.map(|count| count.load(Ordering::Relaxed));
     let mut classification_result = Ok(());
     match &plan.reference {
         Reference::Live(_) => {
@@ -158,6 +162,24 @@ pub async fn compare(
     report.not_proved.extend(limitations(&data, drill));
     report.data = Some(data);
     classification_result
+}
+
+/// Makes a Scan count its items whose keys lie in the shard. The verifier reads all items, but compares only those.
+fn count_in_shard(scan: &mut TableScan, shard: Shard) -> Arc<AtomicU64> {
+    let count = Arc::new(AtomicU64::new(0));
+    let (shared, key, observer) = (Arc::clone(&count), scan.key.clone(), scan.observer.take());
+    scan.observer = Some(Arc::new(move |item: &JsonItem<'_>| {
+        if let Some(observer) = &observer {
+            observer(item);
+        }
+        if item
+            .key(&key)
+            .is_some_and(|(digest, _)| shard.contains(digest.0 as u64))
+        {
+            shared.fetch_add(1, Ordering::Relaxed);
+        }
+    }));
+    count
 }
 
 async fn scan_without_comparing(
@@ -295,10 +317,11 @@ fn verdict(data: &Data, options: &Options) -> Check {
     } else {
         format!(" in shard {}", options.shard)
     };
-    let (copy, reference) = (
-        format!("the copy ({})", counted(data.items, "item")),
-        &data.compared_with,
-    );
+    let (items, reference) = (counted(data.items, "item"), &data.compared_with);
+    let copy = match data.items_in_shard {
+        Some(compared) => format!("the copy ({compared} of {items} compared)"),
+        None => format!("the copy ({items})"),
+    };
     if data.items == 0 && data.difference_counts.is_empty() && !scope.is_empty() {
         return Check::new(
             "data",

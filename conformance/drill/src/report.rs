@@ -100,6 +100,9 @@ pub struct Data {
     pub compared_with: String,
     /// The number of items in the copy.
     pub items: u64,
+    /// How many of those lie in the shard, and were compared. `None` without a shard.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub items_in_shard: Option<u64>,
     /// The number of differences of each kind.
     pub difference_counts: BTreeMap<DifferenceKind, u64>,
     /// The time window in which the restore may have read each item. `None` unless differences were classified.
@@ -125,7 +128,13 @@ impl Data {
     pub(crate) fn confirmed_items(&self) -> u64 {
         let count = |kind| self.difference_counts.get(&kind).copied().unwrap_or(0);
         let differing = count(DifferenceKind::Unexpected) + count(DifferenceKind::Differs);
-        self.items.saturating_sub(differing) + self.within_band
+        let compared = self.items_in_shard.unwrap_or(self.items);
+        compared.saturating_sub(differing) + self.within_band
+    }
+
+    /// Whether a shard was compared in which neither side has a key.
+    pub(crate) fn is_of_empty_shard(&self) -> bool {
+        self.items_in_shard == Some(0) && self.difference_counts.is_empty()
     }
 }
 

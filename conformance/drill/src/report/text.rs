@@ -109,10 +109,17 @@ impl Report {
             .as_ref()
             .map_or(0, |data| data.undecided + data.drifted);
         let mut summary = match verdict {
-            Status::Passed if let Some(shard) = &self.shard => format!(
-                "shard {shard} of {}; the table restores only if every shard passes",
-                self.table
-            ),
+            Status::Passed if let Some(shard) = &self.shard => {
+                let is_empty = self
+                    .data
+                    .as_ref()
+                    .is_some_and(|data| data.is_of_empty_shard());
+                format!(
+                    "shard {shard} of {}{}; the table restores only if every shard passes",
+                    self.table,
+                    if is_empty { " holds no key" } else { "" }
+                )
+            }
             Status::Passed if unproved > 0 => format!(
                 "{} restores, with {} unproved and tolerated",
                 self.table,

@@ -362,6 +362,40 @@ async fn the_verdict_of_a_sharded_drill_names_its_shard() {
 }
 
 #[tokio::test]
+async fn a_sharded_drill_says_how_many_items_it_compared() {
+    let service = TestService::new(Choices::exact(), 3_600.0).await;
+    let options = |shard: &str| Options {
+        bucket: None,
+        tolerated: 10,
+        shard: shard.parse().unwrap(),
+        ..service.options(Origin::Latest)
+    };
+    let report = service.drill(options("7/1000000")).await;
+    let text = report.text();
+    assert!(
+        text.contains("passed: shard 7/1000000 of orders holds no key"),
+        "{text}"
+    );
+    assert!(text.contains("(0 of 10 items compared)"), "{text}");
+    let mut total = 0;
+    for (value, shard) in [(1, "0/2"), (2, "1/2")] {
+        // Every item drifts, so a shard has as many differences as items.
+        for key in 0..10 {
+            service
+                .send(write_request(&key.to_string(), Some(value)))
+                .await;
+        }
+        let report = service.drill(options(shard)).await;
+        let data = report.data.as_ref().unwrap();
+        assert_eq!(data.items_in_shard, Some(data.drifted));
+        // The items outside the shard do not count as agreeing.
+        assert_eq!(report.verdict() == Status::Unproved, data.drifted > 0);
+        total += data.drifted;
+    }
+    assert_eq!(total, 10);
+}
+
+#[tokio::test]
 async fn matching_the_live_table_does_not_verify_a_restore_to_a_past_time() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
     let instant = service.restore_point_now().await;
