@@ -76,6 +76,16 @@ pub struct Notes {
     pub skipped: BTreeMap<String, u32>,
 }
 
+impl Notes {
+    /// The messages of one of these maps for a report, each with its count if it occurred more than once.
+    pub fn lines(counts: &BTreeMap<String, u32>) -> impl Iterator<Item = String> {
+        counts.iter().map(|(message, count)| match count {
+            1 => message.clone(),
+            _ => format!("{message} ({count} times)"),
+        })
+    }
+}
+
 /// The ends of the time windows in which backups may capture items, on the recorder's clock. Clients time bursts of writes
 /// to coincide with these boundaries.
 #[derive(Debug, Default)]

@@ -108,8 +108,10 @@ impl Report {
         );
         // `oddities` counts the errors that kept an operation from completing.
         let incomplete_checks: u32 = notes.oddities.values().sum();
-        if incomplete_checks > 0 {
-            unjudged.push(format!("{incomplete_checks} checks could not be completed"));
+        match incomplete_checks {
+            0 => {}
+            1 => unjudged.push("1 check could not be completed".to_owned()),
+            count => unjudged.push(format!("{count} checks could not be completed")),
         }
         if self.stats.artefacts.is_empty() {
             unjudged.push("no backup, restore or export was read".to_owned());

@@ -331,21 +331,33 @@ async fn a_failed_restart_is_recorded_and_makes_the_run_inconclusive() {
         ..plan(9)
     };
     let recorded = record(&plan, &running).await;
-    let notes: Vec<String> = recorded
-        .history
-        .entries
-        .iter()
-        .filter_map(|entry| match entry {
-            Entry::Fault(fault) if fault.kind == "restarted" => fault.note.clone(),
-            _ => None,
-        })
-        .collect();
-    assert_eq!(
-        notes,
-        ["exit 3", "exit 3: exit status: 3; the target answers again"]
-    );
-    let reasons = Vec::from_iter(recorded.notes.oddities.keys());
-    assert_eq!(reasons, ["--restart-cmd failed: exit 3: exit status: 3"]);
+    let failure = "`exit 3` exited with status 3";
+    assert_eq!(faults_of(&recorded), [("restart-failed", Some(failure))]);
+    let reasons = Vec::from_iter(recorded.notes.oddities.into_keys());
+    assert_eq!(reasons, [format!("--restart-cmd failed: {failure}")]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restart_is_one_fault() {
+    let running = serve(ClockKind::Real, service(Choices::exact())).await;
+    let plan = Plan {
+        seconds: 10.0,
+        restart: Some("true".to_owned()),
+        ..plan(9)
+    };
+    let recorded = record(&plan, &running).await;
+    assert_eq!(faults_of(&recorded), [("restarted", Some("true"))]);
+    assert_eq!(recorded.notes.oddities, BTreeMap::new());
+}
+
+/// The kind and the note of each fault in the history.
+fn faults_of(recorded: &Recorded) -> Vec<(&str, Option<&str>)> {
+    let entries = recorded.history.entries.iter();
+    let faults = entries.filter_map(|entry| match entry {
+        Entry::Fault(fault) => Some((fault.kind.as_str(), fault.note.as_deref())),
+        _ => None,
+    });
+    faults.collect()
 }
 
 /// Runs a soak whose only table has a local and a global index.

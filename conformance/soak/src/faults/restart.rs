@@ -1,5 +1,6 @@
 //! Restarts the target in the middle of a run.
 
+use std::process::ExitStatus;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -40,8 +41,8 @@ impl Restart {
         }
     }
 
-    /// Runs the command and describes how it ended. That description is the error unless the command succeeded.
-    async fn run(&self) -> Result<String, String> {
+    /// Runs the command. The error says how it failed, as a phrase that follows the command.
+    async fn run(&self) -> Result<(), String> {
         // No pipes: a server that the command starts in the background would keep them open.
         let child = Command::new("sh")
             .args(["-c", &self.command])
@@ -50,49 +51,54 @@ impl Restart {
             .stderr(std::process::Stdio::null())
             .kill_on_drop(true)
             .spawn();
-        let mut child = match child {
-            Ok(child) => child,
-            Err(error) => return Err(format!("{}: {error}", self.command)),
-        };
+        let mut child = child.map_err(|error| format!("could not be started: {error}"))?;
         match tokio::time::timeout(self.timeout, child.wait()).await {
-            Ok(Ok(status)) if status.success() => Ok(format!("{}: {status}", self.command)),
-            Ok(Ok(status)) => Err(format!("{}: {status}", self.command)),
-            Ok(Err(error)) => Err(format!("{}: {error}", self.command)),
+            Ok(Ok(status)) if status.success() => Ok(()),
+            Ok(Ok(status)) => Err(describe_exit(status)),
+            Ok(Err(error)) => Err(format!("could not be awaited: {error}")),
             Err(_) => Err(format!(
-                "{}: not done within {} s",
-                self.command,
+                "did not finish within {} s",
                 self.timeout.as_secs()
             )),
         }
     }
 }
 
-/// Restarts the target and waits until it answers again, or until a timeout. The outcome is recorded in the history.
+fn describe_exit(status: ExitStatus) -> String {
+    match status.code() {
+        Some(code) => format!("exited with status {code}"),
+        None => format!("was ended by {status}"),
+    }
+}
+
+/// Restarts the target and waits until it answers again, or until a timeout. The history gets one fault when the command
+/// ends, `restarted` or `restart-failed`, and the fault `unreachable` if the target stays away.
 ///
 /// # Errors
 /// The command did not succeed, so the target may not have been restarted. The text says how it ended.
 pub async fn restart_and_wait(caller: &Caller, restart: &Restart) -> Result<(), String> {
     // `away` tells the other tasks that the target is restarting.
     caller.away.store(true, Ordering::Relaxed);
-    caller
-        .recorder
-        .fault("restarted", None, Some(restart.command.clone()));
+    let command = &restart.command;
     let result = restart.run().await;
-    let (Ok(outcome) | Err(outcome)) = &result;
+    let result = result.map_err(|failure| format!("`{command}` {failure}"));
+    // A failed command is a fault too: it may have killed the target.
+    let (kind, note) = match &result {
+        Ok(()) => ("restarted", command),
+        Err(failure) => ("restart-failed", failure),
+    };
+    caller.recorder.fault(kind, None, Some(note.clone()));
     let recovered = tokio::time::timeout(STARTUP_TIMEOUT, async {
         let body = serde_json::json!({ "Limit": 1 });
         while caller.call_unrecorded("ListTables", &body).await.is_err() {}
     });
-    let status = if recovered.await.is_ok() {
-        "answers again"
-    } else {
-        "does not answer"
-    };
+    if recovered.await.is_err() {
+        let note = format!(
+            "no answer within {} s of the restart",
+            STARTUP_TIMEOUT.as_secs()
+        );
+        caller.recorder.fault("unreachable", None, Some(note));
+    }
     caller.away.store(false, Ordering::Relaxed);
-    caller.recorder.fault(
-        "restarted",
-        None,
-        Some(format!("{outcome}; the target {status}")),
-    );
-    result.map(drop)
+    result
 }

@@ -9,6 +9,7 @@ use lookback_runner::report::page::document;
 use maud::{Markup, PreEscaped, html};
 
 use super::{Report, timeline};
+use crate::artefact::Notes;
 
 /// How many violations are drawn.
 const VIOLATIONS_MAX: usize = 10;
@@ -85,7 +86,7 @@ fn note_list(heading: &str, notes: &BTreeMap<String, u32>) -> Markup {
     html! {
         @if !notes.is_empty() {
             h2 { (heading) }
-            ul { @for (reason, count) in notes { li { (reason) " (" (count) " times)" } } }
+            ul { @for line in Notes::lines(notes) { li { (line) } } }
         }
     }
 }
@@ -118,8 +119,7 @@ fn inconclusive_list(report: &Report) -> Markup {
         .map(|operation| format!("The service does not offer {operation}"))
         .collect();
     // `oddities` counts the errors that kept an operation from completing.
-    let incomplete_checks = notes.oddities.iter();
-    entries.extend(incomplete_checks.map(|(reason, count)| format!("{reason} ({count} times)")));
+    entries.extend(Notes::lines(&notes.oddities));
     entries.extend(report.hints());
     let unknowns = &report.verdict.unknowns;
     entries.extend(unknowns.iter().take(LISTED_MAX).map(|unknown| {

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::cli::history::check::CheckedHistory;
 use crate::cli::history::verdict;
 use crate::soak::Report;
+use crate::soak::artefact::Notes;
 
 /// How many violations are reported in full.
 const DETAILED_VIOLATIONS_MAX: usize = 3;
@@ -72,12 +73,12 @@ pub fn text(report: &Report) -> String {
             &format!("{unsupported}: the service does not offer it"),
         );
     }
-    for (reason, count) in &report.recorded.notes.skipped {
-        line("skipped", &format!("{count} times: {reason}"));
+    for reason in Notes::lines(&report.recorded.notes.skipped) {
+        line("skipped", &reason);
     }
     // `oddities` counts the checks that could not be completed, by reason.
-    for (reason, count) in &report.recorded.notes.oddities {
-        line("left out", &format!("{count} times: {reason}"));
+    for reason in Notes::lines(&report.recorded.notes.oddities) {
+        line("left out", &reason);
     }
     for hint in report.hints() {
         line("hint", &hint);
@@ -90,8 +91,8 @@ pub fn text(report: &Report) -> String {
         line("items", &format!("and in {more} more (--json has all)"));
     }
     // Violations found outside the history, such as a failed restore or inconsistent export files.
-    for (reason, count) in &report.recorded.notes.contradictions {
-        line("violated", &format!("{count} times: {reason}"));
+    for reason in Notes::lines(&report.recorded.notes.contradictions) {
+        line("violated", &reason);
     }
     for table in &report.recorded.lost {
         line(
@@ -183,7 +184,6 @@ mod tests {
 
     use super::*;
     use crate::soak::Recorded;
-    use crate::soak::artefact::Notes;
 
     /// A report of the checker's sample history, with an unsupported operation, an incomplete check, a violation and a
     /// lost table.
