@@ -4,6 +4,7 @@ mod answer;
 pub mod args;
 pub mod check;
 mod file;
+mod recording;
 pub mod schema;
 mod show;
 mod stats;

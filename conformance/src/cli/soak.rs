@@ -297,6 +297,7 @@ fn write_reports(args: &SoakArgs, report: &Report, profile: &Value) -> Result<u8
     print(&report::text(report));
     if let Some(path) = &args.json {
         lookback_command::write(path, &report::json(report, profile))?;
+        print(&format!("wrote {}\n", path.display()));
     }
     if let Some(path) = &args.html {
         let history_file = args.history.as_ref().map(|path| path.display().to_string());

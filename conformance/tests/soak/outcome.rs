@@ -224,3 +224,58 @@ fn an_empty_history_has_the_outcome_unknown_in_the_exit_status_and_the_html() {
     assert!(std::fs::read_to_string(html).unwrap().contains("unknown: "));
     std::fs::remove_dir_all(folder).unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn the_check_of_a_history_names_its_failed_restart_its_scope_and_its_page() {
+    let folder = folder("failed-restart");
+    let [history, html] = ["jsonl", "html"].map(|name| folder.join(name).display().to_string());
+    let running = serve(
+        ClockKind::Real,
+        crate::service(lookback_reference::Choices::exact()),
+    )
+    .await;
+    let endpoint = format!("--endpoint={}", running.url());
+    let mut soak = vec![
+        "soak",
+        "--profile=steady",
+        "--seed=1",
+        "--clients=1",
+        "--seconds=10",
+    ];
+    soak.extend([
+        endpoint.as_str(),
+        "--restart-cmd=exit 3",
+        "--history",
+        history.as_str(),
+    ]);
+    let (status, text) = lookback(&soak);
+    let reason = "left out  --restart-cmd failed: `exit 3` exited with status 3\n";
+    assert!(status == 3 && text.contains(reason), "{text}");
+
+    let check = [
+        "history",
+        "check",
+        history.as_str(),
+        "--html",
+        html.as_str(),
+    ];
+    let wrote = format!("wrote {html}\n");
+    let (status, text) = lookback(&check);
+    assert!(status == 0 && text.ends_with(&wrote), "{text}");
+    assert!(
+        text.contains("faults    restart-failed 1\nscope     "),
+        "{text}"
+    );
+    assert!(!text.contains("has no end line"), "{text}");
+
+    let lines = std::fs::read_to_string(&history).unwrap();
+    std::fs::write(&history, &lines[..lines.rfind("{\"end\"").unwrap()]).unwrap();
+    assert!(lookback(&check).1.contains("has no end line"));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_lookback"));
+    let output = command.args(check).arg("--json").output().unwrap();
+    let json: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(json["ended"], false);
+    assert_eq!(json["faults"]["restart-failed"], 1);
+    assert_eq!(String::from_utf8(output.stderr).unwrap(), wrote);
+    std::fs::remove_dir_all(folder).unwrap();
+}

@@ -43,7 +43,8 @@ Examples:
   lookback history check run.jsonl --contract ours.contract.json --json
 
 Exit status: 0 no violation was found, 1 a violation, 2 the file cannot be read,
-3 no violation was found, but something could not be judged.";
+3 no violation was found, but something could not be judged.
+The verdict covers what the history records, not whether its run completed every check.";
 
 /// The options of `lookback history check`.
 #[derive(Clone, Debug, Args)]

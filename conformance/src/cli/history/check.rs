@@ -9,9 +9,11 @@ use lookback_checker::judge::{Options, judge_trace};
 use lookback_checker::picture::{self, Meta};
 use lookback_checker::trace::Builder;
 use lookback_checker::{Contract, Verdict};
+use lookback_command::print_diagnostic;
 
 use super::args::CheckHistoryArgs;
 use super::conclusion::Conclusion;
+use super::recording::Recording;
 use super::{file, verdict};
 use crate::cli::{CommandError, print};
 use crate::report::page;
@@ -40,6 +42,12 @@ pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
     } else {
         verdict::text(&checked, &conclusion, args.violations, args.ascii)
     });
+    match &args.html {
+        // Standard output holds only the JSON document.
+        Some(path) if args.json => print_diagnostic(&format!("wrote {}", path.display())),
+        Some(path) => print(&format!("wrote {}\n", path.display())),
+        None => {}
+    }
     Ok(conclusion.status())
 }
 
@@ -54,10 +62,13 @@ pub struct CheckedHistory {
     pub verdict: Verdict,
     /// Where the file was truncated, if it was.
     pub truncated: Option<Truncation>,
+    /// What the history shows about its run. `None` in the report of the run itself, which knows more.
+    pub recording: Option<Recording>,
 }
 
 fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion), CommandError> {
     let mut checker_input: Option<Result<(Contract, Builder), CommandError>> = None;
+    let mut recording = Recording::default();
     let truncated = file::for_each_entry(&args.file, |entry| match (&mut checker_input, entry) {
         // The header comes first, and may name the contract.
         (checker_input @ None, Entry::History(header)) => {
@@ -67,7 +78,10 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
                 (contract, builder)
             }));
         }
-        (Some(Ok((_, builder))), entry) => builder.push(&entry),
+        (Some(Ok((_, builder))), entry) => {
+            recording.add(&entry);
+            builder.push(&entry);
+        }
         _ => {}
     })?;
     let Some(checker_input) = checker_input else {
@@ -97,6 +111,7 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
         contract,
         verdict,
         truncated,
+        recording: Some(recording),
     };
     Ok((checked, conclusion))
 }

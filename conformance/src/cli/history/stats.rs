@@ -122,7 +122,7 @@ fn row(op: &str, operation: &OperationStats) -> Vec<String> {
         .collect()
 }
 
-fn format_counts(counts: &BTreeMap<String, u64>) -> String {
+pub(super) fn format_counts(counts: &BTreeMap<String, u64>) -> String {
     if counts.is_empty() {
         return "none".to_owned();
     }

@@ -9,12 +9,16 @@ use serde_json::{Value, json};
 use super::check::CheckedHistory;
 use super::conclusion::Conclusion;
 use super::file;
+use super::stats::format_counts;
 
 /// The width of a violation's timeline diagram, in columns.
 const COLUMNS: usize = 110;
 
 /// How many undecided checks (unknowns) and remarks are printed; the JSON has all of them.
 const PRINTED_MAX: usize = 20;
+
+/// What the verdict on a history covers. A run can be inconclusive, or find a violation, although its history passes.
+const SCOPE: &str = "the recorded calls and artefacts; checks that the run left out, or made itself, are only in its own report";
 
 /// The verdict as text: diagrams of the first violations, the undecided checks, and the rules that
 /// were applied.
@@ -57,6 +61,18 @@ pub fn text(
     }
     if let Some(truncated) = checked.truncated {
         line("history", &file::describe_truncation(truncated));
+    }
+    if let Some(recording) = &checked.recording {
+        if !recording.ended && checked.truncated.is_none() {
+            line(
+                "history",
+                "has no end line: its run may have been cut short",
+            );
+        }
+        if !recording.faults.is_empty() {
+            line("faults", &format_counts(&recording.faults));
+        }
+        line("scope", SCOPE);
     }
     let contract = &checked.contract;
     line(
@@ -112,7 +128,7 @@ pub fn json(checked: &CheckedHistory, conclusion: &Conclusion) -> String {
     let rules = verdict.rules.iter().map(|applied| {
         json!({ "rule": applied.rule.name(), "about": applied.rule.about(), "times": applied.times })
     });
-    let document = json!({
+    let mut document = json!({
         "version": 1,
         "outcome": conclusion.word(),
         "summary": conclusion.sentence(),
@@ -124,6 +140,10 @@ pub fn json(checked: &CheckedHistory, conclusion: &Conclusion) -> String {
         "unknowns": unknowns.collect::<Vec<_>>(),
         "remarks": remarks.collect::<Vec<_>>(),
     });
+    if let (Some(recording), Some(members)) = (&checked.recording, document.as_object_mut()) {
+        members.insert("ended".to_owned(), json!(recording.ended));
+        members.insert("faults".to_owned(), json!(recording.faults));
+    }
     format!("{document:#}\n")
 }
 
@@ -174,6 +194,7 @@ mod tests {
             verdict: judge(&history, &contract, &lookback_checker::Options::default()),
             contract,
             truncated: None,
+            recording: None,
         }
     }
 

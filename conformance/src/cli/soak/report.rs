@@ -29,6 +29,7 @@ fn checked_history(report: &Report) -> CheckedHistory {
         contract: report.contract.clone(),
         verdict: report.verdict.clone(),
         truncated: None,
+        recording: None,
     }
 }
 
