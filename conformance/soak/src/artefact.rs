@@ -76,6 +76,16 @@ pub struct Notes {
     pub skipped: BTreeMap<String, u32>,
 }
 
+impl Notes {
+    /// The messages of one of these maps for a report, each with its count if it occurred more than once.
+    pub fn lines(counts: &BTreeMap<String, u32>) -> impl Iterator<Item = String> {
+        counts.iter().map(|(message, count)| match count {
+            1 => message.clone(),
+            _ => format!("{message} ({count} times)"),
+        })
+    }
+}
+
 /// The ends of the time windows in which backups may capture items, on the recorder's clock. Clients time bursts of writes
 /// to coincide with these boundaries.
 #[derive(Debug, Default)]
@@ -178,13 +188,9 @@ impl Driver {
         self.join_all(tasks).await;
     }
 
-    /// Waits for tasks. One that has panicked leaves its checks undone, which makes the outcome unknown.
-    pub(crate) async fn join_all(&self, mut tasks: JoinSet<()>) {
-        while let Some(result) = tasks.join_next().await {
-            if result.is_err() {
-                self.record_inconclusive("a task of Lookback has panicked".to_owned());
-            }
-        }
+    /// Waits for tasks, and notes those that have panicked.
+    pub(crate) async fn join_all(&self, tasks: JoinSet<()>) {
+        crate::tasks::join_all(tasks, &self.notes).await;
     }
 
     /// Counts a check that could not be completed.

@@ -214,7 +214,7 @@ impl<'s, const N: usize> Scan<'s, N> {
 }
 
 /// Whether a key belongs to a shard. This uses the low bits of its digest, since spill partitions use the high ones.
-pub(crate) fn is_in_shard(shard: Shard, key: Digest) -> bool {
+pub fn is_in_shard(shard: Shard, key: Digest) -> bool {
     shard.contains(key.0 as u64)
 }
 
