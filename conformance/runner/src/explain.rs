@@ -1,56 +1,47 @@
 //! Renders a test case as an AWS CLI script that a user can read, change and run by hand against any endpoint.
 //!
-//! The script prints each answer, and has the expectations as comments. Requests that the AWS CLI cannot express, such as a wrong
-//! header or invalid JSON, are signed and sent by curl.
+//! The script prints each request, its answer and what the case expects; it gives no verdict. Requests that the AWS CLI cannot
+//! express, such as a wrong header or a time with a fraction of a second, are signed and sent by curl.
 //!
-//! - [`shell`]: shell quoting; [`condition`]: an expectation as a jq condition; [`steps`]: the commands of each step.
+//! - [`steps`]: the commands of each step; [`request`]: the command of one request; [`functions`]: the shell functions they call;
+//! - [`shell`]: variables and quoting; [`condition`]: an expectation as a jq condition.
 
 mod condition;
+mod functions;
+mod request;
 mod shell;
 mod steps;
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
-use crate::case::Case;
+use crate::bind::mentions;
+use crate::case::step::OtherCaller;
+use crate::case::{Case, Step, TableSpec};
+use crate::tier::path::flattened;
 pub use shell::quote;
-use shell::{NumericBindings, json_word};
+use shell::variable;
 use steps::Script;
 
-const PREAMBLE: &str = r#"set -u
-endpoint="${ENDPOINT:-DEFAULT_ENDPOINT}"
-region="${AWS_REGION:-us-east-1}"
+const USAGE: &str = "
+Run it with bash; it needs the AWS CLI 2, jq and curl. The case itself is at the end, below the functions.
+It prints each request, the answer, and after EXPECTED what the case requires. It gives no verdict: compare the two.
+An expected body lists only the members that matter; docs/cases.md describes operators such as $one_of.";
+
+const SETTINGS: &str = r#"region=${AWS_REGION:-us-east-1}
 other_region=us-west-2
 other_account=444455556666
+CASE=lb-by-hand-$(printf %07d $$) # the name of every table and bucket of this run starts with it
+WORK=$(mktemp -d)
 export AWS_ACCESS_KEY_ID="${AWS_ACCESS_KEY_ID:-111122223333}" AWS_SECRET_ACCESS_KEY="${AWS_SECRET_ACCESS_KEY:-lookback}"
-export AWS_CONFIG_FILE="$(mktemp)" AWS_MAX_ATTEMPTS=1 AWS_PAGER= AWS_DEFAULT_OUTPUT=json
+export AWS_CONFIG_FILE="$WORK/config" AWS_MAX_ATTEMPTS=1 AWS_PAGER= AWS_DEFAULT_OUTPUT=json AWS_CLI_FILE_ENCODING=UTF-8
 printf '[default]\nparameter_validation = false\ncli_timestamp_format = wire\n' >"$AWS_CONFIG_FILE"
-case_="lb-by-hand-$$"
-
-call() { aws dynamodb "$@" --endpoint-url "$endpoint" --region "$region"; }
-now() { curl -sf "$endpoint/_lookback/clock" | jq -e .now 2>/dev/null || date +%s; }
-let_pass() { curl -sf -X POST "$endpoint/_lookback/clock" -d "{\"advance_s\": $1}" >/dev/null || sleep "$1"; }
-cleanup() {
-REMOVE_BUCKETS  for backup in $(call list-backups --backup-type USER --output text \
-    --query "BackupSummaries[?starts_with(TableName, '$case_')].BackupArn" 2>/dev/null); do
-    call delete-backup --backup-arn "$backup" >/dev/null
-  done
-  for table in $(call list-tables --query 'TableNames[]' --output text); do
-    case "$table" in "$case_"*) call delete-table --table-name "$table" >/dev/null ;; esac
-  done
-  rm -f "$AWS_CONFIG_FILE"
-}
-trap cleanup EXIT
-"#;
-
-/// The additional clean-up of a case with buckets.
-const REMOVE_BUCKETS: &str = r#"  for bucket in "${buckets[@]}"; do s3 rb --force "s3://$bucket" >/dev/null; done
 "#;
 
 /// The script of a case. `endpoint` is the default of the variable ENDPOINT.
 pub fn script(case: &Case, endpoint: Option<&str>) -> String {
-    let mut script = Script::new();
+    let mut script = Script::default();
     script.line("#!/usr/bin/env bash");
-    script.line(&format!("# {}", case.id));
+    script.comment(&case.id);
     script.comment(&case.title);
     script.comment(&format!("clauses: {}", case.clauses.join(", ")));
     for (name, text) in [("why", &case.why), ("unspecified", &case.unspecified)] {
@@ -58,6 +49,7 @@ pub fn script(case: &Case, endpoint: Option<&str>) -> String {
             script.comment(&format!("{name}: {text}"));
         }
     }
+    let default = quote(endpoint.unwrap_or("http://127.0.0.1:8000"));
     if case.has_generated_data() {
         script.comment(
             "The data of this case is generated, so the AWS CLI cannot repeat it. Its steps:",
@@ -66,103 +58,129 @@ pub fn script(case: &Case, endpoint: Option<&str>) -> String {
         for step in steps.into_iter().flatten() {
             script.comment(&format!("  {step}"));
         }
-        let default = shell::quote(endpoint.unwrap_or("http://127.0.0.1:8000"));
         script.line(&format!("endpoint=${{ENDPOINT:-{default}}}"));
         script.line(&format!(
             "lookback check --endpoint \"$endpoint\" --case {} \"$@\"",
-            shell::quote(&case.id)
+            quote(&case.id)
         ));
         return script.text();
     }
-    script.line("# needs: bash, the AWS CLI 2, jq, curl; expectations are in the comments");
-    let bucket_cleanup = match case.buckets.is_empty() {
-        true => "",
-        false => REMOVE_BUCKETS,
-    };
-    let endpoint = endpoint.unwrap_or("http://127.0.0.1:8000");
-    let head = PREAMBLE.replace("DEFAULT_ENDPOINT", endpoint);
-    script.line(&head.replace("REMOVE_BUCKETS", bucket_cleanup));
-    let mut numeric_bindings = NumericBindings::default();
-    for (name, spec) in &case.tables {
-        write_table_setup(&mut script, &mut numeric_bindings, name, spec);
-    }
-    if !case.buckets.is_empty() {
-        script.line(
-            "s3() { aws s3 \"$@\" --endpoint-url \"${S3_ENDPOINT:-$endpoint}\" --region \"$region\"; }",
-        );
-        script.line("buckets=()");
-    }
-    for name in &case.buckets {
-        let variable = shell::variable(name);
-        script.line(&format!(
-            "{variable}=\"$case_-{name}\"; s3 mb \"s3://${variable}\" && buckets+=(\"${variable}\")"
-        ));
-        script.line("");
-    }
-    if !case.tables.is_empty() || mentions_account_bindings(&case.source) {
-        write_account_bindings(&mut script, case.tables.keys().next());
-    }
-    script.steps(&case.steps, &mut numeric_bindings);
+    let body = body(case);
+    script.comment(USAGE);
+    script.line("set -u");
+    script.line(&format!("ENDPOINT=${{ENDPOINT:-{default}}}"));
+    script.line(SETTINGS);
+    script.line("");
+    script.line(&functions::used_by(&body));
+    script.line("");
+    script.line(&body);
     script.text()
 }
 
-fn write_table_setup(
-    script: &mut Script,
-    numeric_bindings: &mut NumericBindings,
-    name: &str,
-    spec: &crate::case::TableSpec,
-) {
-    let variable = shell::variable(name);
-    script.line(&format!("{variable}=\"$case_-{name}\""));
-    let body = spec.create_body(&format!("${{{name}}}"));
-    script.line(&format!(
-        "call create-table --cli-input-json {} >/dev/null",
-        json_word(&body, numeric_bindings)
-    ));
-    script.line(&format!(
-        "call wait table-exists --table-name \"${variable}\""
-    ));
-    script.line(&format!(
-        "described=$(call describe-table --table-name \"${variable}\")"
-    ));
-    for (member, path) in [
-        ("arn", "TableArn"),
-        ("id", "TableId"),
-        ("created", "CreationDateTime"),
-    ] {
+/// The lines that are specific to the case: clean-up, set-up and steps.
+fn body(case: &Case) -> String {
+    let mut script = Script::default();
+    write_cleanup(&mut script, case);
+    for (name, spec) in &case.tables {
+        script.comment(&format!(
+            "Set-up: the table that the steps call ${}",
+            variable(name)
+        ));
+        write_table(&mut script, case, name, spec);
+    }
+    if mentions(&case.source, "account") || mentions(&case.source, "partition") {
+        write_account(&mut script, case);
+    }
+    for name in &case.buckets {
+        let bucket = variable(name);
+        script.comment(&format!("Set-up: the bucket that the steps call ${bucket}"));
+        script.assign(name, &Value::from(format!("${{case}}-{name}")));
+        script.line(&format!("s3 mb \"s3://${bucket}\" || exit 2"));
+        script.line("");
+    }
+    script.steps(&case.steps);
+    script.text()
+}
+
+fn write_cleanup(script: &mut Script, case: &Case) {
+    let steps = flattened(&case.steps);
+    script.line("clean_up() {");
+    for name in &case.buckets {
+        let bucket = quote(name);
         script.line(&format!(
-            "{variable}_{member}=$(jq -r .Table.{path} <<<\"$described\")"
+            "  s3 rb --force \"s3://$CASE-\"{bucket} >/dev/null"
         ));
     }
-    numeric_bindings.mark_numeric(&format!("{name}.created"));
-    for item in &spec.items {
-        let item = json_word(&Value::Object(item.clone()), numeric_bindings);
-        script.line(&format!(
-            "call put-item --table-name \"${variable}\" --item {item}"
-        ));
+    script.line("  delete_tables");
+    for caller in [OtherCaller::OtherAccount, OtherCaller::OtherRegion] {
+        let caller = Some(caller);
+        if steps
+            .iter()
+            .any(|step| matches!(step, Step::Call(call) if call.caller == caller))
+        {
+            let prefix = request::caller_prefix(caller);
+            script.line(&format!("  {prefix}delete_tables"));
+        }
+    }
+    script.line("  rm -r \"$WORK\"");
+    script.line("}");
+    script.line("trap clean_up EXIT");
+    script.line("");
+}
+
+fn write_table(script: &mut Script, case: &Case, name: &str, spec: &TableSpec) {
+    let table = format!("${{{name}}}");
+    script.assign(name, &Value::from(format!("${{case}}-{name}")));
+    script.set_up("CreateTable", &spec.create_body(&table));
+    script.line(&format!(
+        "wait_for_table \"${{{}}}\" ACTIVE 300 >/dev/null",
+        variable(name)
+    ));
+    for (member, pointer) in [
+        ("arn", "/Table/TableArn"),
+        ("id", "/Table/TableId"),
+        ("created", "/Table/CreationDateTime"),
+    ] {
+        let binding = format!("{name}.{member}");
+        if mentions(&case.source, &binding) {
+            script.bind(&binding, pointer);
+        }
     }
     if spec.settle {
         script.line("let_pass 6 # until backups can be taken");
     }
+    for item in &spec.items {
+        script.set_up(
+            "PutItem",
+            &serde_json::json!({ "Item": item, "TableName": table }),
+        );
+    }
     script.line("");
 }
 
-fn mentions_account_bindings(source: &Value) -> bool {
-    ["account", "region", "partition"]
-        .iter()
-        .any(|name| crate::bind::mentions(source, name))
-}
-
-/// Sets the shell variables `partition` and `account`: from the ARN of `table`, or to defaults if the case has no table.
-fn write_account_bindings(script: &mut Script, table: Option<&String>) {
-    match table {
-        Some(table) => {
-            let arn = format!("{}_arn", shell::variable(table));
-            script.line(&format!("partition=$(cut -d: -f2 <<<\"${arn}\")"));
-            script.line(&format!("account=$(cut -d: -f5 <<<\"${arn}\")"));
+/// Sets `partition` and `account` from the ARN of a table. A case without tables gets one for this purpose.
+fn write_account(script: &mut Script, case: &Case) {
+    script.comment("Set-up: the caller's partition and account, from the ARN of a table");
+    let table = match case.tables.keys().next() {
+        Some(name) => name.as_str(),
+        None => {
+            let spec = TableSpec {
+                hash: "pk:S".to_owned(),
+                range: None,
+                with: Map::new(),
+                items: Vec::new(),
+                settle: false,
+            };
+            write_table(script, case, "identity", &spec);
+            "identity"
         }
-        None => script.line("partition=aws account=\"$AWS_ACCESS_KEY_ID\""),
-    }
+    };
+    script.line(&format!(
+        "wait_for_table \"${{{}}}\" ACTIVE 300 >/dev/null",
+        variable(table)
+    ));
+    script.line("partition=$(text_at .Table.TableArn | cut -d: -f2)");
+    script.line("account=$(text_at .Table.TableArn | cut -d: -f5)");
     script.line("");
 }
 

@@ -1,58 +1,144 @@
-//! Translates the literal values of an expectation into a jq condition.
+//! Translates the expectation that ends a poll into a jq condition. Paths and conditions are [templates](super::shell).
 
 use serde_json::Value;
 
+use super::shell::Variables;
 use crate::case::Expectation;
 
 /// The jq path of a JSON pointer.
-pub fn path(pointer: &str) -> String {
-    let mut path = String::new();
-    for part in pointer.split('/').skip(1) {
-        let name = part.replace("~1", "/").replace("~0", "~");
-        if name.bytes().all(|byte| byte.is_ascii_digit()) && !name.is_empty() {
-            path.push_str(&format!("[{name}]"));
-        } else if name.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
-            path.push_str(&format!(".{name}"));
-        } else {
-            path.push_str(&format!("[{}]", Value::from(name)));
-        }
-    }
-    if path.starts_with('.') {
-        path
+pub fn path(pointer: &str, variables: &Variables) -> String {
+    let parts = pointer.split('/').skip(1);
+    parts.fold(".".to_owned(), |path, part| match part.parse::<usize>() {
+        Ok(index) => format!("{path}[{index}]"),
+        Err(_) => member(
+            &path,
+            &part.replace("~1", "/").replace("~0", "~"),
+            variables,
+        ),
+    })
+}
+
+fn member(path: &str, name: &str, variables: &Variables) -> String {
+    let is_identifier = name.starts_with(|letter: char| !letter.is_ascii_digit())
+        && name
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    if is_identifier {
+        format!("{}.{name}", path.trim_end_matches('.'))
     } else {
-        format!(".{path}")
+        format!("{path}[{}]", variables.json_string(name))
     }
 }
 
-/// A jq condition for the literal values (outside lists) of the expected body, and for the pointers that must be absent. `None`
-/// if no body is expected, or there is nothing to test.
-pub fn for_expectation(expectation: &Expectation) -> Option<String> {
-    let mut terms = Vec::new();
-    collect_terms(expectation.body.as_ref()?, String::new(), &mut terms);
-    terms.extend(
-        expectation
-            .absent
-            .iter()
-            .map(|pointer| format!("{} == null", path(pointer))),
-    );
-    (!terms.is_empty()).then(|| terms.join(" and "))
+/// The condition for the error and the body of an expectation. Messages and headers are not tested.
+pub fn for_expectation(expectation: &Expectation, variables: &Variables) -> String {
+    alternative(expectation, false, variables)
 }
 
-fn collect_terms(pattern: &Value, pointer: String, terms: &mut Vec<String>) {
+/// `is_error`: the expectation that has this one in its `any_of` requires an error.
+fn alternative(expectation: &Expectation, is_error: bool, variables: &Variables) -> String {
+    let is_error = is_error || expectation.wants_error();
+    let mut terms = Vec::new();
+    if let Some(error) = &expectation.error {
+        terms.push(any_of(error.texts().map(|name| {
+            let name = variables.json_string(name);
+            format!("(.__type // \"\" | endswith({name}))")
+        })));
+    } else if expectation.body.is_none() && expectation.any_of.is_empty() {
+        let comparison = if is_error { "!=" } else { "==" };
+        terms.push(format!(".__type {comparison} null"));
+    }
+    if let Some(body) = &expectation.body {
+        terms.push(for_pattern(body, ".", variables));
+    }
+    for pointer in &expectation.absent {
+        terms.push(format!("{} == null", path(pointer, variables)));
+    }
+    if !expectation.any_of.is_empty() {
+        let variants = expectation.any_of.iter();
+        terms.push(any_of(
+            variants.map(|variant| alternative(variant, is_error, variables)),
+        ));
+    }
+    terms.join(" and ")
+}
+
+fn for_pattern(pattern: &Value, at: &str, variables: &Variables) -> String {
     match pattern {
         Value::Object(members) => {
-            for (name, inner) in members.iter().filter(|(name, _)| !name.starts_with('$')) {
-                collect_terms(
-                    inner,
-                    format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1")),
-                    terms,
-                );
+            match members.iter().next() {
+                None => format!("{at} != null"),
+                Some((name, argument)) if members.len() == 1 && is_operator(name) => {
+                    for_operator(name, argument, at, variables)
+                }
+                Some(_) => all_of(members.iter().map(|(name, inner)| {
+                    for_pattern(inner, &member(at, name, variables), variables)
+                })),
             }
         }
-        Value::Array(_) => {}
-        scalar if !scalar.to_string().contains("${") => {
-            terms.push(format!("{} == {scalar}", path(&pointer)))
+        Value::Array(patterns) if !patterns.is_empty() => {
+            let elements = patterns
+                .iter()
+                .enumerate()
+                .map(|(index, inner)| for_pattern(inner, &format!("{at}[{index}]"), variables));
+            format!(
+                "{} and {}",
+                has_length(at, patterns.len()),
+                all_of(elements)
+            )
         }
-        _ => {}
+        other => format!("{at} == {}", variables.json(other)),
+    }
+}
+
+fn is_operator(name: &str) -> bool {
+    name.starts_with('$') && !name.starts_with("${")
+}
+
+fn for_operator(name: &str, argument: &Value, at: &str, variables: &Variables) -> String {
+    let list = argument.as_array().map(Vec::as_slice).unwrap_or_default();
+    let here = |pattern: &Value| for_pattern(pattern, at, variables);
+    let in_list =
+        |pattern: &Value| format!("any({at}[]?; {})", for_pattern(pattern, ".", variables));
+    let json = variables.json(argument);
+    match name {
+        "$one_of" => any_of(list.iter().map(here)),
+        "$all" => all_of(list.iter().map(here)),
+        "$not" => format!("({} | not)", here(argument)),
+        "$contains" => all_of(list.iter().map(in_list)),
+        "$lacks" => format!("({} | not)", in_list(argument)),
+        "$unordered" => format!(
+            "{} and {}",
+            has_length(at, list.len()),
+            all_of(list.iter().map(in_list))
+        ),
+        "$exactly" => {
+            let count = argument.as_object().map_or(0, serde_json::Map::len);
+            format!("{} and {}", has_length(at, count), here(argument))
+        }
+        "$length" => has_length(at, json),
+        "$regex" => format!("({at} // \"\" | test({json}))"),
+        "$at_least" => format!("{at} >= {json}"),
+        "$at_most" => format!("{at} != null and {at} <= {json}"),
+        // The remaining operators describe a value and not a state to wait for.
+        _ => format!("{at} != null"),
+    }
+}
+
+fn has_length(at: &str, length: impl std::fmt::Display) -> String {
+    format!("({at} | length) == {length}")
+}
+
+fn all_of(terms: impl Iterator<Item = String>) -> String {
+    let all = terms.reduce(|left, right| format!("{left} and {right}"));
+    all.unwrap_or_else(|| "true".to_owned())
+}
+
+fn any_of(terms: impl Iterator<Item = String>) -> String {
+    let terms: Vec<String> = terms.collect();
+    match terms.as_slice() {
+        [] => "false".to_owned(),
+        [only] => only.clone(),
+        _ => format!("({})", terms.join(" or ")),
     }
 }

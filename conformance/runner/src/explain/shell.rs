@@ -1,6 +1,8 @@
 //! Quotes the texts of a case for a shell. A *binding* is a `${name}` variable of the case, which becomes a shell variable.
+//!
+//! A *template* is a text in which each shell expansion stands between two NUL characters, which no shell word can contain.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -10,111 +12,194 @@ pub use lookback_command::quote;
 
 use crate::bind::text::{Piece, pieces};
 
-/// The longest repeated text that is written out, in characters.
-const INLINE_CHARS_MAX: usize = 80;
-/// A control character that is put around a numeric binding, so that its JSON quotes can be removed after serialisation.
-const UNQUOTE_MARK: char = '\u{1}';
+/// The longest repeated text that is written out, in bytes.
+const INLINE_BYTES_MAX: usize = 80;
 
-/// Tracks the bindings that are not quoted in JSON: numbers, and the other non-string values of an `each` step.
+/// What a shell variable holds, which decides how it is put into JSON.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// A string that JSON needs no escapes for, such as a name or an ARN.
+    Plain,
+    /// Any string.
+    Text,
+    Number,
+    /// Any value, as JSON.
+    Json,
+}
+
+/// The kinds of the bindings that the script has set so far.
 #[derive(Clone, Debug, Default)]
-pub struct NumericBindings {
-    numbers: BTreeSet<String>,
+pub struct Variables {
+    kinds: BTreeMap<String, Kind>,
 }
 
-impl NumericBindings {
-    /// Marks a binding as numeric.
-    pub fn mark_numeric(&mut self, name: &str) {
-        self.numbers.insert(name.to_owned());
+impl Variables {
+    pub fn set(&mut self, name: &str, kind: Kind) {
+        self.kinds.insert(name.to_owned(), kind);
     }
 
-    fn is_number(&self, name: &str) -> bool {
-        name == "now" || self.numbers.contains(name)
+    pub fn is_set(&self, name: &str) -> bool {
+        self.kinds.contains_key(name)
+    }
+
+    fn kind(&self, name: &str) -> Kind {
+        match parse_repeat(name) {
+            Some((text, _)) => literal_kind(text),
+            None if name == "now" => Kind::Number,
+            None => self.kinds.get(name).copied().unwrap_or(Kind::Plain),
+        }
+    }
+
+    /// The kind of a value after its bindings are substituted.
+    pub fn kind_of(&self, value: &Value) -> Kind {
+        match value {
+            Value::Number(_) => Kind::Number,
+            Value::String(text) => match pieces(text).as_slice() {
+                [Piece::Name(name)] => self.kind(name),
+                parts if parts.iter().all(|part| self.is_plain(part)) => Kind::Plain,
+                _ => Kind::Text,
+            },
+            _ => Kind::Json,
+        }
+    }
+
+    fn is_plain(&self, piece: &Piece<'_>) -> bool {
+        match piece {
+            Piece::Text(text) => literal_kind(text) == Kind::Plain,
+            Piece::Name(name) => matches!(self.kind(name), Kind::Plain | Kind::Number),
+        }
+    }
+
+    /// A value as one shell word: a string as it is, anything else as JSON.
+    pub fn value_word(&self, value: &Value) -> String {
+        match value {
+            Value::String(text) => text_word(text),
+            other => self.json_word(other),
+        }
+    }
+
+    /// A JSON value as one shell word: `'{"TableName":"'"${music}"'"}'`.
+    pub fn json_word(&self, value: &Value) -> String {
+        word(&self.json(value))
+    }
+
+    /// A JSON value as a template.
+    pub fn json(&self, value: &Value) -> String {
+        match value {
+            Value::String(text) => match pieces(text).as_slice() {
+                [Piece::Name(name)] if matches!(self.kind(name), Kind::Number | Kind::Json) => {
+                    format!("\0{}\0", expansion(name))
+                }
+                _ => self.json_string(text),
+            },
+            Value::Array(values) => {
+                let values: Vec<String> = values.iter().map(|value| self.json(value)).collect();
+                format!("[{}]", values.join(","))
+            }
+            Value::Object(members) => {
+                let members: Vec<String> = members
+                    .iter()
+                    .map(|(name, value)| format!("{}:{}", self.json_string(name), self.json(value)))
+                    .collect();
+                format!("{{{}}}", members.join(","))
+            }
+            scalar => scalar.to_string(),
+        }
+    }
+
+    /// A JSON string as a template.
+    pub fn json_string(&self, text: &str) -> String {
+        let inner: String = pieces(text)
+            .into_iter()
+            .map(|piece| match resolve(piece) {
+                Part::Literal(text) => json_escape(&text),
+                Part::Expansion(shell) if self.is_plain(&piece) => format!("\0{shell}\0"),
+                Part::Expansion(shell) => format!("\0$(escaped \"{shell}\")\0"),
+            })
+            .collect();
+        format!("\"{inner}\"")
     }
 }
 
-/// The shell variable of a binding.
+fn json_escape(text: &str) -> String {
+    let quoted = Value::from(text).to_string();
+    let inner = quoted.strip_prefix('"').and_then(|it| it.strip_suffix('"'));
+    inner.unwrap_or_default().to_owned()
+}
+
+fn literal_kind(text: &str) -> Kind {
+    if json_escape(text) == text {
+        Kind::Plain
+    } else {
+        Kind::Text
+    }
+}
+
+/// The shell variable of a binding. Upper case is left to the shell and to the script's functions.
 pub fn variable(name: &str) -> String {
     if name == "case" {
-        return "case_".to_owned();
+        return "CASE".to_owned();
     }
-    name.chars()
-        .map(|character| {
-            if character.is_ascii_alphanumeric() {
-                character
-            } else {
-                '_'
-            }
-        })
-        .collect()
-}
-
-/// A JSON value as one shell word, with its bindings as shell variables: `'{"TableName":"'"$music"'"}'`.
-pub fn json_word(value: &Value, numeric_bindings: &NumericBindings) -> String {
-    let marked = mark_numbers(value, numeric_bindings).to_string();
-    let open = format!("\"{}", json_escape(UNQUOTE_MARK));
-    let close = format!("{}\"", json_escape(UNQUOTE_MARK));
-    text_word(&marked.replace(&open, "").replace(&close, ""))
-}
-
-fn json_escape(character: char) -> String {
-    format!("\\u{:04x}", u32::from(character))
-}
-
-/// Puts markers around each string that is exactly one numeric binding.
-fn mark_numbers(value: &Value, numeric_bindings: &NumericBindings) -> Value {
-    match value {
-        Value::String(text) => match pieces(text).as_slice() {
-            [Piece::Name(name)] if numeric_bindings.is_number(name) => {
-                Value::String(format!("{UNQUOTE_MARK}{text}{UNQUOTE_MARK}"))
-            }
-            _ => value.clone(),
-        },
-        Value::Array(values) => Value::Array(
-            values
-                .iter()
-                .map(|value| mark_numbers(value, numeric_bindings))
-                .collect(),
-        ),
-        Value::Object(members) => Value::Object(
-            members
-                .iter()
-                .map(|(name, value)| (name.clone(), mark_numbers(value, numeric_bindings)))
-                .collect(),
-        ),
-        other => other.clone(),
+    let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
+    if name.starts_with(|letter: char| letter.is_ascii_lowercase()) {
+        name
+    } else {
+        format!("v_{name}")
     }
 }
 
 /// A text as one shell word, with its bindings as shell variables.
 pub fn text_word(text: &str) -> String {
-    let mut word = String::from("'");
-    for piece in pieces(text) {
-        match piece {
-            Piece::Text(text) => word.push_str(&text.replace('\'', r"'\''")),
-            Piece::Name(name) => match inline_value(name) {
-                Some(text) => word.push_str(&text.replace('\'', r"'\''")),
-                None => word.push_str(&format!("'\"{}\"'", expansion(name))),
-            },
-        }
-    }
-    word.push('\'');
-    // A binding at either end leaves an empty pair of quotes behind.
-    if word.starts_with("''\"") {
-        word.drain(..2);
-    }
-    if word.ends_with("\"''") {
-        word.truncate(word.len() - 2);
-    }
-    word
+    let template: String = pieces(text)
+        .into_iter()
+        .map(|piece| match resolve(piece) {
+            Part::Literal(text) => text.replace('\0', ""),
+            Part::Expansion(shell) => format!("\0{shell}\0"),
+        })
+        .collect();
+    word(&template)
 }
 
-/// The text of a `base64:` binding, or of a short `repeat:` binding.
-fn inline_value(name: &str) -> Option<String> {
-    if let Some(text) = name.strip_prefix("base64:") {
-        return Some(STANDARD.encode(text));
+/// A template as one shell word.
+pub fn word(template: &str) -> String {
+    if !template.contains('\0') {
+        return quote(template);
     }
-    let (text, count) = parse_repeat(name)?;
-    (text.len() * count <= INLINE_CHARS_MAX).then(|| text.repeat(count))
+    let mut literals = template.split('\0').step_by(2);
+    if !literals.any(|literal| literal.contains(['"', '$', '`', '\\', '!'])) {
+        return format!("\"{}\"", template.replace('\0', ""));
+    }
+    template
+        .split('\0')
+        .enumerate()
+        .filter(|(_, part)| !part.is_empty())
+        .map(|(index, part)| match index % 2 {
+            0 => quote(part),
+            _ => format!("\"{part}\""),
+        })
+        .collect()
+}
+
+/// A piece of a text, as the script has it.
+enum Part {
+    Literal(String),
+    Expansion(String),
+}
+
+fn resolve(piece: Piece<'_>) -> Part {
+    let name = match piece {
+        Piece::Text(text) => return Part::Literal(text.to_owned()),
+        Piece::Name(name) => name,
+    };
+    if let Some(text) = name.strip_prefix("base64:") {
+        return Part::Literal(STANDARD.encode(text));
+    }
+    match parse_repeat(name) {
+        Some((text, count)) if text.len().saturating_mul(count) <= INLINE_BYTES_MAX => {
+            Part::Literal(text.repeat(count))
+        }
+        _ => Part::Expansion(expansion(name)),
+    }
 }
 
 /// Parses `repeat:TEXT:COUNT`.
@@ -126,7 +211,7 @@ fn parse_repeat(name: &str) -> Option<(&str, usize)> {
 /// The shell expression that yields the value of a binding.
 fn expansion(name: &str) -> String {
     match parse_repeat(name) {
-        Some((text, count)) => format!("$(printf '{text}%.0s' $(seq {count}))"),
+        Some((text, count)) => format!("$(repeated {} {count})", quote(text)),
         None if name == "now" => "$(now)".to_owned(),
         None => format!("${{{}}}", variable(name)),
     }

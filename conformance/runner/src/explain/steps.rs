@@ -1,31 +1,34 @@
-//! Translates the steps of a case into lines of a shell script.
-//!
-//! The lines use functions from the script's preamble: `call` runs `aws dynamodb`, and `let_pass` advances the clock or sleeps.
+//! Translates the steps of a case into lines of a shell script, which call the [functions](super::functions) of the script.
 
 use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::condition;
-use super::shell::{NumericBindings, json_word, quote, text_word, variable};
+use super::shell::{Kind, Variables, quote, text_word, variable, word};
+use super::{condition, request};
+use crate::bind::mentions;
 use crate::case::files::Compress;
-use crate::case::step::OtherCaller;
 use crate::case::{
     CallStep, EachStep, Expectation, ExportStep, ItemsStep, LetStep, PagesStep, PutStep, Quantity,
-    Raw, Step, TableStep,
+    Step,
 };
 use crate::run;
 
+/// The endings of the pointers at which answers have strings that need no escapes.
+const PLAIN_ENDINGS: [&str; 9] = [
+    "Arn", "Id", "Name", "Status", "Token", "S3Key", "Manifest", "/__type", "/folder",
+];
+/// The members of an export that the function `show_export` provides.
+const EXPORT_MEMBERS: [&str; 4] = ["description", "folder", "summary", "files"];
+
 /// A script under construction.
+#[derive(Default)]
 pub(super) struct Script {
     lines: Vec<String>,
+    variables: Variables,
 }
 
 impl Script {
-    pub fn new() -> Self {
-        Self { lines: Vec::new() }
-    }
-
     pub fn line(&mut self, text: &str) {
         self.lines.push(text.trim_end().to_owned());
     }
@@ -44,369 +47,315 @@ impl Script {
         self.lines.join("\n")
     }
 
-    pub fn steps(&mut self, steps: &[Step], numeric_bindings: &mut NumericBindings) {
+    pub fn steps(&mut self, steps: &[Step]) {
         for step in steps {
-            match step {
-                Step::Call(step) => self.call(step, numeric_bindings),
-                Step::Wait(step) => {
-                    self.comment(step.why.as_deref().unwrap_or_default());
-                    self.line(&format!("let_pass {}", quantity_word(&step.wait_s)));
-                }
-                Step::Table(step) => self.table(step),
-                Step::Items(step) => self.items(step),
-                Step::Pages(step) => self.pages(step, numeric_bindings),
-                Step::Put(step) => self.put(step, numeric_bindings),
-                Step::Objects(step) => {
-                    self.comment_expectation("expect", step.expect.as_ref());
-                    let prefix = text_word(step.prefix.as_deref().unwrap_or_default());
-                    self.line(&format!(
-                        "s3 ls --recursive s3://{}/{prefix}",
-                        text_word(&step.objects)
-                    ));
-                }
-                Step::Object(step) => {
-                    self.comment_expectation("expect", step.expect.as_ref());
-                    self.line(&format!(
-                        "s3 cp s3://{}/{} -",
-                        text_word(&step.bucket),
-                        text_word(&step.object)
-                    ));
-                }
-                Step::Export(step) => self.export(step),
-                Step::Let(step) => self.let_assignments(step, numeric_bindings),
-                Step::Each(step) => self.each(step, numeric_bindings),
+            self.comment(note(step).unwrap_or_default());
+            self.step(step);
+            if self.lines.last().is_some_and(|line| !line.is_empty()) {
+                self.line("");
             }
-            self.line("");
         }
     }
 
-    fn comment_expectation(&mut self, label: &str, expectation: Option<&Expectation>) {
-        let text = expectation.and_then(|expectation| serde_json::to_string(expectation).ok());
-        self.comment(&format!(
-            "{label}: {}",
-            text.as_deref().unwrap_or("success")
-        ));
+    fn step(&mut self, step: &Step) {
+        match step {
+            Step::Call(step) => self.call(step),
+            Step::Wait(step) => {
+                self.comment(step.why.as_deref().unwrap_or_default());
+                self.line(&format!("let_pass {}", quantity_word(&step.wait_s)));
+            }
+            Step::Table(step) => self.line(&format!(
+                "wait_for_table {} {} {}",
+                text_word(&step.table),
+                text_word(&step.becomes),
+                seconds_word(step.within_s.as_ref(), run::TABLE_WITHIN_S)
+            )),
+            Step::Items(step) => self.items(step),
+            Step::Pages(step) => self.pages(step),
+            Step::Put(step) => self.put(step),
+            Step::Objects(step) => {
+                let url = s3_word(&step.objects, step.prefix.as_deref().unwrap_or_default());
+                self.line(&format!("s3 ls --recursive {url}"));
+                self.after_s3_read(&step.bind, step.expect.as_ref());
+            }
+            Step::Object(step) => {
+                self.line(&format!("s3 cp {} -", s3_word(&step.bucket, &step.object)));
+                self.after_s3_read(&step.bind, step.expect.as_ref());
+            }
+            Step::Export(step) => self.export(step),
+            Step::Let(step) => self.let_assignments(step),
+            Step::Each(step) => self.each(step),
+        }
     }
 
-    fn call(&mut self, step: &CallStep, numeric_bindings: &mut NumericBindings) {
-        self.comment(step.note.as_deref().unwrap_or_default());
-        let command = call_command(step, numeric_bindings);
+    /// Emits a request that prepares the case.
+    pub fn set_up(&mut self, operation: &str, input: &Value) {
+        let command = request::command(operation, input, None, &self.variables);
+        self.line(&command);
+    }
+
+    /// Emits the line that prints an expectation. `label` is empty or ends with a space.
+    fn expected(&mut self, label: &str, expectation: Option<&Expectation>) {
+        match expectation.and_then(|it| serde_json::to_value(it).ok()) {
+            Some(value) => self.expected_value(label, &value),
+            None => self.line(&format!("expected {label}success")),
+        }
+    }
+
+    fn expected_value(&mut self, label: &str, value: &Value) {
+        let json = self.variables.json_word(value);
+        self.line(&format!("expected {label}{json}"));
+    }
+
+    fn call(&mut self, step: &CallStep) {
+        let caller = request::caller_prefix(step.caller);
+        let command = request::for_step(step, &self.variables);
         match &step.until {
             Some(until) => {
-                self.comment_expectation("until", Some(until));
-                if let Some(always) = &step.always {
-                    self.comment_expectation("always before that", Some(always));
-                }
-                let exit_condition = match (condition::for_expectation(until), &until.error) {
-                    (Some(condition), _) => {
-                        format!("jq -e {} <<<\"$answer\" >/dev/null 2>&1", quote(&condition))
-                    }
-                    (None, Some(error)) => {
-                        format!(
-                            "grep -Eq {} <<<\"$answer\"",
-                            quote(&error.texts().collect::<Vec<_>>().join("|"))
-                        )
-                    }
-                    (None, None) => "jq -e . <<<\"$answer\" >/dev/null 2>&1".to_owned(),
-                };
-                self.poll(
-                    &seconds_word(step.within_s.as_ref(), run::CALL_WITHIN_S),
-                    step.every_s.as_ref(),
-                    [
-                        &format!("answer=$({command} 2>&1)"),
-                        &format!("{exit_condition} && break"),
-                    ],
-                );
+                let every_s = step.every_s.as_ref().map(quantity_word);
+                let every = every_s.map_or_else(String::new, |it| format!("EVERY_S={it} "));
+                let within_s = seconds_word(step.within_s.as_ref(), run::CALL_WITHIN_S);
+                let condition = word(&condition::for_expectation(until, &self.variables));
+                self.line(&format!("{caller}{every}poll {within_s} {condition} \\"));
+                self.line(&format!("  {command}"));
             }
-            None if step.observe => {
-                self.comment("recorded, not judged");
-                self.line(&format!("answer=$({command} 2>&1)"));
-            }
-            None => {
-                self.comment_expectation("expect", step.expect.as_ref());
-                self.line(&format!("answer=$({command} 2>&1)"));
-            }
+            None => self.line(&format!("{caller}{command}")),
         }
-        self.line("echo \"$answer\"");
-        self.bind(&step.bind, numeric_bindings);
-    }
-
-    /// Emits a loop that runs `body` at once and then at each interval (default: one second) until `within_s` has passed.
-    fn poll(&mut self, within_s: &str, interval_s: Option<&Quantity>, body: [&str; 2]) {
-        let interval_s = seconds_word(interval_s, 1.0);
-        self.line(&format!(
-            "for elapsed in $(seq 0 {interval_s} {within_s}); do"
-        ));
-        for line in body {
-            self.line(&format!("  {line}"));
+        for (name, pointer) in &step.bind {
+            self.bind(name, pointer);
         }
-        self.line(&format!("  let_pass {interval_s}"));
-        self.line("done");
-    }
-
-    /// Emits the assignments that extract values from the last answer.
-    fn bind(
-        &mut self,
-        pointers: &BTreeMap<String, String>,
-        numeric_bindings: &mut NumericBindings,
-    ) {
-        for (name, pointer) in pointers {
-            if pointer.ends_with("DateTime") {
-                numeric_bindings.mark_numeric(name);
-            }
-            let path = quote(&condition::path(pointer));
-            self.line(&format!(
-                "{}=$(jq -r {path} <<<\"$answer\")",
-                variable(name)
+        match (step.observe, step.bind.is_empty()) {
+            (true, true) => self.line("expected any answer"),
+            (true, false) => self.line("expected any answer here, but later steps depend on it"),
+            (false, _) => self.expected("", step.until.as_ref().or(step.expect.as_ref())),
+        }
+        if let Some(always) = &step.always {
+            self.expected("of each earlier answer of the poll: ", Some(always));
+        }
+        if let Some(reason) = step
+            .else_unspecified
+            .as_ref()
+            .or(step.not_promised.as_ref())
+        {
+            self.comment(&format!(
+                "Any other answer ends the case without a failure: {reason}"
             ));
         }
     }
 
-    fn table(&mut self, step: &TableStep) {
-        let name = text_word(&step.table);
-        self.comment(&format!("until the table is {}", step.becomes));
-        let stop_text = if step.becomes == "GONE" {
-            "ResourceNotFoundException"
-        } else {
-            &step.becomes
+    /// Emits the assignment that takes a value from the last answer.
+    pub fn bind(&mut self, name: &str, pointer: &str) {
+        let kind = kind_at(pointer);
+        let function = match kind {
+            Kind::Plain | Kind::Text => "text_at",
+            Kind::Number | Kind::Json => "json_at",
         };
-        self.poll(
-            &seconds_word(step.within_s.as_ref(), run::TABLE_WITHIN_S),
-            None,
-            [
-                &format!("status=$(call describe-table --table-name {name} --query Table.TableStatus --output text 2>&1)"),
-                &format!("case \"$status\" in *{stop_text}*) break ;; esac"),
-            ],
-        );
-        self.line("echo \"$status\"");
+        let path = word(&condition::path(pointer, &self.variables));
+        self.line(&format!("{}=$({function} {path})", variable(name)));
+        self.variables.set(name, kind);
+    }
+
+    /// Emits a description in place of a value that the script cannot compute.
+    fn bind_placeholder(&mut self, name: &str, pointer: &str) {
+        self.comment("This script does not compute the next value.");
+        self.assign(name, &Value::from(format!("<{pointer} as {name}>")));
+    }
+
+    fn after_s3_read(&mut self, bind: &BTreeMap<String, String>, expect: Option<&Expectation>) {
+        for (name, pointer) in bind {
+            self.bind_placeholder(name, pointer);
+        }
+        self.expected("", expect);
     }
 
     fn items(&mut self, step: &ItemsStep) {
-        for (label, list) in [
+        let options = match &step.index {
+            Some(index) => {
+                self.comment(
+                    "An index may lag: the case repeats this scan until it is as expected.",
+                );
+                format!("--index-name {}", text_word(index))
+            }
+            None => "--consistent-read".to_owned(),
+        };
+        self.line(&format!("show_items {} {options}", text_word(&step.items)));
+        for (member, list) in [
             ("are", &step.are),
             ("contain", &step.contain),
             ("lack", &step.lack),
         ] {
-            for item in list.iter().flatten() {
-                self.comment(&format!("items {label}: {item}"));
-            }
-            if list.as_ref().is_some_and(Vec::is_empty) {
-                self.comment(&format!("items {label}: none"));
+            if let Some(list) = list {
+                self.expected_value(list_label(member), &Value::Array(list.clone()));
             }
         }
-        let read_flags = match &step.index {
-            Some(index) => format!("--index-name {}", text_word(index)),
-            None => "--consistent-read".to_owned(),
-        };
-
-        self.line(&format!(
-            "call scan --table-name {} {read_flags} --query Items",
-            text_word(&step.items)
-        ));
     }
 
-    fn put(&mut self, step: &PutStep, numeric_bindings: &NumericBindings) {
-        let lines = step.lines.iter().flatten().map(|line| match line {
-            Value::String(text) => text_word(text),
-            other => json_word(other, numeric_bindings),
-        });
+    fn put(&mut self, step: &PutStep) {
+        let lines = step.lines.iter().flatten();
         let words: Vec<String> = lines
+            .map(|line| self.variables.value_word(line))
             .chain(step.text.iter().map(|text| text_word(text)))
             .collect();
-        let terminator = if step.text.is_some() { "" } else { "\\n" };
+        let has_lines = step.text.is_none() && !words.is_empty();
+        let terminator = if has_lines { "\\n" } else { "" };
         let compressor = match step.compress {
             None => "",
             Some(Compress::Gzip) => "gzip | ",
             Some(Compress::Zstd) => "zstd | ",
         };
         self.line(&format!(
-            "printf '%s{terminator}' {} | {compressor}s3 cp - s3://{}/{}",
+            "printf '%s{terminator}' {} | {compressor}s3 cp - {}",
             words.join(" "),
-            text_word(&step.bucket),
-            text_word(&step.put)
+            s3_word(&step.bucket, &step.put)
         ));
     }
 
     fn export(&mut self, step: &ExportStep) {
-        for (label, list) in step.lists() {
-            self.comment(&format!("{label}: {list}"));
-        }
-        self.comment_expectation("expect of the whole export", step.expect.as_ref());
-        let arn = text_word(&step.export);
-        self.comment("until it is COMPLETED");
-        self.poll(
-            &seconds_word(step.within_s.as_ref(), run::EXPORT_WITHIN_S),
-            None,
-            [
-                &format!("status=$(call describe-export --export-arn {arn} --query ExportDescription.ExportStatus --output text)"),
-                "[ \"$status\" = IN_PROGRESS ] || break",
-            ],
-        );
         self.line(&format!(
-            "call describe-export --export-arn {arn} --query ExportDescription | tee export.json"
+            "show_export {} {}",
+            text_word(&step.export),
+            seconds_word(step.within_s.as_ref(), run::EXPORT_WITHIN_S)
         ));
-        self.line(
-            "bucket=$(jq -r .S3Bucket export.json); manifest=$(jq -r .ExportManifest export.json)",
-        );
-        self.line(
-            "s3 cp \"s3://$bucket/${manifest%summary.json}files.json\" - | jq -r .dataFileS3Key |",
-        );
-        self.line("  while read -r key; do s3 cp \"s3://$bucket/$key\" - | gzip -dc; done");
-    }
-
-    fn pages(&mut self, step: &PagesStep, numeric_bindings: &mut NumericBindings) {
-        self.comment_expectation("expect of all pages together", step.expect.as_ref());
-        self.line(&format!(
-            "body={}; pages='[]'",
-            json_word(&step.input, numeric_bindings)
-        ));
-        self.line("while :; do");
-        self.line(&format!(
-            "  page=$(call {} --no-paginate --cli-input-json \"$body\") || break",
-            kebab_case(&step.pages)
-        ));
-        let (collect, cursor) = (
-            condition::path(&step.collect),
-            condition::path(&step.cursor),
-        );
-        self.line(&format!(
-            "  pages=$(jq --argjson page \"$page\" '. + ($page | {collect} // [])' <<<\"$pages\")"
-        ));
-        self.line(&format!(
-            "  cursor=$(jq -c '{cursor} // empty' <<<\"$page\"); [ -n \"$cursor\" ] || break"
-        ));
-        let member = &step.as_input;
-        self.line(&format!(
-            "  body=$(jq -c --argjson cursor \"$cursor\" '.{member} = $cursor' <<<\"$body\")"
-        ));
-        self.line("done");
-        self.line("answer=\"$pages\"; echo \"$answer\"");
-        self.bind(&step.bind, numeric_bindings);
-    }
-
-    /// Emits the assignments of a `let` step.
-    fn let_assignments(&mut self, step: &LetStep, numeric_bindings: &mut NumericBindings) {
-        for (name, value) in &step.values {
-            if value.get("$add").is_some() {
-                numeric_bindings.mark_numeric(name);
+        for (name, pointer) in &step.bind {
+            let member = pointer.split('/').nth(1).unwrap_or_default();
+            if EXPORT_MEMBERS.contains(&member) {
+                self.bind(name, pointer);
+            } else {
+                self.bind_placeholder(name, pointer);
             }
-            let word = self.computed_word(value, numeric_bindings);
-            self.line(&format!("{}={word}", variable(name)));
+        }
+        for (member, list) in step.lists() {
+            self.expected_value(list_label(member), list);
+        }
+        if let Some(expectation) = &step.expect {
+            self.expected("of the whole export: ", Some(expectation));
         }
     }
 
-    /// The shell word for a computed value. Nested functions are emitted as separate lines.
-    fn computed_word(&mut self, value: &Value, numeric_bindings: &NumericBindings) -> String {
-        let function = value
+    fn pages(&mut self, step: &PagesStep) {
+        let command = request::command(&step.pages, &step.input, None, &self.variables);
+        self.line(&format!(
+            "all_pages {} {} {} \\",
+            word(&condition::path(&step.collect, &self.variables)),
+            word(&condition::path(&step.cursor, &self.variables)),
+            quote(&step.as_input)
+        ));
+        self.line(&format!("  {command}"));
+        for (name, pointer) in &step.bind {
+            self.bind(name, pointer);
+        }
+        self.expected("of the joined list: ", step.expect.as_ref());
+    }
+
+    /// Emits the assignments of a `let` step, each after those that it uses.
+    fn let_assignments(&mut self, step: &LetStep) {
+        let mut pending: Vec<(&String, &Value)> = step.values.iter().collect();
+        while !pending.is_empty() {
+            let is_ready = |value: &Value| {
+                let mut names = step.values.keys();
+                names.all(|name| self.variables.is_set(name) || !mentions(value, name))
+            };
+            let next = pending.iter().position(|(_, value)| is_ready(value));
+            let (name, value) = pending.remove(next.unwrap_or(0));
+            self.assign(name, value);
+        }
+    }
+
+    /// Emits the assignment of a value, which may be computed by functions.
+    pub fn assign(&mut self, name: &str, value: &Value) {
+        let (text, kind) = self.computed(value);
+        self.line(&format!("{}={text}", variable(name)));
+        self.variables.set(name, kind);
+    }
+
+    /// The shell word for a computed value, and its kind.
+    fn computed(&self, value: &Value) -> (String, Kind) {
+        let call = value
             .as_object()
             .filter(|members| members.len() == 1)
             .and_then(|members| members.iter().next());
-        let Some((name, Value::Array(arguments))) =
-            function.filter(|(name, _)| name.starts_with('$'))
+        let Some((name, Value::Array(arguments))) = call.filter(|(name, _)| name.starts_with('$'))
         else {
-            return match value {
-                Value::String(text) => text_word(text),
-                other => json_word(other, numeric_bindings),
-            };
+            let text = self.variables.value_word(value);
+            return (text, self.variables.kind_of(value));
         };
-        let words: Vec<String> = arguments
-            .iter()
-            .map(|argument| self.computed_word(argument, numeric_bindings))
-            .collect();
-        let word = |index: usize| words.get(index).cloned().unwrap_or_default();
-        match name.as_str() {
-            "$add" => format!("$(jq -n {}' + '{})", word(0), word(1)),
-            "$replace" => {
-                self.line(&format!("subject={}", word(0)));
-                format!("${{subject//{}/{}}}", word(1), word(2))
-            }
-            "$last" => {
-                self.line(&format!("subject={}", word(0)));
-                format!("${{subject##*{}}}", word(1))
-            }
-            "$first" => {
-                self.line(&format!("subject={}", word(0)));
-                format!("${{subject%%{}*}}", word(1))
-            }
-            // The other functions compute expected export records. A script only shows expectations, so it needs no value.
-            _ => {
-                self.comment(&format!("not computed by this script: {value}"));
-                "null".to_owned()
-            }
-        }
+        let (words, kinds): (Vec<String>, Vec<Kind>) =
+            arguments.iter().map(|it| self.computed(it)).unzip();
+        let text_kind = if kinds.iter().all(|kind| *kind == Kind::Plain) {
+            Kind::Plain
+        } else {
+            Kind::Text
+        };
+        let (function, kind) = match name.as_str() {
+            "$add" => ("add", Kind::Number),
+            "$replace" => ("replace", text_kind),
+            "$last" => ("after_last", text_kind),
+            "$first" => ("before_first", text_kind),
+            // The other functions compute expected export records, which a script only describes.
+            _ => return (self.variables.json_word(value), Kind::Json),
+        };
+        (format!("\"$({function} {})\"", words.join(" ")), kind)
     }
 
-    fn each(&mut self, step: &EachStep, numeric_bindings: &mut NumericBindings) {
+    fn each(&mut self, step: &EachStep) {
         for round in 0..step.rounds() {
+            self.comment(&format!("Round {} of {}", round + 1, step.rounds()));
             for (name, values) in &step.each {
-                let Some(value) = values.get(round) else {
-                    continue;
-                };
-                if !value.is_string() {
-                    numeric_bindings.mark_numeric(name);
+                if let Some(value) = values.get(round) {
+                    let text = self.variables.value_word(value);
+                    let kind = self.variables.kind_of(value);
+                    self.line(&format!("{}={text}", variable(name)));
+                    self.variables.set(name, kind);
                 }
-                let word = match value {
-                    Value::String(text) => text_word(text),
-                    other => json_word(other, numeric_bindings),
-                };
-                self.line(&format!("{}={word}", variable(name)));
             }
-            self.steps(&step.steps, numeric_bindings);
+            self.steps(&step.steps);
         }
     }
 }
 
-/// The AWS CLI or curl command of a `call` step.
-fn call_command(step: &CallStep, numeric_bindings: &NumericBindings) -> String {
-    let body = json_word(&step.input, numeric_bindings);
-    if let Some(raw) = &step.raw {
-        return curl(step, raw, &body);
-    }
-    let call = format!("call {} --cli-input-json {body}", kebab_case(&step.call));
-    match step.caller {
-        Some(OtherCaller::OtherAccount) => format!("AWS_ACCESS_KEY_ID=\"$other_account\" {call}"),
-        Some(OtherCaller::OtherRegion) => format!("region=\"$other_region\"; {call}"),
-        None => call,
+fn note(step: &Step) -> Option<&str> {
+    match step {
+        Step::Call(step) => step.note.as_deref(),
+        Step::Wait(step) => step.note.as_deref(),
+        Step::Table(step) => step.note.as_deref(),
+        Step::Items(step) => step.note.as_deref(),
+        Step::Pages(step) => step.note.as_deref(),
+        Step::Put(step) => step.note.as_deref(),
+        Step::Objects(step) => step.note.as_deref(),
+        Step::Object(step) => step.note.as_deref(),
+        Step::Export(step) => step.note.as_deref(),
+        Step::Let(step) => step.note.as_deref(),
+        Step::Each(step) => step.note.as_deref(),
     }
 }
 
-fn curl(step: &CallStep, raw: &Raw, body: &str) -> String {
-    let mut words = vec![
-        "curl -s -i --aws-sigv4 \"aws:amz:$region:dynamodb\"".to_owned(),
-        "--user \"$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY\"".to_owned(),
-        format!("-X {}", quote(raw.method.as_deref().unwrap_or("POST"))),
-    ];
-    let standard_target = format!("DynamoDB_20120810.{}", step.call);
-    let target = raw.target.clone().unwrap_or(Some(standard_target));
-    let mut headers = vec![
-        ("X-Amz-Target".to_owned(), target),
-        (
-            "Content-Type".to_owned(),
-            Some("application/x-amz-json-1.0".to_owned()),
-        ),
-    ];
-    for (name, value) in &raw.headers {
-        headers.retain(|(known, _)| !known.eq_ignore_ascii_case(name));
-        headers.push((name.clone(), value.clone()));
+/// The kind of the value at a pointer into an answer, by the naming conventions of the API.
+fn kind_at(pointer: &str) -> Kind {
+    if pointer.ends_with("Time") {
+        Kind::Number
+    } else if PLAIN_ENDINGS.iter().any(|ending| pointer.ends_with(ending))
+        || pointer.starts_with("/TableNames/")
+    {
+        Kind::Plain
+    } else if pointer.ends_with("/S") || pointer.ends_with("/N") {
+        Kind::Text
+    } else {
+        Kind::Json
     }
-    for (name, value) in headers {
-        // curl removes a header that is given without a value.
-        words.push(format!(
-            "-H {}",
-            text_word(&value.map_or_else(|| format!("{name}:"), |text| format!("{name}: {text}")))
-        ));
+}
+
+/// What a list of expected items means, by the name of its member in the step.
+fn list_label(member: &str) -> &'static str {
+    match member {
+        "are" => "exactly these items, in any order: ",
+        "contain" => "an item with the attributes of each of: ",
+        "lack" => "no item with the attributes of any of: ",
+        _ => "exactly these changes, in any order: ",
     }
-    words.push(format!(
-        "--data-binary {}",
-        raw.body
-            .as_ref()
-            .map_or_else(|| body.to_owned(), |text| text_word(text))
-    ));
-    words.push(format!(
-        "\"$endpoint\"{}",
-        text_word(raw.path.as_deref().unwrap_or("/"))
-    ));
-    words.join(" ")
+}
+
+fn s3_word(bucket: &str, key: &str) -> String {
+    text_word(&format!("s3://{bucket}/{key}"))
 }
 
 /// A number of seconds as one shell word: a literal or a variable.
@@ -420,16 +369,4 @@ fn quantity_word(quantity: &Quantity) -> String {
 /// An optional number of seconds as one shell word.
 fn seconds_word(quantity: Option<&Quantity>, default_s: f64) -> String {
     quantity.map_or_else(|| default_s.to_string(), quantity_word)
-}
-
-/// `CreateBackup` as the AWS CLI spells it: `create-backup`.
-fn kebab_case(operation: &str) -> String {
-    let mut name = String::new();
-    for (index, letter) in operation.chars().enumerate() {
-        if letter.is_ascii_uppercase() && index > 0 {
-            name.push('-');
-        }
-        name.push(letter.to_ascii_lowercase());
-    }
-    name
 }
