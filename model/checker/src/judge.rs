@@ -3,7 +3,7 @@
 //! First each item is checked for linearizability (`items`). A backup, restore or export (an *artefact*) counts as a read
 //! in the interval that the contract permits (`bands`). Failing items are checked again with subsets of their operations
 //! to find the cause (`blame`). Then come the rules across items (`shared_instants`, `atomicity`, `positions`, `indexes`).
-//! Other rules need no search (`requested_time`, `availability`, `duplicates`, `crate::lifecycle`).
+//! Other rules need no search (`requested_time`, `availability`, `duplicates`, `surplus`, `crate::lifecycle`).
 
 mod atomicity;
 mod availability;
@@ -17,6 +17,7 @@ mod positions;
 mod requested_time;
 mod retry;
 mod shared_instants;
+mod surplus;
 
 use std::collections::BTreeMap;
 
@@ -26,7 +27,7 @@ use crate::contract::Contract;
 use crate::differences::Differences;
 use crate::history::History;
 use crate::register::Solver;
-use crate::trace::{READ_DURING_REPLACEMENT, Trace};
+use crate::trace::{ExportCounts, READ_DURING_REPLACEMENT, Trace};
 use crate::verdict::{Remark, Rule, RuleCount, Unknown, Verdict, Violation};
 
 /// Settings of a check.
@@ -152,6 +153,7 @@ impl Findings {
             .retain(|violation| !trace.unknown_write_may_explain(violation));
         self.violations.extend(availability::judge(trace, contract));
         self.violations.extend(duplicates::judge(trace));
+        self.violations.extend(surplus::judge(trace));
         self.violations
             .extend(crate::lifecycle::judge(trace, contract));
         self.violations.sort_by_key(|violation| violation.grade);
@@ -167,6 +169,15 @@ impl Findings {
                 rule: Rule::ItemOrder,
                 subject: format!("{times} times"),
                 text: format!("not judged: {reason}"),
+            });
+        }
+        // Unlike an unread restore, this is not unknown: a failed or filtered export has no content that could be recorded.
+        let ExportCounts { accepted, unread } = trace.export_counts;
+        if unread > 0 {
+            self.remarks.push(Remark {
+                rule: Rule::ItemOrder,
+                subject: format!("{unread} of {accepted} accepted exports"),
+                text: "not judged: not read; write an `artefact` line for each export".to_owned(),
             });
         }
         Verdict {

@@ -7,11 +7,13 @@
 
 /// The backups, restores and exports, and the calls that create and configure tables.
 mod artefacts;
-mod batches;
+mod batch_reads;
+mod batch_writes;
 mod builder;
 mod changes;
 mod clock;
 mod duplicates;
+mod exports;
 mod expressions;
 mod finish;
 mod index;
@@ -20,6 +22,7 @@ mod legacy;
 mod pages;
 mod reads;
 mod restores;
+mod segments;
 mod system_backups;
 mod tables;
 mod transactions;
@@ -31,11 +34,13 @@ mod writes;
 use std::collections::BTreeMap;
 
 pub use artefacts::TracedArtefact;
+pub(crate) use batch_reads::SurplusItem;
 pub use builder::Builder;
 pub use changes::ItemChanges;
 pub(crate) use changes::{Change, ItemAction, ItemFeatures, Observed};
 pub use clock::Clock;
 pub(crate) use duplicates::DuplicateSource;
+pub(crate) use exports::ExportCounts;
 pub(crate) use expressions::{ExpressionPool, Expressions};
 pub use index::TracedIndex;
 pub(crate) use legacy::Legacy;
@@ -91,6 +96,9 @@ pub struct Trace {
     requests_restore_or_export: bool,
     /// The items that one backup, restore, export, Scan or Query returned twice, by item index.
     pub(crate) duplicate_items: BTreeMap<u32, DuplicateSource>,
+    /// The items that BatchGetItem returned more often than they were requested.
+    pub(crate) surplus_items: Vec<SurplusItem>,
+    pub(crate) export_counts: ExportCounts,
     /// The table deletions that had to leave a SYSTEM backup and did not.
     pub(crate) missing_system_backups: Vec<MissingSystemBackup>,
     /// Acknowledged, undeleted backups that the service failed to restore.

@@ -115,6 +115,7 @@ impl Builder {
         if self.in_place_kinds.contains(&artefact.kind) {
             self.in_place_restores.push(self.artefacts.len());
         }
+        let table_key = self.tables.common_key_schema(name_id);
         self.artefacts.push(UnresolvedArtefact {
             name_id,
             items,
@@ -134,7 +135,7 @@ impl Builder {
                 indexes: artefact
                     .indexes
                     .iter()
-                    .map(|index| TracedIndex::new(index, &parsed_items))
+                    .map(|index| TracedIndex::new(index, table_key, &parsed_items))
                     .collect(),
                 unreadable,
             },
@@ -205,6 +206,7 @@ impl Builder {
                 }
             }
             "ExportTableToPointInTime" => {
+                self.track_export(completed);
                 if let Some(input) = completed.input::<ExportTableToPointInTimeInput>() {
                     request.time_us = input.export_time.map(|time| time.0);
                 }

@@ -15,14 +15,16 @@ use serde::Deserialize;
 
 use super::artefacts::{ArtefactRequest, UnresolvedArtefact};
 use super::duplicates::DuplicateItem;
+use super::exports::ExportId;
 use super::pages::Pagination;
 use super::restores::Restores;
+use super::segments::{Segment, SegmentReads};
 use super::system_backups::SystemBackups;
 use super::tables::{Tables, parse_key_rules};
 use super::transactions::FirstAttempt;
 use super::{
-    Change, Clock, ExpressionPool, Expressions, ItemAction, Observed, OpSource, Tie, Trace,
-    TracedCall, UnknownWrites, Values,
+    Change, Clock, ExpressionPool, Expressions, ItemAction, Observed, OpSource, SurplusItem, Tie,
+    Trace, TracedCall, UnknownWrites, Values,
 };
 use crate::history::{Call, Entry, Fault, Header, Return, Table};
 use crate::register::{Effect, OPEN as UNBOUNDED_US, ValueId};
@@ -61,8 +63,11 @@ pub struct Builder {
     pub(super) duplicated_call_ids: BTreeSet<u64>,
     /// The calls that may have requested a backup, restore or export, by call id.
     pub(super) artefact_requests: BTreeMap<u64, ArtefactRequest>,
-    /// The unfinished paginated Scan or Query of each client.
-    pub(super) paginations: BTreeMap<u32, Pagination>,
+    /// The unfinished paginated Scan or Query of each client, and of each segment that it reads.
+    pub(super) paginations: BTreeMap<(u32, Option<Segment>), Pagination>,
+    pub(super) segment_reads: SegmentReads,
+    /// The accepted exports, by the id of each call that requested them.
+    pub(super) accepted_exports: BTreeMap<u64, ExportId>,
     /// The first attempts of transactions, by their client token.
     pub(super) first_attempts_by_token: BTreeMap<String, FirstAttempt>,
     /// The number of entries that could not be checked, by reason.
@@ -74,6 +79,7 @@ pub struct Builder {
     pub(super) requests_restore_or_export: bool,
     pub(super) system_backups: SystemBackups,
     pub(super) duplicate_items: Vec<DuplicateItem>,
+    pub(super) surplus_items: Vec<SurplusItem>,
     pub(super) restores: Restores,
     pub(super) control_calls: crate::lifecycle::ControlCalls,
     /// The time from which a table's items may have expired. The key is the table name id and the start of the call that
@@ -128,6 +134,15 @@ pub(super) struct RangeRead {
 }
 
 impl RangeRead {
+    /// The earliest time whose state the read may show.
+    pub fn earliest_state_us(&self) -> i64 {
+        if self.is_eventually_consistent {
+            i64::MIN
+        } else {
+            self.lo_us
+        }
+    }
+
     /// Whether the read covers a key and did not return it.
     pub fn proves_absent(&self, builder: &Builder, key: u32) -> bool {
         let covers = |range: &KeyRange| {
@@ -262,6 +277,7 @@ impl Builder {
         }
         self.clock.set_end(self.last_us);
         self.attach_requests();
+        self.join_segments();
         super::finish::finish(self)
     }
 

@@ -21,7 +21,7 @@ pub(crate) enum DuplicateSource {
     Artefact(usize),
     /// One page of a Scan or Query.
     Page(CallSummary),
-    /// Two pages of one paginated Scan or Query. `last` read the later page; the pages may reflect the table at any time
+    /// Two pages of one Scan or Query. `last` read the later page, or ended its segment; the pages may reflect the table at any time
     /// from `from_us` on.
     Pages { last: CallSummary, from_us: i64 },
 }

@@ -37,6 +37,7 @@ struct Resolver {
 }
 
 pub(super) fn finish(mut builder: Builder) -> Trace {
+    let export_counts = builder.count_exports();
     let in_place_restores = std::mem::take(&mut builder.in_place_restores);
     let mut resolver = Resolver::new(&mut builder);
     resolver.split_tables_at_in_place_restores(&in_place_restores, &builder);
@@ -100,6 +101,8 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
         unread: builder.unchecked_counts,
         requests_restore_or_export: builder.requests_restore_or_export,
         duplicate_items,
+        surplus_items: builder.surplus_items,
+        export_counts,
         missing_system_backups,
         unrestorable_backups: builder.restores.unrestorable_backups(),
         unknown_writes,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_protocol::expression::Projection as Selection;
 use lookback_protocol::key::KeySchema;
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::index::Projection;
@@ -25,18 +26,27 @@ pub struct TracedIndex {
 }
 
 impl TracedIndex {
-    /// Compares an index with the items of its table. Unless it projects all attributes, only index keys are compared.
-    pub(super) fn new(contents: &IndexContents, items: &[Item]) -> Self {
+    /// Compares an index with the items of its table. Only the projected attributes are compared, because a read of a local
+    /// index may fetch the others from the table.
+    pub(super) fn new(
+        contents: &IndexContents,
+        table_key: Option<&KeySchema>,
+        items: &[Item],
+    ) -> Self {
         Self {
             name: contents.name.clone(),
             global: contents.global,
             settled: contents.settled,
-            difference: describe_difference(contents, items),
+            difference: describe_difference(contents, table_key, items),
         }
     }
 }
 
-fn describe_difference(contents: &IndexContents, items: &[Item]) -> Option<String> {
+fn describe_difference(
+    contents: &IndexContents,
+    table_key: Option<&KeySchema>,
+    items: &[Item],
+) -> Option<String> {
     let key_schema = serde_json::from_str::<Vec<_>>(contents.key_schema.get()).ok();
     let definitions = serde_json::from_str::<Vec<_>>(contents.attribute_definitions.get()).ok();
     let schema = key_schema
@@ -47,7 +57,7 @@ fn describe_difference(contents: &IndexContents, items: &[Item]) -> Option<Strin
     };
     let projection: Projection =
         serde_json::from_str(contents.projection.get()).unwrap_or_default();
-    let projects_all = projection.projection_type.as_deref().unwrap_or("ALL") == "ALL";
+    let projected = projected_attributes(&projection, &schema, table_key);
     let entries = contents.items.iter().map(|text| {
         let wire = serde_json::from_str::<WireItem>(text.get()).ok()?;
         item_from_wire(wire).ok()
@@ -57,10 +67,9 @@ fn describe_difference(contents: &IndexContents, items: &[Item]) -> Option<Strin
     };
     let mut expected = count_entries(
         items.iter().filter(|item| is_indexed(&schema, item)),
-        projects_all,
-        &schema,
+        projected.as_ref(),
     );
-    let actual = count_entries(entries.iter(), projects_all, &schema);
+    let actual = count_entries(entries.iter(), projected.as_ref());
     for (entry, times) in actual {
         match expected.remove(&entry) {
             Some(expected_times) if expected_times == times => {}
@@ -76,23 +85,39 @@ fn describe_difference(contents: &IndexContents, items: &[Item]) -> Option<Strin
     Some(format!("lacks {missing}"))
 }
 
+/// The attributes that an index holds; `None` if it holds all.
+fn projected_attributes<'a>(
+    projection: &'a Projection,
+    index_key: &'a KeySchema,
+    table_key: Option<&'a KeySchema>,
+) -> Option<Selection<'a>> {
+    let included = match projection.projection_type.as_deref()? {
+        "ALL" => return None,
+        "INCLUDE" => projection.non_key_attributes.as_deref().unwrap_or_default(),
+        _ => &[],
+    };
+    let schemas = table_key.into_iter().chain([index_key]);
+    let keys = schemas.flat_map(KeySchema::attributes).map(|key| &key.name);
+    Some(Selection::of_attributes(
+        keys.chain(included).map(String::as_str),
+    ))
+}
+
 fn is_indexed(schema: &KeySchema, item: &Item) -> bool {
     schema.index_key_of_item(item).is_some()
 }
 
-/// Counts the occurrences of each entry, serialised in full or as its index key.
+/// Counts the occurrences of each entry, serialised in full or as its projected attributes.
 fn count_entries<'i>(
     items: impl Iterator<Item = &'i Item>,
-    projects_all: bool,
-    schema: &KeySchema,
+    projected: Option<&Selection<'_>>,
 ) -> BTreeMap<String, u64> {
     let mut counts = BTreeMap::new();
     let mut text = Vec::new();
     for item in items {
-        if projects_all {
-            write_text(item, &mut text);
-        } else {
-            write_text(&schema.key_attributes(item), &mut text);
+        match projected {
+            Some(projected) => write_text(&projected.project(item), &mut text),
+            None => write_text(item, &mut text),
         }
         let text = String::from_utf8_lossy(&text).into_owned();
         *counts.entry(text).or_default() += 1;

@@ -11,6 +11,7 @@ use lookback_protocol::wire::{AnswerItem, WireItem};
 use super::builder::{Builder, CompletedCall, Outcome, RangeRead};
 use super::duplicates::{DuplicateSource, first_repeated_key};
 use super::restores::summarise_call;
+use super::segments::Segment;
 use super::{Expressions, ItemAction, Observed, OpSource};
 use crate::register::Effect;
 
@@ -41,6 +42,8 @@ struct Page {
     last_evaluated_key: Option<AnswerItem>,
     /// The key range; `None` for the whole table.
     range: Option<KeyRange>,
+    /// The segment, if the Scan is parallel.
+    segment: Option<Segment>,
 }
 
 impl Builder {
@@ -62,6 +65,8 @@ impl Builder {
                 .select
                 .as_deref()
                 .is_some_and(|it| it != "ALL_ATTRIBUTES");
+        let total_segments = input.total_segments.filter(|total| *total > 1);
+        let segment = total_segments.and_then(|total| Segment::new(input.segment, total));
         let page = Page {
             table: input.table_name,
             is_index_read: input.index_name.is_some(),
@@ -71,10 +76,11 @@ impl Builder {
             items: output.items.unwrap_or_default(),
             last_evaluated_key: output.last_evaluated_key,
             range: None,
+            segment,
             ascending: true,
         };
-        let segmented = input.total_segments.is_some_and(|segments| segments > 1);
-        self.add_page(completed, page, !segmented);
+        let covers_range = total_segments.is_none() || segment.is_some();
+        self.add_page(completed, page, covers_range);
     }
 
     pub(super) fn add_query(&mut self, completed: &CompletedCall<'_>) {
@@ -106,6 +112,7 @@ impl Builder {
             items: output.items.unwrap_or_default(),
             last_evaluated_key: output.last_evaluated_key,
             range,
+            segment: None,
             ascending: input.scan_index_forward.unwrap_or(true),
         };
         self.add_page(completed, page, covers_range);
@@ -141,7 +148,7 @@ impl Builder {
             .ok()
     }
 
-    /// Records a page. `covers_range` says that all pages together cover the whole key range.
+    /// Records a page. `covers_range` says that all pages together cover the whole key range, or segment.
     fn add_page(&mut self, completed: &CompletedCall<'_>, page: Page, covers_range: bool) {
         let name_id = self.tables.intern_name(&page.table);
         if self.newest_key_rules(name_id).is_none() {
@@ -182,7 +189,8 @@ impl Builder {
             );
         }
         if page.is_index_read || !covers_range {
-            self.paginations.remove(&completed.call.client);
+            self.paginations
+                .remove(&(completed.call.client, page.segment));
             return;
         }
         let returned_keys = returned_items.into_iter().map(|(key, _)| key).collect();
@@ -198,7 +206,8 @@ impl Builder {
         returned_keys: Vec<u32>,
         source: OpSource,
     ) {
-        let previous = self.paginations.remove(&completed.call.client);
+        let reader = (completed.call.client, page.segment);
+        let previous = self.paginations.remove(&reader);
         let generation = self.tables.creation_count(name_id);
         // A client may reuse a cursor for another range or to page backwards.
         let previous = previous.filter(|previous| {
@@ -230,17 +239,12 @@ impl Builder {
         range_read.hi_us = completed.at_us;
         range_read.is_eventually_consistent |= !page.consistent;
         if let Some(key) = returned_keys.iter().find(|key| keys.contains(key)) {
-            let from_us = if range_read.is_eventually_consistent {
-                i64::MIN
-            } else {
-                range_read.lo_us
-            };
             self.record_duplicate(
                 name_id,
                 *key,
                 DuplicateSource::Pages {
                     last: summarise_call(completed),
-                    from_us,
+                    from_us: range_read.earliest_state_us(),
                 },
             );
         }
@@ -248,7 +252,12 @@ impl Builder {
         match page.last_evaluated_key {
             None => {
                 range_read.returned_keys = keys.into_iter().collect();
-                self.range_reads.push(range_read);
+                match page.segment {
+                    Some(segment) => {
+                        self.add_segment_read(segment, range_read, summarise_call(completed))
+                    }
+                    None => self.range_reads.push(range_read),
+                }
             }
             Some(next) => {
                 let text = serde_json::to_string(&next).unwrap_or_default();
@@ -261,7 +270,7 @@ impl Builder {
                         ascending: page.ascending,
                         generation,
                     };
-                    self.paginations.insert(completed.call.client, pagination);
+                    self.paginations.insert(reader, pagination);
                 }
             }
         }

@@ -86,6 +86,14 @@ impl Tables {
             .filter_map(|lifetime| lifetime.rules.as_ref())
     }
 
+    /// The key schema that all tables of this name share; `None` if they differ, or if one is not known.
+    pub fn common_key_schema(&self, name_id: u32) -> Option<&KeySchema> {
+        let lifetimes = self.lifetimes.get(name_id as usize)?.iter();
+        let mut schemas = lifetimes.map(|lifetime| Some(&lifetime.rules.as_ref()?.key));
+        let first = schemas.next()??;
+        schemas.all(|other| other == Some(first)).then_some(first)
+    }
+
     /// Records a time-to-live attribute of the newest table of this name.
     pub fn enable_ttl(&mut self, name_id: u32, attribute: &str) {
         let last = self

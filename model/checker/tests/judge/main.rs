@@ -9,10 +9,13 @@
 
 /// Backups, restores and exports.
 mod artefacts;
+mod batch_reads;
 mod calls;
 mod clocks;
 mod conditions;
+mod indexes;
 mod legacy;
+mod parallel_scans;
 mod restores;
 mod script;
 mod search;

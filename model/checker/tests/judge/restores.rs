@@ -413,3 +413,14 @@ fn time_to_live_excuses_a_missing_item_only_once_it_is_enabled() {
         .scan("copy", partial)
         .assert_outcome(Unknown);
 }
+
+#[test]
+fn a_parallel_scan_shows_the_content_of_a_restored_table() {
+    let segment = |number| json!({"TableName": "copy", "Segment": number, "TotalSegments": 2});
+    for (last_items, outcome) in [(json!([item("b", 1)]), Pass), (json!([]), Violation)] {
+        CallLog::restored()
+            .call("Scan", segment(0), json!({"Items": [item("a", 1)]}))
+            .call("Scan", segment(1), json!({"Items": last_items}))
+            .assert_outcome(outcome);
+    }
+}

@@ -97,3 +97,33 @@ fn the_content_of_an_export_does_not_stand_in_for_an_unread_restore() {
     );
     assert_eq!(script.judge("dynamodb").outcome(), Outcome::Unknown);
 }
+
+#[test]
+fn accepted_exports_that_were_not_read_are_counted_in_a_remark() {
+    let remarks = |script: &Script| {
+        let remarks = script.judge("dynamodb").remarks.into_iter();
+        remarks.map(|it| it.subject).collect::<Vec<_>>()
+    };
+    let operation = "ExportTableToPointInTime";
+    let input = || json!({"TableArn": "t", "S3Bucket": "files"});
+    let accept = |script: &mut Script, arn: &str| {
+        let output = json!({"ExportDescription": {"ExportArn": arn}});
+        script.call(200_000, 201_000, operation, input(), output)
+    };
+    let mut script = Script::new();
+    script.timed_out(1_000, 2_000, operation, input());
+    let error = "LimitExceededException";
+    script.rejected(1_000, 2_000, operation, input(), error, json!({}));
+    // A repeated request with the same client token returns the same export.
+    accept(&mut script, "first");
+    let call = accept(&mut script, "first");
+    let members = json!({"call": call, "anchor_us": us(200_000)});
+    script.artefact(202_000, "export", &[], members);
+    assert_eq!(remarks(&script), [""; 0]);
+    accept(&mut script, "second");
+    request_export(&mut script);
+    assert_eq!(remarks(&script), ["2 of 3 accepted exports"]);
+    // Content that names no call counts for one export.
+    script.artefact(202_000, "export", &[], json!({"anchor_us": us(200_000)}));
+    assert_eq!(remarks(&script), ["1 of 3 accepted exports"]);
+}

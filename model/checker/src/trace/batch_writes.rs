@@ -1,11 +1,9 @@
-//! BatchWriteItem and BatchGetItem: their items are independent operations.
+//! BatchWriteItem: its items are independent operations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_protocol::wire::batch::{
-    BatchGetItemInput, BatchGetItemOutput, BatchWriteItemInput, BatchWriteItemOutput, WriteRequest,
-};
-use lookback_protocol::wire::{AnswerItem, item_from_wire};
+use lookback_protocol::wire::batch::{BatchWriteItemInput, BatchWriteItemOutput, WriteRequest};
+use lookback_protocol::wire::item_from_wire;
 
 use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
 use crate::register::{ABSENT, Effect, OPEN as UNBOUNDED_US};
@@ -77,66 +75,5 @@ impl Builder {
         }
         let key = self.key_of_argument(name_id, request.delete_request?.key)?;
         Some((key, Effect::Writes(ABSENT)))
-    }
-
-    pub(super) fn add_batch_get_item(&mut self, completed: &CompletedCall<'_>) {
-        let Outcome::Answered(body) = completed.outcome else {
-            return;
-        };
-        let (Some(input), Some(output)) = (
-            completed.input::<BatchGetItemInput>(),
-            completed.output::<BatchGetItemOutput>(body),
-        ) else {
-            return self.skip_unchecked("BatchGetItem that cannot be read");
-        };
-        let source = self.register_call(completed);
-        // The response may spell table names and numeric keys differently from the request.
-        let mut responses: BTreeMap<u32, Vec<AnswerItem>> = BTreeMap::new();
-        for (table, items) in output.responses.into_iter().flatten() {
-            let name_id = self.tables.intern_name(&table);
-            responses.entry(name_id).or_default().extend(items);
-        }
-        let mut unprocessed_keys = BTreeSet::new();
-        for (table, unprocessed) in output.unprocessed_keys.into_iter().flatten() {
-            let name_id = self.tables.intern_name(&table);
-            for key in unprocessed.keys {
-                unprocessed_keys.extend(self.key_of_argument(name_id, key));
-            }
-        }
-        for (table, request) in input.request_items {
-            if request.attributes_to_get.is_some() || request.projection_expression.is_some() {
-                self.skip_unchecked("BatchGetItem with a projection");
-                continue;
-            }
-            let name_id = self.tables.intern_name(&table);
-            let mut returned_values = BTreeMap::new();
-            for item in responses.get(&name_id).into_iter().flatten() {
-                match self.key_of(name_id, item) {
-                    Some(key) => {
-                        returned_values.insert(key, self.values.intern(item));
-                    }
-                    None => self.skip_unknown_item(completed),
-                }
-            }
-            let is_eventually_consistent = !request.consistent_read.unwrap_or(false);
-            for key in request.keys {
-                let Some(key) = self.key_of_argument(name_id, key) else {
-                    self.skip_unknown_item(completed);
-                    continue;
-                };
-                if unprocessed_keys.contains(&key) {
-                    continue;
-                }
-                let value = returned_values.get(&key).copied().unwrap_or(ABSENT);
-                self.record_read(
-                    completed,
-                    key,
-                    Effect::Sees(value),
-                    is_eventually_consistent,
-                    0,
-                    source,
-                );
-            }
-        }
     }
 }
