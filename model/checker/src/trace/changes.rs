@@ -1,6 +1,8 @@
 //! Evaluates the operations that are neither plain reads nor plain writes: updates, conditions, writes with `ReturnValues`,
 //! and partial reads.
 
+mod change;
+mod describe;
 mod features;
 
 use std::sync::Arc;
@@ -11,90 +13,13 @@ use lookback_protocol::item_op::ReturnValues;
 use lookback_protocol::value::{AttributeValue, Item};
 use rustc_hash::FxBuildHasher;
 
+pub(crate) use self::change::{Change, ItemAction, Observed};
 pub(crate) use self::features::ItemFeatures;
 use super::expressions::{ParsedExpressions, evaluate_existence};
 use super::interner::StringInterner;
 use super::values::{read_text, write_text};
 use super::{Trace, TracedItem};
 use crate::register::{ABSENT, Changes, ValueId};
-
-/// An update, a conditional write, a write with `ReturnValues` or a partial read, with its observed outcome. Equal ones
-/// are interchangeable, so they are interned.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Change {
-    pub action: ItemAction,
-    /// The id of its expressions in the trace.
-    pub expressions: u32,
-    pub observed: Observed,
-}
-
-impl Change {
-    /// Whether it leaves the item as it is.
-    pub fn is_read(&self) -> bool {
-        let has_read_only_outcome = matches!(
-            self.observed,
-            Observed::ConditionFailed { .. } | Observed::Projection(_) | Observed::IndexEntry(_)
-        );
-        has_read_only_outcome || matches!(self.action, ItemAction::Read)
-    }
-
-    /// Whether it can produce this value, which must not be [`ABSENT`].
-    pub fn may_write(&self, value: ValueId) -> bool {
-        match self.action {
-            ItemAction::Put(written) => written == value && !self.is_read(),
-            ItemAction::Update(_) => !self.is_read(),
-            ItemAction::Delete | ItemAction::Read => false,
-        }
-    }
-
-    /// The resulting value if it takes effect; `None` if that depends on the previous value.
-    pub fn writes(&self) -> Option<ValueId> {
-        match self.action {
-            ItemAction::Put(value) => Some(value),
-            ItemAction::Delete => Some(ABSENT),
-            // With ALL_NEW the response states the result, whatever the previous value was.
-            ItemAction::Update(_) => match self.observed {
-                Observed::Succeeded {
-                    return_values: ReturnValues::AllNew,
-                    attributes,
-                } => attributes,
-                _ => None,
-            },
-            ItemAction::Read => None,
-        }
-    }
-}
-
-/// What is done to the item.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum ItemAction {
-    /// It is replaced.
-    Put(ValueId),
-    /// It is deleted.
-    Delete,
-    /// It is updated. The value holds the key attributes, from which a missing item is created.
-    Update(ValueId),
-    /// It is only read.
-    Read,
-}
-
-/// The observed outcome of an operation. Partial items are interned like whole ones.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Observed {
-    /// It succeeded, with these `ReturnValues` and returned attributes.
-    Succeeded {
-        return_values: ReturnValues,
-        attributes: Option<ValueId>,
-    },
-    /// Its condition failed. `item` is the item in the error, if it was requested.
-    ConditionFailed { item: Option<ValueId> },
-    /// The outcome is unknown.
-    Unknown,
-    /// A read with a projection returned these attributes; `None` if it returned no item.
-    Projection(Option<ValueId>),
-    /// A read of an index returned this entry, so the item has at least these attributes.
-    IndexEntry(ValueId),
-}
 
 /// Evaluates the operations on one item, and caches the results.
 #[derive(Debug)]
@@ -147,64 +72,6 @@ impl<'t> ItemChanges<'t> {
     /// Whether time to live applies to this item.
     pub fn may_expire(&self) -> bool {
         !self.ttl_attributes.is_empty()
-    }
-
-    /// Describes a change for a report; `format_value` formats values.
-    pub(crate) fn describe(&self, change: u32, format_value: &dyn Fn(ValueId) -> String) -> String {
-        let Some(change) = self.trace.changes.get(change as usize) else {
-            return String::new();
-        };
-        let expressions = self.trace.expressions.get(change.expressions);
-        let condition = expressions.and_then(|it| it.condition.as_deref());
-        let mut phrases = Vec::new();
-        match change.action {
-            ItemAction::Put(value) => phrases.push(format_value(value)),
-            ItemAction::Delete => phrases.push("deletes".to_owned()),
-            ItemAction::Update(_) => {
-                phrases.extend(expressions.and_then(|it| it.update_or_projection.clone()))
-            }
-            ItemAction::Read => {}
-        }
-        phrases.extend(condition.map(|it| format!("if {it}")));
-        let describe_value =
-            |reported: Option<ValueId>| reported.map_or("nothing".to_owned(), format_value);
-        match change.observed {
-            Observed::ConditionFailed { item: None } => {
-                phrases.push("(its condition did not hold)".to_owned());
-            }
-            Observed::ConditionFailed { item: Some(item) } => {
-                let reported = describe_value(Some(item));
-                phrases.push(format!(
-                    "(its condition did not hold: there was {reported})"
-                ));
-            }
-            Observed::Projection(partial_item) => {
-                phrases.push(format!("shows {}", describe_value(partial_item)))
-            }
-            Observed::IndexEntry(partial_item) => {
-                phrases.push(format!("shows {} in an index", format_value(partial_item)));
-            }
-            Observed::Succeeded {
-                return_values,
-                attributes,
-            } => match return_values {
-                ReturnValues::None => {}
-                ReturnValues::AllOld | ReturnValues::UpdatedOld => {
-                    phrases.push(format!(
-                        "(returned {} before it)",
-                        describe_value(attributes)
-                    ));
-                }
-                ReturnValues::AllNew | ReturnValues::UpdatedNew => {
-                    phrases.push(format!(
-                        "(returned {} after it)",
-                        describe_value(attributes)
-                    ));
-                }
-            },
-            Observed::Unknown => {}
-        }
-        phrases.join(" ")
     }
 
     /// The canonical DynamoDB JSON of a recorded or computed value; `None` for absence.

@@ -3,17 +3,19 @@
 //! An *artefact* is the recorded content of a backup, restore or export.
 
 mod duplicates;
+mod implied_reads;
 mod restored;
+mod transactions;
 
 use std::collections::BTreeMap;
 
 use indexmap::IndexMap;
 use rustc_hash::FxBuildHasher;
 
-use super::builder::{Builder, RangeRead, UnresolvedOp, to_id};
+use self::transactions::confirm_transactions;
+use super::builder::{Builder, UnresolvedOp, to_id};
 use super::{
-    Change, Observed, OpSource, READ_DURING_REPLACEMENT, TableSpan, Trace, TracedArtefact,
-    TracedItem, TracedOp,
+    Change, Observed, OpSource, READ_DURING_REPLACEMENT, TableSpan, Trace, TracedItem, TracedOp,
 };
 use crate::register::{ABSENT, Effect, OPEN as UNBOUNDED_US, Op, ValueId};
 
@@ -330,104 +332,6 @@ impl Resolver {
         }
     }
 
-    /// Adds a read by each backup, restore or export for every item of its table, present or absent. The intervals of
-    /// these reads are set later, from the service's guarantees.
-    fn add_artefact_reads(&mut self, builder: &mut Builder) -> Vec<TracedArtefact> {
-        let unresolved = std::mem::take(&mut builder.artefacts);
-        let mut artefacts = Vec::with_capacity(unresolved.len());
-        let mut resolved_contents = Vec::new();
-        for artefact in unresolved {
-            let mut metadata = artefact.metadata.clone();
-            let (from_us, to_us) = metadata
-                .call_us
-                .or_else(|| Some(builder.clock.on_recorder_us(metadata.anchor_us?)))
-                .unwrap_or((i64::MIN, UNBOUNDED_US));
-            let mut overlapping = self.overlapping_tables(artefact.name_id, from_us, to_us);
-            overlapping.retain(|table| {
-                let lifetime = self.tables.get(*table as usize);
-                lifetime.is_some_and(|lifetime| lifetime.rules.is_some())
-            });
-            // An in-place restore overlaps the old table and the new one; its source is the old one.
-            metadata.table = match *overlapping {
-                [only] => Some(only),
-                [first, ..] if builder.in_place_kinds.contains(&metadata.kind) => Some(first),
-                _ => None,
-            };
-            if let Some(table) = metadata.table {
-                for (key, _) in &artefact.items {
-                    self.intern_item(table, *key);
-                }
-                resolved_contents.push((to_id(artefacts.len()), table, artefact));
-            }
-            artefacts.push(metadata);
-        }
-        for (artefact, table, content) in resolved_contents {
-            let mut ops = Vec::new();
-            for (index, (item_table, key)) in self.items.keys().enumerate() {
-                if *item_table != table {
-                    continue;
-                }
-                let Some(value) = content.value_of(*key) else {
-                    continue;
-                };
-                ops.push(ItemOp {
-                    item: to_id(index),
-                    traced: TracedOp {
-                        op: Op {
-                            lo_us: i64::MIN,
-                            hi_us: UNBOUNDED_US,
-                            effect: Effect::Sees(value),
-                            must: true,
-                        },
-                        source: OpSource::Artefact(artefact),
-                        tie: 0,
-                    },
-                });
-            }
-            self.ops.extend(ops);
-        }
-        artefacts
-    }
-
-    /// Adds a read of absence for each key that a complete range read did not return.
-    fn add_absence_reads(&mut self, builder: &Builder, range_read: &RangeRead) {
-        let Some(table) = self.unique_table(range_read.name_id, range_read.lo_us, range_read.hi_us)
-        else {
-            let overlapping =
-                self.overlapping_tables(range_read.name_id, range_read.lo_us, range_read.hi_us);
-            return self.skip_ambiguous_read(&overlapping);
-        };
-        let Some(lifetime) = self.tables.get(table as usize) else {
-            return;
-        };
-        let lo_us = if range_read.is_eventually_consistent {
-            lifetime.from_us
-        } else {
-            range_read.lo_us
-        };
-        for (index, ((item_table, key), initial)) in self.items.iter().enumerate() {
-            // An eventually consistent read may always show an initially absent item as absent.
-            if *item_table != table || (range_read.is_eventually_consistent && *initial == ABSENT) {
-                continue;
-            }
-            if range_read.proves_absent(builder, *key) {
-                self.ops.push(ItemOp {
-                    item: to_id(index),
-                    traced: TracedOp {
-                        op: Op {
-                            lo_us,
-                            hi_us: range_read.hi_us,
-                            effect: Effect::Sees(ABSENT),
-                            must: true,
-                        },
-                        source: range_read.source,
-                        tie: 0,
-                    },
-                });
-            }
-        }
-    }
-
     /// The items, and their operations sorted by item and start time.
     fn sorted_items_and_ops(&mut self, builder: &Builder) -> (Vec<TracedItem>, Vec<TracedOp>) {
         let mut ops = std::mem::take(&mut self.ops);
@@ -468,53 +372,6 @@ fn ignore_condition_failure_items_if_unsupported(changes: &mut [Change]) {
     for change in changes {
         if let Observed::ConditionFailed { item } = &mut change.observed {
             *item = None;
-        }
-    }
-}
-
-/// If one write of an unanswered transaction was read, all of its writes took effect.
-fn confirm_transactions(
-    items: &[TracedItem],
-    ops: &mut [TracedOp],
-    atomic_group_count: usize,
-    changes: &[Change],
-) {
-    // For each atomic group: the time by which a read proves that it took effect.
-    let mut confirmed_us = vec![UNBOUNDED_US; atomic_group_count];
-    for item in items {
-        let range = item.ops_from as usize..item.ops_to as usize;
-        let ops = ops.get(range).unwrap_or_default();
-        for traced in ops {
-            let Effect::Writes(value) = traced.op.effect else {
-                continue;
-            };
-            if traced.op.must || traced.tie == 0 || value == item.initial || value == ABSENT {
-                continue;
-            }
-            let writes = ops.iter().filter(|other| match other.op.effect {
-                Effect::Writes(written) => written == value,
-                Effect::Changes(change) => changes
-                    .get(change as usize)
-                    .is_some_and(|change| change.may_write(value)),
-                Effect::Sees(_) => false,
-            });
-            let reads = ops.iter().filter(|other| {
-                other.op.effect == Effect::Sees(value) && matches!(other.source, OpSource::Call(_))
-            });
-            if writes.count() == 1
-                && let Some(first_read_end_us) = reads.map(|read| read.op.hi_us).min()
-                && let Some(confirmed_us) = confirmed_us.get_mut(traced.tie as usize)
-            {
-                *confirmed_us = (*confirmed_us).min(first_read_end_us);
-            }
-        }
-    }
-    for traced in ops {
-        let confirmed_us = confirmed_us.get(traced.tie as usize).copied();
-        if let Some(confirmed_us) = confirmed_us.filter(|it| traced.tie != 0 && *it < UNBOUNDED_US)
-        {
-            traced.op.must = true;
-            traced.op.hi_us = traced.op.hi_us.min(confirmed_us);
         }
     }
 }
