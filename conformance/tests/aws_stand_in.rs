@@ -174,7 +174,7 @@ async fn a_sweep_keeps_recent_and_foreign_resources() {
     );
     assert_eq!(service.leftovers().await.len(), 3);
     let output = sweep(&["--i-accept-costs"]).wait_for_exit().await;
-    output.assert_exit(0, &["kept: 1 tables, backups and buckets"]);
+    output.assert_exit(0, &["kept: 1 table, backup or bucket"]);
     let leftovers = service.leftovers().await.join("\n");
     assert!(
         leftovers.contains(&young) && leftovers.contains(&foreign) && !leftovers.contains(&old),
@@ -203,7 +203,7 @@ async fn no_request_is_sent_before_costs_are_accepted() {
         output.assert_exit(
             2,
             &[
-                "write request units",
+                "write request unit",
                 "estimate: $0.",
                 "2024-11-01",
                 expected,

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use indicatif::ProgressBar;
-use lookback_command::{CommandError, Shard};
+use lookback_command::{CommandError, Shard, counted};
 use lookback_formats::manifest::ManifestTime;
 use lookback_formats::verify::JsonItem;
 use lookback_verify_export::band::RestoreWindow;
@@ -25,7 +25,7 @@ use crate::exports;
 use crate::json::seconds;
 use crate::options::{Bucket, Options, Origin};
 use crate::plan::Reference;
-use crate::report::{Check, Data, Report, Status, counted};
+use crate::report::{Check, Data, Report, Status};
 
 /// The arguments of the export verifier, which performs the comparison.
 type VerifierInputs = (verify::Options, Extras);
@@ -254,9 +254,9 @@ async fn classify_differences(
         return Ok(());
     };
     drill.progress.set(&format!(
-        "judging {} by {} incremental exports",
+        "judging {} by {}",
         counted(data.undecided, "difference"),
-        periods.sample_times_us.len()
+        counted(periods.sample_times_us.len(), "incremental export")
     ));
     exports::wait_until_exportable(drill, periods.end_us()).await?;
     let mut started_exports = Vec::new();

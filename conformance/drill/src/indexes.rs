@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use lookback_client::definition::Definition;
-use lookback_command::CommandError;
+use lookback_command::{CommandError, counted};
 use lookback_formats::laws::KeyNames;
 use lookback_formats::verify::{Digest, JsonItem};
 use lookback_protocol::key::KeyType;
@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 
 use crate::drill::{Drill, blocking};
 use crate::json::Pointers;
-use crate::report::{Check, Status, counted};
+use crate::report::{Check, Status};
 use crate::service::Service;
 
 /// The pause before each attempt to verify an index. A mismatch is retried, because indexes are eventually consistent

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use lookback_command::CommandError;
+use lookback_command::{CommandError, counted};
 use lookback_formats::laws::KeyNames;
 use lookback_formats::verify::{Digest, JsonItem};
 use lookback_protocol::value::AttributeValue::{self, B, N, S};
@@ -14,7 +14,7 @@ use lookback_verify_export::table::TableScan;
 use serde_json::{Value, json};
 
 use crate::json::Pointers;
-use crate::report::{Check, Status, counted};
+use crate::report::{Check, Status};
 use crate::service::Service;
 
 const SAMPLE_ITEMS: usize = 50;
@@ -86,7 +86,7 @@ impl ItemSample {
                 Status::Passed,
                 format!(
                     "GetItem and Query find a sample of {}, in order",
-                    counted(items.len() as u64, "item")
+                    counted(items.len(), "item")
                 ),
             ),
             false => Check::new(

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use lookback_client::Target;
 use lookback_client::prices::{self, Dollars};
-use lookback_command::CommandError;
+use lookback_command::{CommandError, counted};
 use lookback_formats::manifest::ManifestTime;
 use lookback_protocol::time::SECOND_US;
 use serde_json::{Value, json};
@@ -281,8 +281,9 @@ impl Plan {
             row(
                 "table",
                 &format!(
-                    "{}: {items} items, {:.3} GB, by statistics that may be six hours old",
+                    "{}: {}, {:.3} GB, by statistics that may be six hours old",
                     self.table,
+                    counted(items, "item"),
                     prices::gigabytes(bytes)
                 ),
             ),

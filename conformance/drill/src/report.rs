@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::json::{seconds, with};
 use crate::plan::Plan;
 
-pub(crate) use text::{counted, duration, row};
+pub(crate) use text::{duration, row};
 
 /// The result of a check or of the whole drill, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

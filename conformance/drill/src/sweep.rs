@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use lookback_client::{Request, Target, retry};
-use lookback_command::CommandError;
+use lookback_command::{CommandError, counted};
 use lookback_runner::aws::clean::CleanupReport;
 use lookback_runner::aws::names::{Disposition, ResourceFilter, started_ms};
 use serde_json::json;
@@ -182,7 +182,8 @@ impl Sweep {
         match unreadable_count {
             0 => Ok(()),
             _ => Err(CommandError(format!(
-                "{unreadable_count} exports cannot be described"
+                "{} cannot be described",
+                counted(unreadable_count, "export")
             ))),
         }
     }

@@ -5,6 +5,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
+use lookback_command::counted;
+
 use super::campaign::Example;
 use super::difference::Cause;
 use super::known::{Class, KnownCauses, Matchers};
@@ -118,8 +120,8 @@ pub fn text(agreements: &[Agreement], targets_min: usize, target_count: usize) -
         .filter(|agreement| !agreement.is_decided())
         .count();
     let mut text = format!(
-        "{} answers that at least {targets_min} of {target_count} targets give alike, to the same requests, and the model does not; {undecided} undecided\n",
-        agreements.len()
+        "{} that at least {targets_min} of {target_count} targets give alike, to the same requests, and the model does not; {undecided} undecided\n",
+        counted(agreements.len(), "answer")
     );
     for agreement in agreements {
         let cause = &agreement.cause;
@@ -143,8 +145,8 @@ pub fn text(agreements: &[Agreement], targets_min: usize, target_count: usize) -
             .map_or((0, ""), |first| (first.program, &first.request));
         let _ = writeln!(
             text,
-            "\n{} times: {}, {}{at} (program {program})\n  {}\n  request   {}\n  model     {}\n  they      {}",
-            agreement.requests.len(),
+            "\n{}: {}, {}{at} (program {program})\n  {}\n  request   {}\n  model     {}\n  they      {}",
+            counted(agreement.requests.len(), "time"),
             cause.operation,
             kind.trim_matches('"'),
             target_labels.join(", "),

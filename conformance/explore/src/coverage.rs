@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_command::counted;
 use lookback_protocol::shape::{Kind, api};
 use lookback_traffic::program::{Body, ProgramStep};
 use serde::{Deserialize, Serialize};
@@ -161,8 +162,8 @@ impl Coverage {
                     gaps.push(format!("{name} never occurs"));
                 } else if counts.accepted == 0 && *operation != "DeleteTable" {
                     gaps.push(format!(
-                        "{name} occurs {} times and is never accepted",
-                        counts.sent
+                        "{name} occurs {} and is never accepted",
+                        counted(counts.sent, "time")
                     ));
                 }
             }

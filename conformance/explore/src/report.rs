@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use lookback_command::counted;
 use serde::{Deserialize, Serialize};
 
 use super::campaign::{CampaignResult, Example, Occurrences};
@@ -178,8 +179,8 @@ impl Report {
         }
         let unclassified = self.unjudged().count();
         if unclassified > CAUSES_SHOWN_MAX {
-            let more = unclassified - CAUSES_SHOWN_MAX;
-            let _ = writeln!(text, "\nand {more} more causes (--json has them all)");
+            let more = counted(unclassified - CAUSES_SHOWN_MAX, "more cause");
+            let _ = writeln!(text, "\nand {more} (--json has them all)");
         }
         if !counts.is_empty() {
             let _ = writeln!(text, "\nclassified:");
@@ -203,32 +204,32 @@ impl Report {
         let rate = self.steps as f64 / self.took_s.max(1e-9);
         let _ = writeln!(
             text,
-            "items: {} steps in {} program{}, {:.1} s, {rate:.0} steps/s",
-            self.steps,
-            self.programs,
-            plural_suffix(self.programs),
+            "items: {} in {}, {:.1} s, {rate:.0} steps/s",
+            counted(self.steps, "step"),
+            counted(self.programs, "program"),
             self.took_s
         );
         let rejected = self.steps.saturating_sub(self.accepted);
         let _ = writeln!(
             text,
-            "{} accepted, {rejected} rejected; {} answered differently: {classified_count} causes classified, {} not",
+            "{} accepted, {rejected} rejected; {} answered differently: {} classified, {} not",
             self.accepted,
             self.differences,
+            counted(classified_count, "cause"),
             self.unjudged().count()
         );
         if self.indeterminate > 0 {
             let _ = writeln!(
                 text,
-                "{} answers were throttles or HTTP 502 to 504, and were not compared",
-                self.indeterminate
+                "not compared: {} with a throttle or HTTP 502 to 504",
+                counted(self.indeterminate, "answer")
             );
         }
         if self.deaths > 0 {
             let _ = writeln!(
                 text,
-                "the target was gone {} times and came back",
-                self.deaths
+                "the target was gone {} and came back",
+                counted(self.deaths, "time")
             );
         }
         if !self.missing.is_empty() {
@@ -252,13 +253,15 @@ impl Report {
                 .keys()
                 .filter_map(|error| error.strip_prefix(name.as_str())?.strip_prefix(' '))
                 .collect();
-            let parameters = parameter_count(name);
+            let count = parameter_count(name);
+            // A single digit is padded, so that the nouns line up.
+            let padding = if count < 10 { " " } else { "" };
             let _ = writeln!(
                 text,
-                "  {name:20} {:7} {:7}  {parameters:2} parameter{}{}{}",
+                "  {name:20} {:7} {:7}  {padding}{}{}{}",
                 counts.sent,
                 counts.accepted,
-                plural_suffix(parameters as u64),
+                counted(count, "parameter"),
                 if errors.is_empty() { "" } else { "; " },
                 errors.join(", ")
             );
@@ -323,11 +326,6 @@ fn sort_causes(mut causes: Vec<CauseReport>) -> Vec<CauseReport> {
         )
     });
     causes
-}
-
-/// The ending of a regular noun after `count`.
-pub(super) fn plural_suffix(count: u64) -> &'static str {
-    if count == 1 { "" } else { "s" }
 }
 
 /// Truncates a text for the terminal.

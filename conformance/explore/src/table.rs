@@ -3,6 +3,8 @@
 
 use std::fmt::Write as _;
 
+use lookback_command::counted;
+
 use super::known::{Class, KnownCauses};
 
 /// The markers around the generated section of a Markdown file.
@@ -69,7 +71,10 @@ fn class_cell(target_causes: &KnownCauses, class: Class) -> String {
         .collect();
     match call_counts.len() {
         0 => "-".to_owned(),
-        1 => format!("1 cause, {}", call_counts.iter().sum::<u64>()),
-        count => format!("{count} causes, {}", call_counts.iter().sum::<u64>()),
+        count => format!(
+            "{}, {}",
+            counted(count, "cause"),
+            call_counts.iter().sum::<u64>()
+        ),
     }
 }

@@ -4,7 +4,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use lookback_command::INTERRUPTED;
+use lookback_command::{INTERRUPTED, counted};
 use lookback_server::scenario::Scenario;
 use lookback_server::server::clock::ClockKind;
 
@@ -45,7 +45,7 @@ impl Display for Verdict {
             Self::Passed(totals) => writeln!(f, "PASS  {totals}"),
             Self::Failed(finding) => {
                 write_failure(f, &finding.run)?;
-                let runs = pluralise(finding.shrink_runs.into(), "run");
+                let runs = counted(finding.shrink_runs, "run");
                 write_field(
                     f,
                     "shrunk",
@@ -130,9 +130,9 @@ impl Display for Totals {
         write!(
             f,
             "{}, with {} in {}",
-            pluralise(self.seeds, "seed"),
-            pluralise(self.faults, "fault"),
-            pluralise(self.calls, "call")
+            counted(self.seeds, "seed"),
+            counted(self.faults, "fault"),
+            counted(self.calls, "call")
         )
     }
 }
@@ -218,11 +218,7 @@ fn write_field(
 fn count_faults_and_choices(scenario: &Scenario) -> String {
     format!(
         "{} and {}",
-        pluralise(scenario.faults.len() as u64, "fault"),
-        pluralise(scenario.choices.len() as u64, "choice")
+        counted(scenario.faults.len(), "fault"),
+        counted(scenario.choices.len(), "choice")
     )
-}
-
-fn pluralise(number: u64, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }

@@ -10,6 +10,7 @@ pub mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_command::counted;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -56,7 +57,7 @@ pub enum CorpusError {
         reason: String,
     },
     /// Invalid case files.
-    #[error("{} case files cannot be used", .0.len())]
+    #[error("{} cannot be used", counted(.0.len(), "case file"))]
     Cases(Vec<CaseError>),
 }
 

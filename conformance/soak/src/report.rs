@@ -10,6 +10,7 @@ use lookback_checker::conclusion::Conclusion;
 use lookback_checker::differences::Differences;
 use lookback_checker::history::{Entry, Stats};
 use lookback_checker::{Contract, Options, Verdict, judge};
+use lookback_command::counted;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -97,10 +98,12 @@ impl Report {
         } = &mut conclusion;
         // `contradictions` counts the violations that the history does not show, such as a failed restore.
         let failure_count: u32 = notes.contradictions.values().sum();
-        if failure_count > 0 {
-            violated.push(format!(
-                "{failure_count} backups, restores, exports or reads failed"
-            ));
+        match failure_count {
+            0 => {}
+            1 => violated.push("1 backup, restore, export or read failed".to_owned()),
+            count => violated.push(format!(
+                "{count} backups, restores, exports or reads failed"
+            )),
         }
         violated.extend(
             lost.iter()
@@ -108,10 +111,9 @@ impl Report {
         );
         // `oddities` counts the errors that kept an operation from completing.
         let incomplete_checks: u32 = notes.oddities.values().sum();
-        match incomplete_checks {
-            0 => {}
-            1 => unjudged.push("1 check could not be completed".to_owned()),
-            count => unjudged.push(format!("{count} checks could not be completed")),
+        if incomplete_checks > 0 {
+            let checks = counted(incomplete_checks, "check");
+            unjudged.push(format!("{checks} could not be completed"));
         }
         if self.stats.artefacts.is_empty() {
             unjudged.push("no backup, restore or export was read".to_owned());

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use lookback_command::counted;
+
 use crate::artefacts::{self, Kind, summarize};
 use crate::call::Failure;
 use crate::field::Participant;
@@ -128,8 +130,9 @@ pub async fn compare(
     let workloads = plan.workloads();
     for (index, (workload, connections)) in workloads.iter().enumerate() {
         progress(&format!(
-            "{}, {connections} connections ({} of {})",
+            "{}, {} ({} of {})",
             workload.name,
+            counted(connections, "connection"),
             index + 1,
             workloads.len()
         ));
@@ -254,8 +257,9 @@ async fn measure_by_versions(
     let (mut points, mut versions_written) = (Vec::new(), 1);
     for versions in VERSIONS {
         progress(&format!(
-            "{} of {size} items, each written {versions} times",
-            Kind::Rewind.name()
+            "{} of {size} items, each written {}",
+            Kind::Rewind.name(),
+            counted(versions, "time")
         ));
         for participant in participants
             .iter_mut()

@@ -2,6 +2,8 @@
 //!
 //! Most of these figures are only available on Linux; elsewhere reports omit them.
 
+use lookback_command::counted;
+
 /// Processor time so far, in milliseconds.
 pub type CpuMs = u64;
 
@@ -99,7 +101,11 @@ pub fn machine_cpu_ms() -> Option<CpuMs> {
 pub fn hardware() -> String {
     let count = std::thread::available_parallelism().map_or(1, usize::from);
     let name = linux::cpu_model().unwrap_or_else(|| std::env::consts::ARCH.to_owned());
-    format!("{name}, {count} processors, {}", std::env::consts::OS)
+    format!(
+        "{name}, {}, {}",
+        counted(count, "processor"),
+        std::env::consts::OS
+    )
 }
 
 #[cfg(unix)]

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use lookback_command::counted;
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 
@@ -163,9 +164,9 @@ impl Store {
     ) -> Result<Vec<Vec<Row>>, Failure> {
         if urls.len() != self.urls.len() {
             return Err(Failure::Inconclusive(format!(
-                "the restore printed {} addresses for {} databases; end it with a line like {{\"url\": \"postgresql://...\"}}",
-                urls.len(),
-                self.urls.len()
+                "the restore printed {} for {}; end it with a line like {{\"url\": \"postgresql://...\"}}",
+                counted(urls.len(), "URL"),
+                counted(self.urls.len(), "database")
             )));
         }
         let mut contents = Vec::new();

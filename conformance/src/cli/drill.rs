@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use indicatif::ProgressBar;
 use lookback_client::Target;
 use lookback_client::credentials::{CredentialCache, credentials};
-use lookback_command::{discard, listen, print_diagnostic, quote, sanitised, write};
+use lookback_command::{counted, discard, listen, print_diagnostic, quote, sanitised, write};
 use lookback_drill::report::{Check, Status};
 use lookback_drill::{Drill, Options, Plan, Progress, Report};
 
@@ -186,7 +186,7 @@ async fn show_progress(progress: &Progress, bar: &ProgressBar) -> Infallible {
         tokio::time::sleep(Duration::from_millis(100)).await;
         let (step, items) = progress.get();
         let count = if items > 0 {
-            format!(", {items} items")
+            format!(", {}", counted(items, "item"))
         } else {
             String::new()
         };

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use lookback_command::counted;
 use lookback_traffic::program::Programs;
 
 use super::at::At;
@@ -322,7 +323,8 @@ fn print_save_event(args: &ExploreArgs, event: Event<'_>) {
         Event::Saved {
             cause, path, steps, ..
         } => print(&format!(
-            "\nshrunk to {steps} steps: {cause}\n  {}\n",
+            "\nshrunk to {}: {cause}\n  {}\n",
+            counted(steps, "step"),
             args.check_command(path)
         )),
         Event::NotReproduced { cause, program, .. } => print(&format!(

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{ValueEnum, value_parser};
-use lookback_command::{CommandError, listen, print, program, quote};
+use lookback_command::{CommandError, counted, listen, print, program, quote};
 use lookback_fault_search::{Event, Runner, Search, Verdict, replay};
 use lookback_server::scenario::{Exclusion, Scenario};
 use lookback_server::server::clock::ClockKind;
@@ -117,11 +117,13 @@ async fn search(args: &RehearseArgs, runner: &Runner) -> Result<Verdict, Command
     };
     let bar = Bar::new(args.seeds.into(), "seeds", "first runs");
     let observe = |event: Event<'_>| match event {
-        Event::Passed(totals) => bar.advance(1, format!("{} faults injected", totals.faults)),
+        Event::Passed(totals) => {
+            bar.advance(1, format!("{} injected", counted(totals.faults, "fault")))
+        }
         Event::Shrinking(scenario) => bar.advance(
             0,
             format!(
-                "shrinking seed {}: {} faults and choices left",
+                "shrinking seed {}, faults and choices left: {}",
                 scenario.seed,
                 scenario.size()
             ),

@@ -16,7 +16,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use lookback_checker::Contract;
 use lookback_checker::conclusion::VIOLATION;
 use lookback_checker::history::{Header, VERSION};
-use lookback_command::print_diagnostic;
+use lookback_command::{counted, print_diagnostic};
 use lookback_traffic::Profile;
 use serde_json::{Value, json};
 
@@ -261,11 +261,11 @@ impl LoadSettings {
     /// The one-line description of the run.
     fn description(&self, soak_target: &SoakTarget, profile: &Profile) -> String {
         format!(
-            "{}, seed {}: {} clients on {} tables for {} s{}",
+            "{}, seed {}: {} on {} for {} s{}",
             soak_target.name,
             self.seed,
-            self.clients,
-            profile.tables.len(),
+            counted(self.clients, "client"),
+            counted(profile.tables.len(), "table"),
             self.seconds,
             if self.faults { ", with faults" } else { "" }
         )
@@ -362,7 +362,8 @@ async fn with_progress_bar<E: std::fmt::Display>(
             // Backups, restores and exports.
             let recoveries = progress.artefacts.load(Ordering::Relaxed);
             bar.set_message(format!(
-                "{calls} calls, {recoveries} backups, restores and exports"
+                "{}; backups, restores and exports: {recoveries}",
+                counted(calls, "call")
             ));
             tokio::time::sleep(Duration::from_millis(200)).await;
         }

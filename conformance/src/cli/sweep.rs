@@ -98,18 +98,22 @@ fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
         .iter()
         .for_each(|listing_error| line(listing_error.clone()));
     report.system_backups_note().into_iter().for_each(&mut line);
+    let resources = |count| match count {
+        1 => "1 table, backup or bucket".to_owned(),
+        count => format!("{count} tables, backups and buckets"),
+    };
     if report.young > 0 {
         line(format!(
-            "kept: {} tables, backups and buckets of runs that started less than {} s ago (--older-than)",
-            report.young,
+            "kept: {} of runs that started less than {} s ago (--older-than)",
+            resources(report.young),
             args.older_than.as_secs()
         ));
     }
     if report.held > 0 {
         line(format!(
-            "kept: {} tables, backups and buckets of cases that wait, and of runs with check --resume (name such a run by \
+            "kept: {} of cases that wait, and of runs with check --resume (name such a run by \
              --resume FILE, or by --prefix to give it up)",
-            report.held
+            resources(report.held)
         ));
     }
     if !args.dry_run {

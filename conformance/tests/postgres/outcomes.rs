@@ -20,7 +20,7 @@ fn exit_status_terminal_output_and_reports_agree_on_the_verdict() {
         (r#"echo '{"url": "user=stranger"}'"#, 3, "stranger"),
         ("no-such-program", 3, "no-such-program"),
         ("echo $UNSET", 3, "UNSET"),
-        ("true", 3, "0 addresses"),
+        ("true", 3, "0 URLs"),
     ] {
         server.run_expecting(&mut soak(&profile(1, restore)), status, message);
     }

@@ -219,7 +219,7 @@ async fn a_failure_after_a_late_resumption_is_indeterminate() {
     assert!(
         invocation
             .text
-            .contains("1 cases have no verdict; the next run starts them again"),
+            .contains("1 case has no verdict; the next run starts it again"),
         "{}",
         invocation.text
     );
@@ -260,7 +260,7 @@ async fn sweep_keeps_the_resources_of_suspended_cases() {
     assert!(
         invocation
             .text
-            .contains("kept: 1 tables, backups and buckets of cases that wait"),
+            .contains("kept: 1 table, backup or bucket of cases that wait"),
         "{}",
         invocation.text
     );

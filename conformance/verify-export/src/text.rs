@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use lookback_command::counted;
 use serde_json::Value;
 
 use super::compare::DifferenceKind;
@@ -55,15 +56,19 @@ fn write_export(text: &mut String, export: &ExportReport) {
         return;
     };
     if export.place.starts_with(crate::table::SCHEME) {
-        let _ = writeln!(text, "            table, {}", plural(stats.records, "item"));
+        let _ = writeln!(
+            text,
+            "            table, {}",
+            counted(stats.records, "item")
+        );
         return;
     }
     let _ = writeln!(text, "            {}, {}", stats.kind, stats.format);
     let _ = writeln!(
         text,
         "            {}, {}, {} bytes, {} bytes decompressed",
-        plural(stats.files, "data file"),
-        plural(stats.records, "record"),
+        counted(stats.files, "data file"),
+        counted(stats.records, "record"),
         stats.stored_bytes,
         stats.plain_bytes
     );
@@ -164,7 +169,7 @@ fn verdict(report: &Report, finding_count: u64) -> String {
         let counts = counts.map(|(check, count)| format!("{} {count}", check.name()));
         parts.push(format!(
             "{} ({})",
-            plural(finding_count, "finding"),
+            counted(finding_count, "finding"),
             counts.collect::<Vec<_>>().join(", ")
         ));
     }
@@ -172,7 +177,7 @@ fn verdict(report: &Report, finding_count: u64) -> String {
         let total: u64 = comparison.difference_counts.values().sum();
         parts.push(match total {
             0 => "no difference".to_owned(),
-            _ => plural(total, "difference"),
+            _ => counted(total, "difference"),
         });
     }
     let outcome = if report.sound { "sound" } else { "NOT SOUND" };
@@ -181,9 +186,4 @@ fn verdict(report: &Report, finding_count: u64) -> String {
     } else {
         format!("{outcome}: {}", parts.join(", "))
     }
-}
-
-fn plural(count: u64, noun: &str) -> String {
-    let s = if count == 1 { "" } else { "s" };
-    format!("{count} {noun}{s}")
 }

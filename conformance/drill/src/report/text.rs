@@ -1,6 +1,7 @@
 //! The report of a restore drill as text for the terminal, and the phrases that all formats share.
 
 use lookback_client::shortened;
+use lookback_command::counted;
 use lookback_verify_export::compare::DifferenceKind;
 use lookback_verify_export::lookup::Difference;
 use serde_json::Value;
@@ -24,11 +25,6 @@ pub fn row(label: &str, text: &str) -> String {
         .word_separator(textwrap::WordSeparator::AsciiSpace)
         .word_splitter(textwrap::WordSplitter::NoHyphenation);
     textwrap::fill(text, options) + "\n"
-}
-
-/// A count with its noun, such as "1 item" or "2 items".
-pub fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// Formats a duration: to a tenth of a second below a minute, otherwise to whole seconds.
@@ -153,7 +149,7 @@ impl Report {
             count => format!(
                 "{}: {summary}; {} to put back",
                 verdict.label(),
-                counted(count as u64, "setting")
+                counted(count, "setting")
             ),
         }
     }

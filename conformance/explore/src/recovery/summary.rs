@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use lookback_command::counted;
 use lookback_runner::tier::Tier;
 use lookback_traffic::recovery::Program;
 use serde::{Deserialize, Serialize};
 
 use crate::expectations::Gate;
-use crate::report::{plural_suffix, truncate};
+use crate::report::truncate;
 
 /// The most entries of `not_compared`, and of `leftovers`, that the text report lists.
 const LISTED_MAX: usize = 5;
@@ -132,18 +133,22 @@ impl fmt::Display for Summary {
         if self.only_observed > 0 {
             writeln!(
                 out,
-                "  {} of them only observe, and cannot fail",
-                self.only_observed
+                "  {} of them only {}, and cannot fail",
+                self.only_observed,
+                if self.only_observed == 1 {
+                    "observes"
+                } else {
+                    "observe"
+                }
             )?;
         }
         if self.programs > 0 {
             let rate = self.steps as f64 / self.took_s;
             writeln!(
                 out,
-                "recovery: {} steps in {} program{}, {:.1} s, {rate:.0} steps/s",
-                self.steps,
-                self.programs,
-                plural_suffix(self.programs),
+                "recovery: {} in {}, {:.1} s, {rate:.0} steps/s",
+                counted(self.steps, "step"),
+                counted(self.programs, "program"),
                 self.took_s
             )?;
         }

@@ -46,12 +46,16 @@ pub struct CleanupReport {
 impl CleanupReport {
     /// A line about the remaining SYSTEM backups, if there are any.
     pub fn system_backups_note(&self) -> Option<String> {
-        (self.system > 0).then(|| {
-            format!(
-                "{} SYSTEM backups stay: they cannot be deleted, and expire 35 days after their tables were deleted",
-                self.system
-            )
-        })
+        match self.system {
+            0 => None,
+            1 => Some(
+                "1 SYSTEM backup stays: it cannot be deleted, and expires 35 days after its table was deleted"
+                    .to_owned(),
+            ),
+            count => Some(format!(
+                "{count} SYSTEM backups stay: they cannot be deleted, and expire 35 days after their tables were deleted"
+            )),
+        }
     }
 }
 

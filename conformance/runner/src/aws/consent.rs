@@ -1,6 +1,7 @@
 //! Counts the resources that a test run would create on AWS, for the message that asks the user to accept the costs.
 //! Nothing is created before the user has agreed.
 
+use lookback_command::counted;
 use serde_json::Value;
 
 use crate::case::Case;
@@ -71,10 +72,20 @@ impl ResourceEstimate {
             backups,
             restores,
         } = self;
+        let (make, delete) = if *cases == 1 {
+            ("makes", "deletes")
+        } else {
+            ("make", "delete")
+        };
+        let (cases, tables) = (counted(cases, "case"), counted(tables, "table"));
+        let (backups, restores) = (
+            counted(backups, "backup"),
+            counted(restores, "restored table"),
+        );
         format!(
-            "--aws makes real tables in {region}, and AWS bills for them: {cases} cases make about {tables} tables \
-             (on demand, a few items each, or up to 11,000 in the groups data-*), {backups} backups and {restores} restored \
-             tables, and delete them at the end; add --i-accept-costs to go on (docs/aws.md)"
+            "--aws makes real tables in {region}, and AWS bills for them: {cases} {make} about {tables} \
+             (on demand, a few items each, or up to 11,000 in the groups data-*), {backups} and {restores}, \
+             and {delete} them at the end; add --i-accept-costs to go on (docs/aws.md)"
         )
     }
 }

@@ -37,8 +37,9 @@ enum Charge {
 }
 
 impl Charge {
-    fn unit(self) -> &'static str {
-        match self {
+    /// The name of what is charged, as it reads after `count`.
+    fn unit(self, count: f64) -> &'static str {
+        let plural = match self {
             Self::Writes => "write request units",
             Self::Reads => "read request units",
             Self::Tables => "tables",
@@ -49,6 +50,10 @@ impl Charge {
             Self::Imports => "imports",
             Self::S3 => "S3 requests",
             Self::Transfer => "MB downloaded",
+        };
+        match plural.strip_suffix('s') {
+            Some(singular) if count == 1.0 => singular,
+            _ => plural,
         }
     }
 }
@@ -146,7 +151,7 @@ impl fmt::Display for Estimate {
                 formatter,
                 "{:>10} {:<27} ${dollars:.4}",
                 count.ceil(),
-                charge.unit()
+                charge.unit(count.ceil())
             )?;
         }
         writeln!(

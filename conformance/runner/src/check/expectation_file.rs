@@ -159,10 +159,13 @@ impl ExpectationFile {
             known.versions = versions.to_vec();
         }
         write(destination, &known.text())?;
+        let cases = match known.expectations.len() {
+            1 => "1 case is".to_owned(),
+            count => format!("{count} cases are"),
+        };
         Ok(format!(
-            "wrote {}: {} cases are expected not to pass\n",
-            self.display_path,
-            known.expectations.len()
+            "wrote {}: {cases} expected not to pass\n",
+            self.display_path
         ))
     }
 

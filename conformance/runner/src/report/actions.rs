@@ -1,6 +1,6 @@
 //! Output for GitHub Actions: collapsible log groups, annotations, and a job summary in Markdown.
 
-use lookback_command::sanitised;
+use lookback_command::{counted, sanitised};
 
 use super::moved::CaseChange;
 use super::{CaseReport, Outcome, Report, causes};
@@ -87,11 +87,12 @@ pub fn summary_with_outcome(
     let (name, figures) = (&report.target.name, &report.figures);
     let unexpected: Vec<&CaseReport> = unexpected_cases(report).collect();
     let mut text = format!(
-        "### Lookback: {}\n\n**Result: {}.** {} of {} specified cases pass; divergence {:.1} %, coverage {:.1} %.\n\n",
+        "### Lookback: {}\n\n**Result: {}.** {} of {} {}; divergence {:.1} %, coverage {:.1} %.\n\n",
         escape_html(name),
         escape_html(&outcome.text),
         figures.pass,
-        figures.specified,
+        counted(figures.specified, "specified case"),
+        if figures.pass == 1 { "passes" } else { "pass" },
         figures.divergence * 100.0,
         figures.coverage * 100.0
     );

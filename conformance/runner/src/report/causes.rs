@@ -6,10 +6,10 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use lookback_command::counted;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::terminal::counted;
 use super::{CaseReport, Report};
 use crate::expectations::known::mask_volatile;
 use crate::run::Verdict;

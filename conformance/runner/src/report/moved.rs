@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use lookback_command::counted;
+
 use super::outcome::{FAILED, NOT_JUDGED};
-use super::terminal::counted;
 use super::{CaseReport, Figures, Outcome, Report};
 use crate::expectations::KnownDifferences;
 use crate::run::Verdict;

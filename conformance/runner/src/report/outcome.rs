@@ -3,11 +3,10 @@
 //! A run is inconclusive if all its `data-*` cases, which send generated items through backups, exports and imports, are
 //! unsupported and the target's expectation file lists none of them.
 
-use lookback_command::{EXIT_ERROR, INTERRUPTED};
+use lookback_command::{EXIT_ERROR, INTERRUPTED, counted};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::terminal::counted;
 use super::{CaseReport, Report};
 use crate::expectations::Standing;
 use crate::run::Verdict;
@@ -53,6 +52,7 @@ impl Outcome {
                 counted(pending, "case")
             ),
             0 => "nothing unexpected".to_owned(),
+            1 => "nothing unexpected (1 verdict other than pass was expected)".to_owned(),
             known => format!("nothing unexpected ({known} verdicts other than pass were expected)"),
         });
         outcome.is_pending = pending > 0;

@@ -4,7 +4,7 @@ mod case;
 mod lines;
 
 use comfy_table::{CellAlignment, Table, presets};
-use lookback_command::sanitised;
+use lookback_command::{counted, sanitised};
 
 use super::{CaseReport, Figures, Outcome, Report, actions, causes};
 use crate::expectations::Standing;
@@ -198,27 +198,33 @@ fn summary(report: &Report, outcome: &Outcome, columns: Option<usize>) -> String
     );
     if figures.fail_weak > 0 {
         let why = "on inferred, ambiguous or single-source evidence (they count under --strict)";
-        lines.line("weak", &format!("{} more fail {why}", figures.fail_weak));
+        let verb = if figures.fail_weak == 1 {
+            "fails"
+        } else {
+            "fail"
+        };
+        lines.line("weak", &format!("{} more {verb} {why}", figures.fail_weak));
     }
     if figures.pending > 0 {
-        let why = "are suspended until they are due: neither pass nor fail";
-        lines.line("pending", &format!("{} {why}", figures.pending));
+        let state = match figures.pending {
+            1 => "1 is suspended until it is due".to_owned(),
+            count => format!("{count} are suspended until they are due"),
+        };
+        lines.line("pending", &format!("{state}: neither pass nor fail"));
     }
     let leftovers: Vec<&String> = report.cases.iter().flat_map(|it| &it.leftovers).collect();
     if !leftovers.is_empty() {
-        let message = "tables or backups could not be deleted:";
-        lines.line("left over", &format!("{} {message}", leftovers.len()));
+        let resources = match leftovers.len() {
+            1 => "1 table or backup".to_owned(),
+            count => format!("{count} tables or backups"),
+        };
+        lines.line("left over", &format!("{resources} could not be deleted:"));
         leftovers
             .iter()
             .for_each(|resource| lines.line("", resource));
     }
     lines.line("result", &outcome.text);
     lines.text()
-}
-
-/// A count with its noun in singular or plural: `1 case`, `2 cases`.
-pub(super) fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// Lists the cases that caused a non-zero exit status.

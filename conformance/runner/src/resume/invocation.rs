@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use lookback_command::CommandError;
+use lookback_command::{CommandError, counted};
 
 use crate::case::Case;
 use crate::corpus::Corpus;
@@ -52,9 +52,12 @@ pub fn unjudged<'c>(
 /// The message for a run that is already complete, or `None` if work remains.
 pub fn completion_notice(store: &ResumeStore, remaining: &[&Case]) -> Option<String> {
     (remaining.is_empty() && store.state().finished).then(|| {
+        let (cases, verb) = match store.state().cases.len() {
+            1 => ("the case".to_owned(), "is"),
+            count => (format!("all {count} cases"), "are"),
+        };
         format!(
-            "nothing is left: all {} cases in {} are judged and reported; delete it, or give another FILE, to begin again\n",
-            store.state().cases.len(),
+            "nothing is left: {cases} in {} {verb} judged and reported; delete it, or give another FILE, to begin again\n",
             store.path().display()
         )
     })
@@ -121,9 +124,10 @@ async fn cases_with_lost_tables(
     // A single table may have been deleted. If every case has lost one, this is probably another account or service.
     match lost.first() {
         Some((id, arn)) if lost.len() == cases_with_tables => Err(CommandError(format!(
-            "--resume {}: none of the tables that its {cases_with_tables} waiting cases created still exists, such as {arn} of {id}: this is \
+            "--resume {}: none of the tables that its {} created still exists, such as {arn} of {id}: this is \
              another account, or the service has lost its state; use the credentials that the run began with, or give another FILE",
-            store.path().display()
+            store.path().display(),
+            counted(cases_with_tables, "waiting case")
         ))),
         _ => Ok(lost),
     }
@@ -178,15 +182,17 @@ pub fn finish(store: &ResumeStore) -> Result<String, CommandError> {
     let mut text = String::new();
     if let Some(first_due_s) = first_due_s {
         text.push_str(&format!(
-            "{} cases started; the first falls due at {}; run the same command again then ({path} keeps the results)\n",
-            waiting.len(),
+            "{} started; the first falls due at {}; run the same command again then ({path} keeps the results)\n",
+            counted(waiting.len(), "case"),
             format_timestamp(first_due_s)
         ));
     }
-    if without_verdict > 0 {
-        text.push_str(&format!(
-            "{without_verdict} cases have no verdict; the next run starts them again\n"
-        ));
+    match without_verdict {
+        0 => {}
+        1 => text.push_str("1 case has no verdict; the next run starts it again\n"),
+        count => text.push_str(&format!(
+            "{count} cases have no verdict; the next run starts them again\n"
+        )),
     }
     Ok(text)
 }

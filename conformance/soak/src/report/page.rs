@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use lookback_checker::Outcome;
 use lookback_checker::picture;
 use lookback_checker::verdict::Violation;
+use lookback_command::counted;
 use lookback_runner::report::page::document;
 use maud::{Markup, PreEscaped, html};
 
@@ -28,6 +29,15 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
     let failure_count: u32 = report.recorded.notes.contradictions.values().sum();
     let violation_count =
         (violations.len() + report.recorded.lost.len()) as u64 + u64::from(failure_count);
+    let timeline_label = format!(
+        "{}, {} and {}",
+        counted(stats.calls, "call"),
+        counted(faults, "fault"),
+        match recovered_datasets {
+            1 => "1 backup, restore or export".to_owned(),
+            count => format!("{count} backups, restores and exports"),
+        }
+    );
     let body = html! {
         main {
             header {
@@ -37,7 +47,7 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
                 dl.figures {
                     (figure("Violations", violation_count, "of what the contract promises", violation_count > 0))
                     (figure("Calls", stats.calls, &format!("{:.0} each second", stats.calls as f64 / report.took_s.max(0.001)), false))
-                    (figure("Backups, restores, exports", recovered_datasets, &format!("with {} items", stats.artefact_items), false))
+                    (figure("Backups, restores, exports", recovered_datasets, &format!("with {}", counted(stats.artefact_items, "item")), false))
                     (figure("Faults", faults, "injected", false))
                 }
             }
@@ -51,11 +61,11 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
             section aria-labelledby="timeline" {
                 h2 id="timeline" { "The run" }
                 div.wide tabindex="0" role="region" aria-label="Timeline" {
-                    (timeline::from_history(&report.recorded.history).render(&format!("{} calls, {faults} faults and {recovered_datasets} backups, restores and exports", stats.calls)))
+                    (timeline::from_history(&report.recorded.history).render(&timeline_label))
                 }
             }
             @for violation in violations.iter().take(VIOLATIONS_MAX) { (violation_section(violation)) }
-            @if violations.len() > VIOLATIONS_MAX { p { "And " (violations.len() - VIOLATIONS_MAX) " more violations: --json has all." } }
+            @if violations.len() > VIOLATIONS_MAX { p { "And " (counted(violations.len() - VIOLATIONS_MAX, "more violation")) ": --json has all." } }
             (note_list("Failed", &report.recorded.notes.contradictions))
             (inconclusive_list(report))
             (note_list("Skipped", &report.recorded.notes.skipped))

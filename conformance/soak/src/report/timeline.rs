@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use lookback_checker::history::{Entry, History};
 use lookback_checker::picture::timeline::{Bar, Style, Timeline};
+use lookback_command::counted;
 
 pub(super) fn from_history(history: &History) -> Timeline {
     let mut timeline = Timeline::default();
@@ -39,9 +40,9 @@ pub(super) fn from_history(history: &History) -> Timeline {
                 if let Some(to_us) = requested_us.or(captured_us) {
                     let (kind, table) = (&artefact.kind, &artefact.table);
                     let tooltip = format!(
-                        "{kind} {} of {table}: {} items",
+                        "{kind} {} of {table}: {}",
                         artefact.id,
-                        artefact.items.len()
+                        counted(artefact.items.len(), "item")
                     );
                     timeline.add(
                         kind,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use lookback_command::quote;
+use lookback_command::{counted, quote};
 use lookback_reference::Settings;
 use lookback_runner::check::{ExpectationFile, ExpectationFileError, Selection, add_case_file};
 
@@ -140,8 +140,7 @@ impl CheckArgs {
             .filter(|case| self.resume.is_some() || case.waits_s() <= self.wait_s_max());
         let estimate = estimate_cases(cases, unsupported).await;
         let estimate = estimate.map_err(|error| CommandError(error.to_string()))?;
-        let plural = if selected.len() == 1 { "" } else { "s" };
-        Ok((format!("{} case{plural}", selected.len()), estimate))
+        Ok((counted(selected.len(), "case"), estimate))
     }
 
     /// Connects to the service that the options name, or starts the reference model if they name none.

@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use lookback_checker::picture::{self, Glyphs};
 use lookback_checker::verdict::{Fact, Source};
+use lookback_command::counted;
 use serde_json::{Value, json};
 
 use super::check::CheckedHistory;
@@ -80,10 +81,10 @@ pub fn text(
         &format!("{}: {}", contract.name, contract.about),
     );
     for applied in &verdict.rules {
-        let (rule, times) = (applied.rule, applied.times);
+        let (rule, times) = (applied.rule, counted(applied.times, "time"));
         line(
             "rule",
-            &format!("{} ({times} times): {}", rule.name(), rule.about()),
+            &format!("{} ({times}): {}", rule.name(), rule.about()),
         );
     }
     if let (Some(command), true) = (&checked.header.command, violation_count > 0) {

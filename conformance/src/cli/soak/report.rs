@@ -5,6 +5,7 @@ use std::fmt::Write;
 
 use comfy_table::{CellAlignment, Table, presets};
 use lookback_checker::history::{Header, Stats};
+use lookback_command::counted;
 use serde_json::{Value, json};
 
 use crate::cli::history::check::CheckedHistory;
@@ -59,9 +60,9 @@ pub fn text(report: &Report) -> String {
         line("artefacts", "none");
     } else {
         let items = format!(
-            "{} with {} items",
+            "{} with {}",
             format_counts(&stats.artefacts),
-            stats.artefact_items
+            counted(stats.artefact_items, "item")
         );
         line("artefacts", &items);
     }

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use lookback_checker::history::{Header, Stats, VERSION};
+use lookback_command::counted;
 use serde_json::json;
 
 use super::args::SoakArgs;
@@ -98,10 +99,10 @@ fn describe_run(plan: &Plan, stats: &Stats) -> String {
         Some(format!("{} {kind}", calls.answered))
     });
     format!(
-        "{}, seed {}: {} clients for {} s; restored: {}",
+        "{}, seed {}: {} for {} s; restored: {}",
         plan.profile.about,
         plan.seed,
-        plan.clients,
+        counted(plan.clients, "client"),
         plan.seconds,
         restored.collect::<Vec<_>>().join(", ")
     )

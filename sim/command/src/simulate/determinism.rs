@@ -11,7 +11,7 @@ use super::args::SimulateArgs;
 use super::interrupt::Interrupt;
 use super::systems::AnyPlan;
 use super::{EXIT_FINDING, jobs, pool};
-use lookback_command::{CommandError, INTERRUPTED, print};
+use lookback_command::{CommandError, INTERRUPTED, counted, print};
 
 /// The first line at which the log of this process (`ours`) differs from that of the child process (`theirs`).
 struct Difference {
@@ -72,14 +72,14 @@ pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8,
         },
     )?;
     let heading = match replay {
-        Replay::Seeds(config) => format!("{compared} seeds of {}", config.profile),
+        Replay::Seeds(config) => format!("{} of {}", counted(compared, "seed"), config.profile),
         Replay::Plan(path, _) => path.display().to_string(),
     };
     print(&format!(
         "{heading} in two processes each: {} ({lines} lines, {:.0} MB, {:.1} s)\n",
         match differing_seeds {
             0 => "the logs are equal byte for byte".to_owned(),
-            differing_seeds => format!("the logs of {differing_seeds} differ"),
+            differing_seeds => format!("the logs of {} differ", counted(differing_seeds, "seed")),
         },
         bytes as f64 / 1e6,
         started.elapsed().as_secs_f64(),

@@ -8,7 +8,7 @@ use super::args::SimulateArgs;
 use super::interrupt::Interrupt;
 use super::systems::{AnyPlan, ShrunkPlan};
 use super::{command, saved};
-use lookback_command::{CommandError, print};
+use lookback_command::{CommandError, counted, print};
 
 /// The plan (the complete input) of a run that failed.
 pub struct FailingPlan {
@@ -33,7 +33,11 @@ impl FailingPlan {
     ) -> Result<ShrunkPlan, String> {
         let mut should_continue = |runs, size: Size| {
             bar.set_position(u64::from(runs));
-            bar.set_message(format!("{} steps, {} faults", size.steps, size.faults));
+            bar.set_message(format!(
+                "{}, {}",
+                counted(size.steps, "step"),
+                counted(size.faults, "fault")
+            ));
             !interrupt.is_requested()
         };
         let budget = Budget {
@@ -69,16 +73,16 @@ impl FailingPlan {
             " (shrinking stopped early)"
         };
         print(&format!(
-            "{}   # the same {}: {} of {} steps, {} of {} faults, {:.1} of {:.1} s of load, after {} runs{suffix}\n",
+            "{}   # the same {}: {} of {}, {} of {}, {:.1} of {:.1} s of load, after {}{suffix}\n",
             command::for_plan(&files.plan),
             self.finding,
             after.steps,
-            before.steps,
+            counted(before.steps, "step"),
             after.faults,
-            before.faults,
+            counted(before.faults, "fault"),
             after.load_us as f64 / 1e6,
             before.load_us as f64 / 1e6,
-            shrunk.runs,
+            counted(shrunk.runs, "run"),
         ));
         for file in &files.others {
             print(&format!("  {}\n", file.display()));

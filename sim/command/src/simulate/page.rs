@@ -3,6 +3,7 @@
 mod timeline;
 
 use lookback_checker::picture;
+use lookback_command::counted;
 use lookback_sim::Report;
 use maud::{PreEscaped, html};
 
@@ -22,12 +23,12 @@ pub fn render(report: &Report, reproduce_command: &str) -> String {
     let headline = headline.or_else(unfinished);
     let headline = headline.unwrap_or_else(|| "Nothing was found".to_owned());
     let statistics = format!(
-        "{:.1} s of virtual time, {} calls, {} artefacts, {} faults, {} messages",
+        "{:.1} s of virtual time, {}, {}, {}, {}",
         stats.virtual_us as f64 / 1e6,
-        stats.calls,
-        stats.artefacts,
-        report.fault_count(),
-        stats.messages
+        counted(stats.calls, "call"),
+        counted(stats.artefacts, "artefact"),
+        counted(report.fault_count(), "fault"),
+        counted(stats.messages, "message")
     );
     let body = html! {
         p.title {

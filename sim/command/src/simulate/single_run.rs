@@ -12,7 +12,7 @@ use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
 use super::systems::AnyPlan;
 use super::{EXIT_FINDING, campaign, command, page};
-use lookback_command::{CommandError, print, write};
+use lookback_command::{CommandError, counted, print, write};
 
 /// The width of a violation's text diagram, in columns.
 const COLUMNS: usize = 110;
@@ -97,19 +97,19 @@ fn render_report(report: &Report, real_s: f64) -> String {
     );
     let _ = writeln!(
         text,
-        "  {} calls, {} of {} admin operations finished, {} artefacts, {} faults, {} messages, {} groups",
-        stats.calls,
+        "  {}, {} of {} finished, {}, {}, {}, {}",
+        counted(stats.calls, "call"),
         // `deeds` counts the admin operations: backups, restores, exports and table deletions.
         stats.deeds.ended,
-        stats.deeds.begun,
-        stats.artefacts,
-        report.fault_count(),
-        stats.messages,
-        stats.groups,
+        counted(stats.deeds.begun, "admin operation"),
+        counted(stats.artefacts, "artefact"),
+        counted(report.fault_count(), "fault"),
+        counted(stats.messages, "message"),
+        counted(stats.groups, "group"),
     );
     // `oddities` counts the errors that kept an operation from completing.
     for (error, times) in &stats.deeds.oddities {
-        let _ = writeln!(text, "  {times} times {error}");
+        let _ = writeln!(text, "  {} {error}", counted(times, "time"));
     }
     // `sometimes` counts how often the run reached each coverage point.
     let reached = report.sometimes.iter().filter(|(_, times)| **times > 0);
@@ -145,10 +145,10 @@ fn render_report(report: &Report, real_s: f64) -> String {
         "nothing was found".to_owned()
     } else {
         format!(
-            "{} violations, {} violations detected by the workload, {} unfinished operations",
-            violations.len(),
-            report.broken.len(),
-            report.unfinished.len()
+            "{}, {} detected by the workload, {}",
+            counted(violations.len(), "violation"),
+            counted(report.broken.len(), "violation"),
+            counted(report.unfinished.len(), "unfinished operation")
         )
     };
     let _ = writeln!(text, "verdict   {summary}");

@@ -5,6 +5,7 @@
 use std::fmt::Write;
 use std::time::Duration;
 
+use lookback_command::counted;
 use lookback_sim::Campaign;
 
 use super::command;
@@ -53,7 +54,11 @@ pub fn failure_lines(campaign: &Campaign) -> String {
 pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
     let mut text = String::new();
     let seeds = campaign.seeds.values();
-    let mut heading = format!("{} seeds of {}", seeds.len(), campaign.kind.profile);
+    let mut heading = format!(
+        "{} of {}",
+        counted(seeds.len(), "seed"),
+        campaign.kind.profile
+    );
     if let Some(bug) = campaign.kind.mutant {
         let _ = write!(heading, " with {}", bug.name());
     }
@@ -83,17 +88,18 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
     };
     let _ = writeln!(
         text,
-        "  {} calls, {} artefacts, {} faults, {:.0} s of virtual time",
-        sum(|it| it.calls),
-        sum(|it| it.artefacts),
-        sum(|it| it.faults as u64),
+        "  {}, {}, {}, {:.0} s of virtual time",
+        counted(sum(|it| it.calls), "call"),
+        counted(sum(|it| it.artefacts), "artefact"),
+        counted(sum(|it| it.faults as u64), "fault"),
         virtual_s(campaign),
     );
     let unknowns = sum(|it| it.unknowns as u64);
     if unknowns > 0 {
         let _ = writeln!(
             text,
-            "  {unknowns} checks that the checker could not decide"
+            "  {} that the checker could not decide",
+            counted(unknowns, "check")
         );
     }
     if let Some(last) = campaign.coverage.values().max() {

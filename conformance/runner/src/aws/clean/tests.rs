@@ -192,7 +192,7 @@ async fn system_backups_are_counted_and_stay() {
         report
             .system_backups_note()
             .unwrap()
-            .starts_with("1 SYSTEM backups stay")
+            .starts_with("1 SYSTEM backup stays")
     );
     assert_eq!(backup_count(&model).await, 1);
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_command::counted;
 use maud::{Markup, html};
 
 use super::answer;
@@ -72,7 +73,7 @@ pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Markup {
                 (filter_select("Evidence", "evidence", &strengths.iter().map(|it| it.words()).collect::<Vec<_>>()))
                 label.tick { input type="checkbox" name="unexpected"; "Unexpected" }
                 button type="reset" { "Clear" }
-                output { (cases.len()) " cases" }
+                output { (counted(cases.len(), "case")) }
             }
             div.cases {
                 @for case in cases {

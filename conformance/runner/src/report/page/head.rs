@@ -1,6 +1,7 @@
 //! The top of the HTML report: the target, its totals and conformance levels, and the changes since the baseline (an earlier
 //! run).
 
+use lookback_command::counted;
 use maud::{Markup, html};
 
 use super::percent;
@@ -35,14 +36,14 @@ pub fn header(
     let common = before.map(|before| moved::common_figures(before, report));
     let baseline_comparison = |share: fn(&Figures) -> f64| {
         html! { @if let Some((before, now)) = &common {
-            p { (now.cases) " common cases: " (percent(share(before))) " → " (percent(share(now))) }
+            p { (counted(now.cases, "common case")) ": " (percent(share(before))) " → " (percent(share(now))) }
         } }
     };
     html! {
         header {
             h1 { (name(target)) }
             p.quiet {
-                (report.profile) " profile, " (figures.cases) " cases in " (format!("{:.0}", report.took_s.max(1.0))) " s"
+                (report.profile) " profile, " (counted(figures.cases, "case")) " in " (format!("{:.0}", report.took_s.max(1.0))) " s"
                 @if let Some(url) = &target.url { ", " (url) }
                 ", " (report.tool)
             }
@@ -59,7 +60,8 @@ pub fn header(
                     dt { "Divergence" }
                     dd { (percent(figures.divergence)) }
                     dd.about {
-                        (figures.fail) " of " (figures.specified) " specified cases fail"
+                        (figures.fail) " of " (counted(figures.specified, "specified case"))
+                        (if figures.fail == 1 { " fails" } else { " fail" })
                         @if figures.fail > 0 { ": " (failure_counts_by_tier(report)) }
                         @if figures.fail_weak > 0 { "; " (figures.fail_weak) " more on weak evidence" }
                         (baseline_comparison(|it| it.divergence))
@@ -92,7 +94,7 @@ fn change_counts(changes: &[CaseChange]) -> Markup {
                 span class=[(regressions > 0).then_some("bad")] { "−" (regressions) } " "
                 span class=[(new_passes > 0).then_some("good")] { "+" (new_passes) }
             }
-            dd.about { a href="#moved" { (regressions) " got worse, " (new_passes) " pass now" } }
+            dd.about { a href="#moved" { (regressions) " got worse, " (new_passes) (if new_passes == 1 { " passes now" } else { " pass now" }) } }
         }
     }
 }
@@ -146,7 +148,7 @@ pub fn causes(causes: &[Cause]) -> Markup {
             section.causes aria-labelledby="causes" {
                 h2 id="causes" { "Fix first" }
                 (items(first, 1))
-                @if !rest.is_empty() { details { summary { (rest.len()) " more causes" } (items(rest, first.len() + 1)) } }
+                @if !rest.is_empty() { details { summary { (counted(rest.len(), "more cause")) } (items(rest, first.len() + 1)) } }
             }
         }
     }

@@ -34,7 +34,7 @@
         asked.every((word) => one.text.includes(word)),
     );
     show(STEP);
-    form.querySelector("output").textContent = `${fitting.length} of ${cases.length} cases`;
+    form.querySelector("output").textContent = `${fitting.length} of ${cases.length} ${cases.length === 1 ? "case" : "cases"}`;
     for (const button of document.querySelectorAll("td button")) {
       const { dataset } = button;
       const isAsked = dataset.verdict === verdict.value && dataset.capability === capability.value;

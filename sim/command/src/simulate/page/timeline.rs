@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use lookback_checker::history::Entry;
 use lookback_checker::picture::timeline::{Bar, Style, Timeline};
+use lookback_command::counted;
 use lookback_sim::{Report, time};
 use maud::Markup;
 
@@ -108,9 +109,9 @@ fn add_history(report: &Report, timeline: &mut Timeline) {
                 if let Some(anchor_us) = backup.anchor_us {
                     let (kind, table) = (&backup.kind, &backup.table);
                     let tooltip = format!(
-                        "{kind} {} of {table}: {} items",
+                        "{kind} {} of {table}: {}",
                         backup.id,
-                        backup.items.len()
+                        counted(backup.items.len(), "item")
                     );
                     timeline.mark(elapsed_us(anchor_us), &tooltip);
                 }
