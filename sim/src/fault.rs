@@ -1,7 +1,9 @@
 //! Fault injection. Faults are scheduled from the seed before the run, so that shrinking can remove them one by one.
 //!
-//! A new kind needs a module here, a variant of [`Fault`] and a rate in the profile.
+//! A new kind needs a module here, a variant of [`Fault`] and a rate in the profile. Faults overlap, so a kind that undoes
+//! its effect registers it in [`ActiveFaults`].
 
+mod active;
 mod clock_jump;
 mod crash;
 mod delay;
@@ -13,11 +15,14 @@ mod network_partition;
 mod objects;
 mod outage;
 mod slow_disk;
+#[cfg(test)]
+mod tests;
 mod torn_uploads;
 
 use std::fmt;
 use std::rc::Rc;
 
+pub use active::ActiveFaults;
 pub use during_operation::Moment;
 use serde::{Deserialize, Serialize};
 
@@ -221,7 +226,8 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
     planned
 }
 
-/// Injects a fault, and removes it after its duration. A clock keeps the offset that a jump or a drift gave it.
+/// Injects a fault, and removes its effect after its duration unless another fault still causes it. A clock keeps the offset that
+/// a jump or a drift gave it.
 pub async fn inject(world: Rc<World>, planned: ScheduledFault) {
     let lasts_us = planned.lasts_us;
     match planned.fault {

@@ -10,6 +10,7 @@ use crate::clock::Clock;
 use crate::control::Control;
 use crate::disk::Disk;
 use crate::event_log::EventLog;
+use crate::fault::ActiveFaults;
 use crate::host::Host;
 use crate::machine::StateMachine;
 use crate::message::{CONTROL, Envelope, GroupId, NodeId};
@@ -43,6 +44,8 @@ pub struct World {
     pub objects: ObjectStore,
     /// The network.
     pub bus: Bus,
+    /// The faults that are in effect.
+    pub faults: ActiveFaults,
     /// Random numbers for the disks.
     pub disk_rng: SeededRng,
     /// Random numbers for election timeouts.
@@ -107,6 +110,7 @@ impl World {
                 !context.plan.has(Bug::TornUploadAccepted),
             ),
             bus: Bus::new(new_rng(Stream::Network), links),
+            faults: ActiveFaults::default(),
             disk_rng: new_rng(Stream::Disk),
             election_rng: new_rng(Stream::Elections),
             machines: RefCell::new(machines),

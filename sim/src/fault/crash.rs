@@ -2,15 +2,30 @@
 
 use std::rc::Rc;
 
+use super::active::Effect;
 use super::record_fault;
 use crate::message::{GroupId, NodeId};
 use crate::runtime;
 use crate::world::{World, node_name};
 
+/// Keeps a node down for this long, even if it is down already.
 pub(super) async fn crash(world: &Rc<World>, node: NodeId, lasts_us: i64) {
-    if !world.is_running(node) {
+    // An edited or shrunk plan can name a node that does not exist.
+    if world.disk(node).is_none() {
         return;
     }
+    world.faults.begin(Effect::Down(node));
+    if world.is_running(node) {
+        power_off(world, node);
+    }
+    runtime::sleep_us(lasts_us).await;
+    if world.faults.end(Effect::Down(node)) {
+        world.start(node);
+        record_fault(world, "restarted", &node_name(node));
+    }
+}
+
+fn power_off(world: &World, node: NodeId) {
     record_fault(world, "crashed", &node_name(node));
     let groups = world.groups().into_iter();
     if groups
@@ -20,9 +35,6 @@ pub(super) async fn crash(world: &Rc<World>, node: NodeId, lasts_us: i64) {
         world.coverage.leader_lost();
     }
     world.crash(node);
-    runtime::sleep_us(lasts_us).await;
-    world.start(node);
-    record_fault(world, "restarted", &node_name(node));
 }
 
 /// Crashes the leader of the existing group that `selector` picks.

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use super::active::Effect;
 use super::record_fault;
 use crate::message::NodeId;
 use crate::runtime;
@@ -13,12 +14,16 @@ pub(super) async fn delay(world: &Rc<World>, node: NodeId, factor: i64, lasts_us
         "slow-links",
         &format!("{} {factor} times", node_name(node)),
     );
-    world.bus.change(|it| {
-        it.slow.insert(node, factor);
-    });
+    let set_factor = |factor| {
+        world.bus.change(|it| {
+            it.slow.insert(node, factor);
+        });
+    };
+    set_factor(world.faults.begin_with(Effect::SlowLinks(node), factor));
     runtime::sleep_us(lasts_us).await;
-    world.bus.change(|it| {
-        it.slow.remove(&node);
-    });
-    record_fault(world, "fast-links", &node_name(node));
+    let remaining = world.faults.end_with(Effect::SlowLinks(node), factor);
+    set_factor(remaining.unwrap_or(1));
+    if remaining.is_none() {
+        record_fault(world, "fast-links", &node_name(node));
+    }
 }

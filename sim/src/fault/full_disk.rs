@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use super::active::Effect;
 use super::record_fault;
 use crate::message::NodeId;
 use crate::runtime;
@@ -10,8 +11,11 @@ use crate::world::{World, node_name};
 pub(super) async fn fill(world: &Rc<World>, node: NodeId, lasts_us: i64) {
     let Some(disk) = world.disk(node) else { return };
     record_fault(world, "full-disk", &node_name(node));
+    world.faults.begin(Effect::FullDisk(node));
     disk.set_full(true);
     runtime::sleep_us(lasts_us).await;
-    disk.set_full(false);
-    record_fault(world, "disk-has-room", &node_name(node));
+    if world.faults.end(Effect::FullDisk(node)) {
+        disk.set_full(false);
+        record_fault(world, "disk-has-room", &node_name(node));
+    }
 }

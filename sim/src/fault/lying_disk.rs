@@ -5,6 +5,7 @@
 
 use std::rc::Rc;
 
+use super::active::Effect;
 use super::{crash, record_fault};
 use crate::message::NodeId;
 use crate::runtime;
@@ -16,9 +17,12 @@ const DOWN_US: i64 = 400_000;
 pub(super) async fn drop_synced_writes(world: &Rc<World>, node: NodeId, lasts_us: i64) {
     let Some(disk) = world.disk(node) else { return };
     record_fault(world, "lying-disk", &node_name(node));
+    world.faults.begin(Effect::LyingDisk(node));
     disk.set_lying(true);
     runtime::sleep_us(lasts_us).await;
     crash::crash(world, node, DOWN_US).await;
-    disk.set_lying(false);
-    record_fault(world, "honest-disk", &node_name(node));
+    if world.faults.end(Effect::LyingDisk(node)) {
+        disk.set_lying(false);
+        record_fault(world, "honest-disk", &node_name(node));
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use super::active::Effect;
 use super::record_fault;
 use crate::message::NodeId;
 use crate::runtime;
@@ -31,12 +32,22 @@ pub(super) async fn isolate_node(
         .map(|other| (node, other));
     let incoming = others.filter(|_| incoming).map(|other| (other, node));
     let links: Vec<_> = outgoing.chain(incoming).collect();
+    world.faults.begin(Effect::CutOff(node));
+    for &(from, to) in &links {
+        world.faults.begin(Effect::FailedLink(from, to));
+    }
     world
         .bus
         .change(|it| it.failed.extend(links.iter().copied()));
     runtime::sleep_us(lasts_us).await;
-    world
-        .bus
-        .change(|it| it.failed.retain(|link| !links.contains(link)));
-    record_fault(world, "joined", &node_name(node));
+    for (from, to) in links {
+        if world.faults.end(Effect::FailedLink(from, to)) {
+            world.bus.change(|it| {
+                it.failed.remove(&(from, to));
+            });
+        }
+    }
+    if world.faults.end(Effect::CutOff(node)) {
+        record_fault(world, "joined", &node_name(node));
+    }
 }

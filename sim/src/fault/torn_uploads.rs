@@ -2,14 +2,19 @@
 
 use std::rc::Rc;
 
+use super::active::Effect;
 use super::record_fault;
 use crate::runtime;
 use crate::world::World;
 
 pub(super) async fn truncate_uploads(world: &Rc<World>, per_mille: u32, lasts_us: i64) {
     record_fault(world, "torn-uploads", &format!("{per_mille} of 1000"));
-    world.objects.set_torn_per_mille(per_mille);
+    let strongest = world.faults.begin_with(Effect::TornUploads, per_mille);
+    world.objects.set_torn_per_mille(strongest);
     runtime::sleep_us(lasts_us).await;
-    world.objects.set_torn_per_mille(0);
-    record_fault(world, "whole-uploads", "");
+    let remaining = world.faults.end_with(Effect::TornUploads, per_mille);
+    world.objects.set_torn_per_mille(remaining.unwrap_or(0));
+    if remaining.is_none() {
+        record_fault(world, "whole-uploads", "");
+    }
 }
