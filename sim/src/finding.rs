@@ -32,7 +32,7 @@ pub enum Finding {
 pub struct BrokenPromise {
     /// A description of the violated guarantee with its requirement id, without details of the run.
     pub promise: &'static str,
-    /// The affected table.
+    /// The affected table, backup or operation.
     pub subject: String,
 }
 

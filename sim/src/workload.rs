@@ -43,7 +43,7 @@ pub struct Workload {
     /// The tables whose deletion was requested but not confirmed. It may still take effect at any time.
     deletion_in_doubt: RefCell<BTreeSet<String>>,
     admin_stats: RefCell<AdminStats>,
-    /// Which kinds of backup, restore and export have succeeded, and which have failed.
+    /// Which kinds of operation have succeeded, and which have failed.
     attempts: RefCell<attempts::Attempts>,
     /// The executed steps, if they are to be listed.
     executed_steps: Option<RefCell<Vec<Step>>>,
@@ -61,6 +61,8 @@ pub struct Workload {
 pub struct Caller {
     workload: Rc<Workload>,
     number: u32,
+    /// Whether this client has recorded the content of a backup, restore or export.
+    has_recorded_artefact: Cell<bool>,
 }
 
 impl Workload {
@@ -177,7 +179,11 @@ impl Workload {
 
     fn caller_with_number(self: &Rc<Self>, number: u32) -> Caller {
         let workload = Rc::clone(self);
-        Caller { workload, number }
+        Caller {
+            workload,
+            number,
+            has_recorded_artefact: Cell::new(false),
+        }
     }
 }
 

@@ -119,10 +119,14 @@ impl Workload {
             AdminOperationKind::RestoreToSecond | AdminOperationKind::RestoreToMillisecond
                 if admin_step.draw.is_multiple_of(EXPORT_ONE_IN) =>
             {
-                caller
-                    .export(admin_step)
-                    .await
-                    .inspect_err(failed(Method::Export))
+                let result = caller.export(admin_step).await;
+                // An incremental export begins once the full one is recorded.
+                let method = if caller.has_recorded_artefact.get() {
+                    Method::IncrementalExport
+                } else {
+                    Method::Export
+                };
+                result.inspect_err(failed(method))
             }
             AdminOperationKind::RestoreToSecond
             | AdminOperationKind::RestoreToMillisecond
@@ -130,7 +134,11 @@ impl Workload {
                 .restore_to_time(admin_step)
                 .await
                 .inspect_err(failed(Method::PointInTime)),
-            AdminOperationKind::DeleteTable => caller.delete_and_recreate_table(name).await,
+            AdminOperationKind::DeleteTable => {
+                let result = caller.delete_and_recreate_table(name).await;
+                self.note_result(Method::DeleteTable, name, &result);
+                result
+            }
         };
         drop(caller);
         self.unlock_table(admin_step);

@@ -106,14 +106,17 @@ impl Admin for Caller {
         let items = raw(&self.scan_all(restored).await);
         self.show(Artefact { items, ..artefact });
         let table_name = restored.to_owned();
-        self.call_unrecorded(DeleteTableInput { table_name }.into())
+        let request = DeleteTableInput { table_name }.into();
+        self.clean_up(Method::DeleteRestoredTable, restored, request)
             .await;
         Ok(())
     }
 
     /// Deletes a backup without recording the call.
     async fn forget(&self, request: DeleteBackupInput) -> Result<(), AdminError> {
-        self.call_unrecorded(request.into()).await;
+        let arn = request.backup_arn.clone();
+        self.clean_up(Method::DeleteBackup, &arn, request.into())
+            .await;
         Ok(())
     }
 
@@ -131,7 +134,10 @@ impl Admin for Caller {
     fn show(&self, artefact: Artefact) {
         let (kind, table, count) = (&artefact.kind, &artefact.table, artefact.items.len());
         self.log("artefact", format_args!("{kind} of {table}: {count} items"));
-        self.workload.note_success(kind);
+        self.has_recorded_artefact.set(true);
+        if let Some(method) = Method::of_artefact(kind) {
+            self.workload.note_success(method);
+        }
         let name = None;
         let recorder = &self.workload.context.recorder;
         recorder.artefact(Artefact { name, ..artefact });
@@ -155,6 +161,13 @@ impl Admin for Caller {
 }
 
 impl Caller {
+    /// Makes an unrecorded deletion whose failure does not end the operation.
+    async fn clean_up(&self, method: Method, subject: &str, request: Request) {
+        let operation = request.operation().name();
+        let result = require_success(operation, self.call_unrecorded(request).await);
+        self.workload.note_result(method, subject, &result);
+    }
+
     pub(super) async fn set_recovery(&self, name: &str, enabled: bool) -> Result<(), AdminError> {
         let request = UpdateContinuousBackupsInput {
             table_name: name.to_owned(),
@@ -165,6 +178,12 @@ impl Caller {
         };
         let called_us = runtime::now_us();
         let result = self.done(request.into()).await;
+        let method = if enabled {
+            Method::EnableRecovery
+        } else {
+            Method::DisableRecovery
+        };
+        self.workload.note_result(method, name, &result);
         if !enabled && result.is_err() {
             let mut in_doubt = self.workload.recovery_in_doubt.borrow_mut();
             in_doubt.insert(name.to_owned());
@@ -237,15 +256,15 @@ impl Caller {
         let request = DeleteTableInput { table_name }.into();
         let recorder = &self.workload.context.recorder;
         let call = recorder.call(self.number, &request);
-        let result = self.call_unrecorded(request).await;
+        let result = require_success("DeleteTable", self.call_unrecorded(request).await);
         // No other client deletes this table, so if it is gone, the call succeeded.
-        let is_gone = result.is_some_and(|it| it.is_ok()) || self.wait_until_deleted(name).await;
+        let is_gone = result.is_ok() || self.wait_until_deleted(name).await;
         let deleted: Response = DeleteTableOutput::default().into();
         recorder.returned(call, is_gone.then_some(&Ok(deleted)));
         if !is_gone {
             let mut in_doubt = self.workload.deletion_in_doubt.borrow_mut();
             in_doubt.insert(name.to_owned());
-            return Err("DeleteTable: the table still exists".to_owned().into());
+            return result.map(drop);
         }
         if has_recovery {
             let result = self.read_system_backup(name, call).await;
@@ -347,7 +366,10 @@ impl Caller {
 }
 
 /// Converts an error response or a timeout into an error.
-fn require_success(operation: &'static str, result: CallResult) -> Result<Response, AdminError> {
+pub(super) fn require_success(
+    operation: &'static str,
+    result: CallResult,
+) -> Result<Response, AdminError> {
     match result {
         Some(Ok(response)) => Ok(response),
         Some(Err(error)) => Err(AdminError::Rejected(operation, error.code)),

@@ -1,4 +1,4 @@
-//! Detects a store whose backups, restores or exports always fail. The checker cannot: it has no content to judge.
+//! Detects a store in which a kind of operation always fails. The checker cannot: a failure leaves it nothing to judge.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,19 +6,33 @@ use lookback_protocol::error::ErrorCode;
 
 use super::Workload;
 use super::admin::AdminError;
+use crate::system::CallResult;
 
-/// A way to get a copy of a table.
+/// The failures of a client operation that make a finding. A correct store may fail an occasional call, and a run may make
+/// only one call of a rare operation.
+const CLIENT_CALL_FAILURES_MIN: u32 = 3;
+
+/// A kind of operation. The success of one kind says nothing about another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Method {
     Backup,
     SystemBackup,
     PointInTime,
     Export,
+    IncrementalExport,
+    EnableRecovery,
+    DisableRecovery,
+    EnableTtl,
+    DeleteTable,
+    DeleteRestoredTable,
+    DeleteBackup,
+    /// A read or write, by the name of its operation.
+    ClientCall(&'static str),
 }
 
 impl Method {
-    /// The method that yields this kind of history entry.
-    fn of_artefact(kind: &str) -> Option<Self> {
+    /// The method whose success this kind of history entry shows.
+    pub(super) fn of_artefact(kind: &str) -> Option<Self> {
         match kind {
             "on-demand-backup" => Some(Self::Backup),
             "system-backup" => Some(Self::SystemBackup),
@@ -28,12 +42,33 @@ impl Method {
         }
     }
 
+    fn failures_min(self) -> u32 {
+        match self {
+            Self::ClientCall(_) => CLIENT_CALL_FAILURES_MIN,
+            _ => 1,
+        }
+    }
+
     fn violation_message(self) -> &'static str {
         match self {
             Self::Backup => "every attempt to create and restore a backup failed, without faults",
             Self::SystemBackup => "every attempt to restore a SYSTEM backup failed, without faults",
             Self::PointInTime => "every point-in-time restore failed, without faults",
             Self::Export => "every export failed, without faults",
+            Self::IncrementalExport => "every incremental export failed, without faults",
+            Self::EnableRecovery => {
+                "every attempt to enable point-in-time recovery failed, without faults"
+            }
+            Self::DisableRecovery => {
+                "every attempt to disable point-in-time recovery failed, without faults"
+            }
+            Self::EnableTtl => "every attempt to enable time to live failed, without faults",
+            Self::DeleteTable => "every attempt to delete a table failed, without faults",
+            Self::DeleteRestoredTable => {
+                "every attempt to delete a restored table failed, without faults"
+            }
+            Self::DeleteBackup => "every attempt to delete a backup failed, without faults",
+            Self::ClientCall(_) => "every call of this operation failed, without faults",
         }
     }
 }
@@ -42,12 +77,12 @@ impl Method {
 #[derive(Debug, Default)]
 pub(super) struct Attempts {
     succeeded: BTreeSet<Method>,
-    /// The table of each method's first failure.
-    failed: BTreeMap<Method, String>,
+    /// The subject of each method's first failure, and the number of its failures.
+    failed: BTreeMap<Method, (String, u32)>,
 }
 
 /// Whether a correct store may answer like this without faults.
-fn is_legitimate_refusal(error: &AdminError) -> bool {
+fn is_legitimate_refusal(error: &AdminError, table_may_be_missing: bool) -> bool {
     let AdminError::Rejected(operation, code) = error else {
         return false;
     };
@@ -61,30 +96,62 @@ fn is_legitimate_refusal(error: &AdminError) -> bool {
         | ErrorCode::ResourceInUseException
         | ErrorCode::TableInUseException
         | ErrorCode::ExportConflictException => true,
-        // The source table is gone, or its recovery window does not contain the time. A backup depends on neither.
-        ErrorCode::ResourceNotFoundException
-        | ErrorCode::TableNotFoundException
-        | ErrorCode::ContinuousBackupsUnavailableException
+        // A backup is restored without its source table, and only a table that exists is deleted.
+        _ if matches!(*operation, "RestoreTableFromBackup" | "DeleteTable") => false,
+        ErrorCode::ResourceNotFoundException | ErrorCode::TableNotFoundException => {
+            table_may_be_missing
+        }
+        // The table is too new for backups, or its recovery window does not contain the time.
+        ErrorCode::ContinuousBackupsUnavailableException
         | ErrorCode::PointInTimeRecoveryUnavailableException
         | ErrorCode::InvalidRestoreTimeException
-        | ErrorCode::InvalidExportTimeException => *operation != "RestoreTableFromBackup",
+        | ErrorCode::InvalidExportTimeException => true,
         _ => false,
     }
 }
 
 impl Workload {
-    /// Notes that the content of a backup, restore or export was read.
-    pub(super) fn note_success(&self, artefact_kind: &str) {
-        let succeeded = &mut self.attempts.borrow_mut().succeeded;
-        succeeded.extend(Method::of_artefact(artefact_kind));
+    pub(super) fn note_success(&self, method: Method) {
+        self.attempts.borrow_mut().succeeded.insert(method);
     }
 
-    /// Notes an error of the store.
-    pub(super) fn note_failure(&self, method: Method, table: &str, error: &AdminError) {
-        if !is_legitimate_refusal(error) {
-            let failed = &mut self.attempts.borrow_mut().failed;
-            failed.entry(method).or_insert_with(|| table.to_owned());
+    /// Notes an error of the store. `subject` is the affected table, backup or operation.
+    pub(super) fn note_failure(&self, method: Method, subject: &str, error: &AdminError) {
+        if !is_legitimate_refusal(error, self.may_be_missing(subject)) {
+            self.count_failure(method, subject);
         }
+    }
+
+    pub(super) fn note_result<T>(
+        &self,
+        method: Method,
+        subject: &str,
+        result: &Result<T, AdminError>,
+    ) {
+        match result {
+            Ok(_) => self.note_success(method),
+            Err(error) => self.note_failure(method, subject, error),
+        }
+    }
+
+    /// Notes the result of a read or write. A rejection, such as a failed condition, can be the correct answer, so it is no failure.
+    pub(super) fn note_client_call(&self, operation: &'static str, result: &CallResult) {
+        let method = Method::ClientCall(operation);
+        match result {
+            None => self.count_failure(method, operation),
+            Some(Err(error)) if error.code == ErrorCode::InternalServerError => {
+                self.count_failure(method, operation);
+            }
+            Some(_) => self.note_success(method),
+        }
+    }
+
+    fn count_failure(&self, method: Method, subject: &str) {
+        let failed = &mut self.attempts.borrow_mut().failed;
+        let (_, count) = failed
+            .entry(method)
+            .or_insert_with(|| (subject.to_owned(), 0));
+        *count += 1;
     }
 
     /// Reports a violation for each method that failed and never succeeded, unless faults or lost messages can explain it.
@@ -94,9 +161,9 @@ impl Workload {
             return;
         }
         let attempts = self.attempts.borrow();
-        for (method, table) in &attempts.failed {
-            if !attempts.succeeded.contains(method) {
-                self.report_violation(table, method.violation_message());
+        for (method, (subject, count)) in &attempts.failed {
+            if *count >= method.failures_min() && !attempts.succeeded.contains(method) {
+                self.report_violation(subject, method.violation_message());
             }
         }
     }

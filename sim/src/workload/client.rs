@@ -47,7 +47,9 @@ impl Caller {
             };
             let is_paginated = matches!(call, Request::Query(_) | Request::Scan(_));
             let paginated_request = is_paginated.then(|| call.clone());
+            let operation = call.operation().name();
             let (_, result) = self.call(call).await;
+            self.workload.note_client_call(operation, &result);
             request = paginated_request
                 .and_then(|paginated_request| next_page_request(&paginated_request, &result));
         }

@@ -6,6 +6,8 @@ use lookback_protocol::wire::{Request, WireItem, WireValue};
 use lookback_traffic::{AdminOperationKind, Pause, TableShape};
 
 use super::Caller;
+use super::artefact::require_success;
+use super::attempts::Method;
 use super::script::Delay;
 use crate::plan::{Action, AdminStep, Call, Lane};
 use crate::rng::{SeededRng, Stream};
@@ -33,7 +35,9 @@ impl Caller {
                 attribute_name: TTL_ATTRIBUTE.to_owned(),
             },
         };
-        self.call(request.into()).await;
+        let (_, result) = self.call(request.into()).await;
+        let result = require_success("UpdateTimeToLive", result);
+        self.workload.note_result(Method::EnableTtl, TABLE, &result);
         self.run_actor(Lane::Expiring).await;
     }
 }

@@ -9,6 +9,7 @@ use lookback_traffic::artefact;
 
 use super::Caller;
 use super::admin::AdminError;
+use super::attempts::Method;
 use crate::archive::{self, Manifest};
 use crate::object_store::checksum;
 use crate::plan::AdminStep;
@@ -41,7 +42,11 @@ impl Caller {
             s3_bucket: "archive".to_owned(),
             ..ExportTableToPointInTimeInput::default()
         };
-        artefact::export(self, &admin_step.table, request, (from_us, to_us)).await
+        artefact::export(self, &admin_step.table, request, (from_us, to_us)).await?;
+        if to_us.is_some() {
+            self.workload.note_success(Method::IncrementalExport);
+        }
+        Ok(())
     }
 
     /// Reads the records of all files in a manifest; `None` if a file cannot be read or parsed. Reports a violation if

@@ -52,8 +52,9 @@ impl Workload {
     }
 
     /// Whether a correct store may lack this table.
-    fn may_be_missing(&self, name: &str) -> bool {
+    pub(super) fn may_be_missing(&self, name: &str) -> bool {
         self.create_table_request(name).is_none()
+            || !self.tables().iter().any(|it| it == name)
             || self.deleting.borrow().contains(name)
             || self.deletion_in_doubt.borrow().contains(name)
     }

@@ -11,7 +11,7 @@ use lookback_protocol::wire::backup::ListBackupsOutput;
 use lookback_sim::system::{CallResult, Pace};
 use lookback_sim::{
     Action, AdminStep, Lane, Plan, Profile, Report, RunContext, RunOptions, Specimen, Step,
-    StepList, Store, System, run_on,
+    StepList, Steps, Store, System, run_on,
 };
 use lookback_traffic::AdminOperationKind::{
     self, Backup, DeleteTable, RecoveryOff, RecoveryOn, RestoreToLatest, RestoreToMillisecond,
@@ -24,6 +24,8 @@ struct Altered {
     operation: &'static str,
     /// The calls of the operation that are altered, numbered from 0.
     calls: std::ops::Range<u32>,
+    /// Which requests of the operation count as such calls.
+    applies: fn(&Request) -> bool,
     result: fn() -> CallResult,
 }
 
@@ -31,6 +33,7 @@ fn always(operation: &'static str, result: fn() -> CallResult) -> Altered {
     Altered {
         operation,
         calls: 0..u32::MAX,
+        applies: |_| true,
         result,
     }
 }
@@ -70,6 +73,7 @@ struct AlteredStore {
 impl Store for AlteredStore {
     fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, CallResult> {
         if request.operation().name() == self.altered.operation
+            && (self.altered.applies)(&request)
             && self
                 .altered
                 .calls
@@ -103,7 +107,8 @@ fn plan(kinds: &[AdminOperationKind]) -> Plan {
         doing: Action::Deed(AdminStep {
             kind: *kind,
             table: table.clone(),
-            draw: 0,
+            // Selects a full export, a second into the recovery window, that an incremental one follows.
+            draw: 1_000_002,
         }),
     });
     let steps = StepList {
@@ -143,19 +148,111 @@ fn an_operation_that_always_fails_is_a_finding() {
     let plan = plan(&[RecoveryOn, Backup, RestoreToLatest, RestoreToMillisecond]);
     let correct = run(&Specimen, &plan);
     assert_good(&correct);
-    assert_eq!(correct.stats.artefacts, 3);
+    assert_eq!(correct.stats.artefacts, 4);
     for (operation, text) in [
         ("CreateBackup", "a backup"),
         ("RestoreTableFromBackup", "a backup"),
         ("RestoreTableToPointInTime", "point-in-time"),
-        ("ExportTableToPointInTime", "export"),
+        ("ExportTableToPointInTime", "every export"),
+        ("UpdateContinuousBackups", "enable point-in-time"),
+        ("DeleteBackup", "delete a backup"),
+        ("DeleteTable", "delete a restored table"),
     ] {
-        assert_broken(&run(&always(operation, || None), &plan), text);
-        let rejecting = always(operation, || rejected(ErrorCode::ValidationException));
-        assert_broken(&run(&rejecting, &plan), text);
-        let unsupported = always(operation, || rejected(ErrorCode::UnknownOperationException));
-        assert_good(&run(&unsupported, &plan));
+        assert_broken_unless_unsupported(always(operation, || None), &plan, text);
     }
+}
+
+/// Asserts that it is a finding if these calls time out or are rejected, unless they are rejected as unsupported.
+#[track_caller]
+fn assert_broken_unless_unsupported(mut system: Altered, plan: &Plan, text: &str) {
+    system.result = || None;
+    assert_broken(&run(&system, plan), text);
+    system.result = || rejected(ErrorCode::ValidationException);
+    assert_broken(&run(&system, plan), text);
+    system.result = || rejected(ErrorCode::UnknownOperationException);
+    assert_good(&run(&system, plan));
+}
+
+#[test]
+fn a_table_that_cannot_be_deleted_is_a_finding() {
+    let plan = plan(&[DeleteTable]);
+    assert_good(&run(&Specimen, &plan));
+    assert_broken_unless_unsupported(always("DeleteTable", || None), &plan, "delete a table");
+}
+
+#[test]
+fn recovery_that_cannot_be_disabled_is_a_finding() {
+    let system = Altered {
+        calls: 1..u32::MAX,
+        ..always("UpdateContinuousBackups", || None)
+    };
+    assert_broken_unless_unsupported(system, &plan(&[RecoveryOn, RecoveryOff]), "disable");
+}
+
+#[test]
+fn time_to_live_that_cannot_be_enabled_is_a_finding() {
+    let mut plan = plan(&[]);
+    if let Steps::Listed(steps) = &mut plan.steps {
+        steps.tables.push("sim-expiring".to_owned());
+    }
+    assert_good(&run(&Specimen, &plan));
+    assert_broken_unless_unsupported(always("UpdateTimeToLive", || None), &plan, "time to live");
+}
+
+#[test]
+fn full_exports_do_not_excuse_incremental_ones_that_always_fail() {
+    let export = RestoreToMillisecond;
+    let plan = plan(&[RecoveryOn, export, export, export]);
+    let mut system = Altered {
+        applies: |request| matches!(request, Request::ExportTableToPointInTime(it) if it.export_type.is_some()),
+        ..always("ExportTableToPointInTime", || None)
+    };
+    assert_broken(&run(&system, &plan), "incremental");
+    system.result = || rejected(ErrorCode::InternalServerError);
+    assert_broken(&run(&system, &plan), "incremental");
+    let failing_once = Altered {
+        calls: 0..1,
+        ..system.clone()
+    };
+    assert_good(&run(&failing_once, &plan));
+    // DynamoDB rejects a period as short as this one.
+    system.result = || rejected(ErrorCode::InvalidExportTimeException);
+    assert_good(&run(&system, &plan));
+}
+
+#[test]
+fn a_missing_table_explains_a_failure_only_if_it_may_be_missing() {
+    for (operation, kind, text) in [
+        ("CreateBackup", Backup, "a backup"),
+        ("UpdateContinuousBackups", RecoveryOn, "enable"),
+        ("DeleteTable", DeleteTable, "delete a table"),
+    ] {
+        let system = always(operation, || rejected(ErrorCode::TableNotFoundException));
+        assert_broken(&run(&system, &plan(&[kind])), text);
+    }
+    let mut plan = plan(&[Backup, RecoveryOn, DeleteTable]);
+    if let Steps::Listed(steps) = &mut plan.steps {
+        steps.tables.clear();
+    }
+    assert_good(&run(&Specimen, &plan));
+}
+
+#[test]
+fn a_client_operation_that_always_fails_is_a_finding() {
+    let profile = Profile {
+        load_us: 4_000_000,
+        ..lookback_sim::plain::profile(1)
+    };
+    let plan = Plan::new(1, profile);
+    let failing = always("PutItem", || rejected(ErrorCode::InternalServerError));
+    assert_broken(&run(&failing, &plan), "every call");
+    let recovering = Altered {
+        calls: 0..3,
+        ..failing
+    };
+    assert_good(&run(&recovering, &plan));
+    let unsupported = always("PutItem", || rejected(ErrorCode::UnknownOperationException));
+    assert_good(&run(&unsupported, &plan));
 }
 
 #[test]
