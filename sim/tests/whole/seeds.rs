@@ -87,3 +87,15 @@ fn loads_with_legacy_parameters_pass() {
         }
     }
 }
+
+/// Without faults, an operation that always fails is a finding.
+#[test]
+fn seeds_without_faults_pass() {
+    for profile in [Profile::busy, Profile::contended, Profile::exporting] {
+        assert_pass(1..=1, |seed| Profile {
+            rates: lookback_sim::Rates::default(),
+            loss_per_mille: 0,
+            ..profile(seed)
+        });
+    }
+}
