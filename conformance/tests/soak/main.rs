@@ -332,13 +332,16 @@ async fn a_failed_restart_is_recorded_and_makes_the_run_inconclusive() {
     };
     let recorded = record(&plan, &running).await;
     let failure = "`exit 3` exited with status 3";
-    assert_eq!(faults_of(&recorded), [("restart-failed", Some(failure))]);
+    assert_eq!(
+        faults_of(&recorded),
+        [("restart-begun", None), ("restart-failed", Some(failure))]
+    );
     let reasons = Vec::from_iter(recorded.notes.oddities.into_keys());
     assert_eq!(reasons, [format!("--restart-cmd failed: {failure}")]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restart_is_one_fault() {
+async fn a_restart_is_recorded_at_its_start_and_its_end() {
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
     let plan = Plan {
         seconds: 10.0,
@@ -346,7 +349,10 @@ async fn a_restart_is_one_fault() {
         ..plan(9)
     };
     let recorded = record(&plan, &running).await;
-    assert_eq!(faults_of(&recorded), [("restarted", Some("true"))]);
+    assert_eq!(
+        faults_of(&recorded),
+        [("restart-begun", None), ("restarted", Some("true"))]
+    );
     assert_eq!(recorded.notes.oddities, BTreeMap::new());
 }
 

@@ -263,7 +263,7 @@ async fn the_check_of_a_history_names_its_failed_restart_its_scope_and_its_page(
     let (status, text) = lookback(&check);
     assert!(status == 0 && text.ends_with(&wrote), "{text}");
     assert!(
-        text.contains("faults    restart-failed 1\nscope     "),
+        text.contains("faults    restart-begun 1, restart-failed 1\nscope     "),
         "{text}"
     );
     assert!(!text.contains("has no end line"), "{text}");

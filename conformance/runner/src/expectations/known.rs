@@ -82,8 +82,12 @@ impl<'a> Entry<'a> {
 impl KnownDifferences {
     /// The differences of a failure.
     pub(crate) fn of(failure: &Failure) -> Self {
+        Self::of_findings(finding::all(failure))
+    }
+
+    fn of_findings(findings: Vec<Finding<'_>>) -> Self {
         let mut entries = BTreeMap::new();
-        for finding in finding::all(failure) {
+        for finding in findings {
             // A case ends early if it misses a short-lived status such as CREATING. That depends on timing, so it is not
             // recorded. Items that were not compared as a result have their own entry.
             if finding.early_end_verdict() == Some(Verdict::Unspecified) {
@@ -126,9 +130,10 @@ impl KnownDifferences {
 
     /// Whether a failure shows wrong items that are not among the known differences.
     pub(crate) fn misses_wrong_items_of(&self, failure: &Failure) -> bool {
-        let found = Self::of(failure);
-        let mut new = found.not_covered_by(self);
-        new.any(|entry| finding::is_about_returned_items(entry.tier, entry.location))
+        let mut findings = finding::all(failure);
+        findings.retain(Finding::shows_wrong_items);
+        let found = Self::of_findings(findings);
+        found.not_covered_by(self).next().is_some()
     }
 
     /// Whether `reason` says that the run's time limit ended a poll early, at a step that is known to fail.

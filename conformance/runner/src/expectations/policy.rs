@@ -151,7 +151,9 @@ mod tests {
         let (server_error, data_loss) = (failed_run(None), failed_run(Some("no items")));
         for file in [None, Some(Expectations::default())] {
             assert!(is_rerun(&corpus, file.clone(), &server_error));
-            assert!(!is_rerun(&corpus, file, &data_loss));
+            assert!(!is_rerun(&corpus, file.clone(), &data_loss));
+            let failed_scan = failed_run(Some("HTTP 500 InternalServerError: later"));
+            assert!(is_rerun(&corpus, file, &failed_scan));
         }
         // The file lists the wrong items, but not the server error.
         let mut known_failure = data_loss.failure.clone().unwrap();

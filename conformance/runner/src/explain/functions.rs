@@ -17,7 +17,7 @@ text_at() { jq -r "$1" <<<"$ANSWER"; }
 json_at() { jq -c "$1" <<<"$ANSWER"; }
 
 # add NUMBER NUMBER
-add() { jq -n "($1 + $2) * 1e6 | round / 1e6"; }
+add() { jq -n --argjson a "$1" --argjson b "$2" '($a + $b) * 1e6 | round / 1e6'; }
 
 # replace TEXT OLD NEW
 replace() { local text; text=${1//"$2"/"$3"}; printf %s "$text"; }
@@ -86,6 +86,8 @@ call() {
 # poll SECONDS JQ_CONDITION COMMAND...: repeats the command until its answer fulfils the condition.
 poll() {
   local waited_s=0 pause_s=${EVERY_S:-1}
+  # Bash would run commands that an arithmetic operand contains.
+  [[ $1 =~ ^[0-9]+(\.[0-9]+)?$ ]] || { echo "STOPPED: not a number of seconds: $1" >&2; exit 2; }
   until "${@:3}" >"$WORK/poll"; jq -en "input | $2" <<<"$ANSWER" >/dev/null 2>&1; do
     if ((${waited_s%.*} >= ${1%.*})); then
       cat "$WORK/poll"

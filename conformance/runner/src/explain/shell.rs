@@ -211,7 +211,7 @@ fn parse_repeat(name: &str) -> Option<(&str, usize)> {
 /// The shell expression that yields the value of a binding.
 fn expansion(name: &str) -> String {
     match parse_repeat(name) {
-        Some((text, count)) => format!("$(repeated {} {count})", quote(text)),
+        Some((text, count)) => format!("$(repeated {} {count})", quote(&text.replace('\0', ""))),
         None if name == "now" => "$(now)".to_owned(),
         None => format!("${{{}}}", variable(name)),
     }

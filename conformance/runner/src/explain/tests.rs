@@ -55,6 +55,14 @@ fn quotes_are_escaped() {
     assert_eq!(text_word("$a ${PATH}"), r#"'$a '"${v_PATH}""#);
 }
 
+#[test]
+fn a_nul_in_a_repeated_text_does_not_end_its_quotes() {
+    assert_eq!(
+        text_word("${repeat:\0$(id):100}"),
+        r#""$(repeated '$(id)' 100)""#
+    );
+}
+
 /// Checks that the script of a case with these steps has each of the lines.
 fn assert_lines(steps: &str, lines: &[&str]) {
     let script = script_of(&format!(

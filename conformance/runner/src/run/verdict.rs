@@ -76,10 +76,7 @@ impl Failure {
 
     /// Whether the service returned wrong items in any step.
     pub(crate) fn has_wrong_items(&self) -> bool {
-        let findings = finding::all(self);
-        findings
-            .iter()
-            .any(|it| finding::is_about_returned_items(it.tier(), it.pointer()))
+        finding::all(self).iter().any(|it| it.shows_wrong_items())
     }
 }
 

@@ -61,12 +61,6 @@ pub fn all(failure: &Failure) -> Vec<Finding<'_>> {
         .collect()
 }
 
-/// Whether a difference shows that the service returned wrong items. A placeholder location, such as `(status)` or
-/// [`NOT_RETURNED`], means that there were no items to compare.
-pub(crate) fn is_about_returned_items(tier: Option<Tier>, pointer: &str) -> bool {
-    tier == Some(Tier::Data) && !pointer.starts_with('(')
-}
-
 /// The verdict and its reason if only the findings that `is_counted` selects can fail the case. A check that was not made never
 /// becomes a pass.
 pub fn verdict_counting_only(
@@ -106,6 +100,14 @@ pub fn verdict_counting_only(
 }
 
 impl<'a> Finding<'a> {
+    /// Whether the service returned wrong items. There were no items to compare if the read was rejected, or if the location is
+    /// a placeholder such as `(status)` or [`NOT_RETURNED`].
+    pub(crate) fn shows_wrong_items(&self) -> bool {
+        let pointer = self.pointer();
+        let is_error_answer = self.got.starts_with("HTTP ") && !self.got.starts_with("HTTP 200");
+        self.tier() == Some(Tier::Data) && !pointer.starts_with('(') && !is_error_answer
+    }
+
     /// The JSON pointer into the response, or a placeholder such as `(status)`: the location without `(closest of ...)` prefixes.
     pub fn pointer(&self) -> &'a str {
         let mut at = self.location;

@@ -71,8 +71,8 @@ fn describe_exit(status: ExitStatus) -> String {
     }
 }
 
-/// Restarts the target and waits until it answers again, or until a timeout. The history gets one fault when the command
-/// ends, `restarted` or `restart-failed`, and the fault `unreachable` if the target stays away.
+/// Restarts the target and waits until it answers again, or until a timeout. The history gets the fault `restart-begun`,
+/// then `restarted` or `restart-failed` when the command ends, and `unreachable` if the target stays away.
 ///
 /// # Errors
 /// The command did not succeed, so the target may not have been restarted. The text says how it ended.
@@ -80,6 +80,8 @@ pub async fn restart_and_wait(caller: &Caller, restart: &Restart) -> Result<(), 
     // `away` tells the other tasks that the target is restarting.
     caller.away.store(true, Ordering::Relaxed);
     let command = &restart.command;
+    // Recorded first, because calls fail from now on, and the run may be killed before the command ends.
+    caller.recorder.fault("restart-begun", None, None);
     let result = restart.run().await;
     let result = result.map_err(|failure| format!("`{command}` {failure}"));
     // A failed command is a fault too: it may have killed the target.
