@@ -206,7 +206,7 @@ impl Campaign {
             match self.seeds.get(&seed) {
                 Some(existing) if *existing == result => {
                     return Err(format!(
-                        "seed {seed} is in two of the files: give each file once"
+                        "seed {seed} is in two of the files: give each file once, and only shards of one campaign"
                     ));
                 }
                 Some(_) => {

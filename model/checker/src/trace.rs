@@ -29,6 +29,7 @@ mod transactions;
 /// Writes whose effect is unknown.
 mod unjudged;
 mod values;
+mod vanished;
 mod writes;
 
 use std::collections::BTreeMap;

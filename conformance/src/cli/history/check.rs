@@ -98,6 +98,7 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
         steps_max: args.search_steps,
         ..Options::default()
     };
+    recording.has_artefacts = !trace.artefacts.is_empty();
     let verdict = judge_trace(&trace, &contract, &options);
     let mut conclusion = Conclusion::of(&verdict);
     // A history that requests restores or exports but records the content of none must not pass.

@@ -11,6 +11,8 @@ pub struct Recording {
     pub faults: BTreeMap<String, u64>,
     /// Whether the history has an `end` line.
     pub ended: bool,
+    /// Whether the history holds the content of a backup, restore or export.
+    pub has_artefacts: bool,
 }
 
 impl Recording {

@@ -70,6 +70,12 @@ pub fn text(
                 "has no end line: its run may have been cut short",
             );
         }
+        if !recording.has_artefacts {
+            line(
+                "history",
+                "holds no backup, restore or export: only the calls were judged",
+            );
+        }
         if !recording.faults.is_empty() {
             line("faults", &format_counts(&recording.faults));
         }

@@ -22,6 +22,7 @@ use super::segments::{Segment, SegmentReads};
 use super::system_backups::SystemBackups;
 use super::tables::{Tables, parse_key_rules};
 use super::transactions::FirstAttempt;
+use super::vanished::MissingTables;
 use super::{
     Change, Clock, ExpressionPool, Expressions, ItemAction, Observed, OpSource, SurplusItem, Tie,
     Trace, TracedCall, UnknownWrites, Values,
@@ -81,6 +82,7 @@ pub struct Builder {
     pub(super) duplicate_items: Vec<DuplicateItem>,
     pub(super) surplus_items: Vec<SurplusItem>,
     pub(super) restores: Restores,
+    pub(super) missing_tables: MissingTables,
     pub(super) control_calls: crate::lifecycle::ControlCalls,
     /// The time from which a table's items may have expired. The key is the table name id and the start of the call that
     /// enabled time to live or reported it as enabled.
@@ -278,6 +280,7 @@ impl Builder {
         self.clock.set_end(self.last_us);
         self.attach_requests();
         self.join_segments();
+        self.report_vanished_tables();
         super::finish::finish(self)
     }
 
@@ -367,8 +370,14 @@ impl Builder {
             "TransactGetItems" => self.add_transact_get_items(completed),
             "Scan" => self.add_scan(completed),
             "Query" => self.add_query(completed),
-            _ => self.add_control_plane_call(completed),
+            operation => {
+                if operation == "DeleteTable" {
+                    self.track_deletion(completed);
+                }
+                return self.add_control_plane_call(completed);
+            }
         }
+        self.track_not_found(completed);
     }
 
     /// Counts an entry that cannot be checked.

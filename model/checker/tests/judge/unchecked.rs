@@ -3,7 +3,7 @@
 use lookback_checker::{Contract, Outcome};
 use serde_json::{Value, json};
 
-use crate::script::{Script, item, us};
+use crate::script::{Script, item, key, us};
 
 fn create_table() -> Value {
     json!({
@@ -126,4 +126,61 @@ fn accepted_exports_that_were_not_read_are_counted_in_a_remark() {
     // Content that names no call counts for one export.
     script.artefact(202_000, "export", &[], json!({"anchor_us": us(200_000)}));
     assert_eq!(remarks(&script), ["1 of 3 accepted exports"]);
+}
+
+fn not_found(script: &mut Script, at_ms: i64, operation: &str, input: Value) {
+    script.rejected(
+        at_ms,
+        at_ms + 5,
+        operation,
+        input,
+        "ResourceNotFoundException",
+        json!({}),
+    );
+}
+
+#[test]
+fn a_table_that_vanishes_without_a_deletion_is_unknown() {
+    let mut script = Script::new();
+    script.put(10, 15, "a", 1);
+    not_found(
+        &mut script,
+        20,
+        "GetItem",
+        json!({"TableName": "t", "Key": key("a")}),
+    );
+    // The clean-up after a run explains nothing.
+    script.timed_out(30, 35, "DeleteTable", json!({"TableName": "t"}));
+    let verdict = script.judge("dynamodb");
+    assert!(verdict.violations.is_empty(), "{verdict:#?}");
+    assert!(
+        verdict.unknowns[0]
+            .reason
+            .starts_with("the table t was not found")
+    );
+}
+
+#[test]
+fn a_table_may_be_missing_before_its_first_use_and_after_a_deletion_began() {
+    let put = json!({"TableName": "t", "Item": item("a", 2)});
+    let mut script = Script::new();
+    not_found(&mut script, 1, "PutItem", put.clone());
+    not_found(&mut script, 10, "PutItem", put.clone());
+    script.put(20, 25, "a", 1);
+    not_found(
+        &mut script,
+        30,
+        "Scan",
+        json!({"TableName": "t", "IndexName": "none"}),
+    );
+    let keys = json!({"Keys": [key("a")]});
+    not_found(
+        &mut script,
+        40,
+        "BatchGetItem",
+        json!({"RequestItems": {"t": keys, "none": keys}}),
+    );
+    not_found(&mut script, 50, "PutItem", put);
+    script.timed_out(52, 60, "DeleteTable", json!({"TableName": "t"}));
+    script.assert_passes("dynamodb");
 }

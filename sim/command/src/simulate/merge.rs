@@ -21,7 +21,11 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
     for path in &args.files {
         let file_error = |why: String| CommandError(format!("{}: {why}", path.display()));
         let text = lookback_command::read(path).map_err(|error| file_error(error.to_string()))?;
-        let file = ResultFile::from_json(&text).map_err(|error| file_error(error.to_string()))?;
+        let file = ResultFile::from_json(&text).map_err(|error| {
+            file_error(format!(
+                "{error}; `report merge` reads the files of `simulate --json`"
+            ))
+        })?;
         if file.planned.is_empty() {
             inferred_spans.extend(inferred_shard_span(&file.campaign));
         }
@@ -54,11 +58,8 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
     if has_unfilled_span && gaps.is_empty() && campaign.interrupted.is_none() {
         gaps.push("a shard is missing".to_owned());
     }
-    if !gaps.is_empty() {
-        print(&format!(
-            "{}\nThis campaign fails: give the complete files of all shards. The given files hold:\n",
-            gaps.join("\n")
-        ));
+    for gap in &gaps {
+        print(&format!("{gap}\n"));
     }
     print(&summary::failure_lines(campaign));
     print(&summary::text(campaign, None));
@@ -71,6 +72,12 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
     }
     if let Some(path) = &args.json {
         write(path, &merged.to_json())?;
+    }
+    // Last, because the end of a log is what a failed job shows.
+    if !gaps.is_empty() {
+        print(
+            "this campaign is incomplete and fails: give the files of all shards, made with the same --from and --seeds\n",
+        );
     }
     Ok(if campaign.is_good() && gaps.is_empty() {
         0
