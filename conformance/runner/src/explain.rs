@@ -17,6 +17,7 @@ use serde_json::{Map, Value};
 use crate::bind::mentions;
 use crate::case::step::OtherCaller;
 use crate::case::{Case, Step, TableSpec};
+use crate::run::relies_on_transient_status;
 use crate::tier::path::flattened;
 pub use shell::quote;
 use shell::variable;
@@ -26,6 +27,10 @@ const USAGE: &str = "
 Run it with bash; it needs the AWS CLI 2, jq and curl. The case itself is at the end, below the functions.
 It prints each request, the answer, and after EXPECTED what the case requires. It gives no verdict: compare the two.
 An expected body lists only the members that matter; docs/cases.md describes operators such as $one_of.";
+
+const TRANSIENT_STATUS_NOTE: &str = "This case needs a short-lived status, such as CREATING, to last over several requests. \
+If the status ends sooner, answers differ from EXPECTED although the service is correct. \
+`lookback serve --clock manual` keeps the status until this script moves the clock.";
 
 const SETTINGS: &str = r#"region=${AWS_REGION:-us-east-1}
 other_region=us-west-2
@@ -81,6 +86,11 @@ pub fn script(case: &Case, endpoint: Option<&str>) -> String {
 fn body(case: &Case) -> String {
     let mut script = Script::default();
     write_cleanup(&mut script, case);
+    let needs_transient_status = relies_on_transient_status(&case.steps);
+    if needs_transient_status {
+        script.print_note(TRANSIENT_STATUS_NOTE);
+        script.line("");
+    }
     for (name, spec) in &case.tables {
         script.comment(&format!(
             "Set-up: the table that the steps call ${}",
@@ -99,6 +109,10 @@ fn body(case: &Case) -> String {
         script.line("");
     }
     script.steps(&case.steps);
+    // By now the first note has scrolled off the screen.
+    if needs_transient_status {
+        script.print_note(TRANSIENT_STATUS_NOTE);
+    }
     script.text()
 }
 

@@ -64,6 +64,7 @@ pub use lacks::UnsupportedCapabilities;
 pub use many::{TargetLost, run_many};
 pub use rerun::RerunPolicy;
 pub(crate) use table::TABLE_WITHIN_S;
+pub(crate) use transient::relies_on_transient_status;
 pub use verdict::{CaseRun, Failure, Observed, Verdict};
 
 pub use suspend::{format_timestamp, is_gone};

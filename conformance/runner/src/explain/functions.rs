@@ -10,6 +10,9 @@ s3() { aws s3 "$@" --endpoint-url "${S3_ENDPOINT:-$ENDPOINT}" --region "$region"
 # Prints what the case expects of the answer above.
 expected() { printf 'EXPECTED: %s\n' "$*"; }
 
+# Prints what is needed to compare the answers with what the case expects.
+print_note() { printf 'NOTE: %s\n' "$*"; }
+
 # text_at JQ_PATH: a string in the last answer, or "null" if it has none there.
 text_at() { jq -r "$1" <<<"$ANSWER"; }
 
@@ -114,7 +117,7 @@ show_items() {
   dynamodb scan --table-name "$@" | jq -r '.Items | (.[] | tojson), "number of items: \(length)"'
 }
 
-# all_pages LIST CURSOR CURSOR_INPUT COMMAND OPERATION JSON: reads every page; ANSWER is the joined list.
+# all_pages LIST CURSOR CURSOR_INPUT COMMAND OPERATION JSON: reads every page, and prints the joined list, which ANSWER then is.
 all_pages() {
   local request=$6 list='[]'
   while "$4" "$5" "$request"; do
@@ -124,6 +127,8 @@ all_pages() {
     request=$(jq -c ".$3 = $(json_at "$2")" <<<"$request")
   done
   ANSWER=$list
+  printf '\nThe joined list:\n'
+  jq . <<<"$ANSWER"
 }
 
 # show_export ARN SECONDS: waits for an export, and prints its manifests and its data.
@@ -137,7 +142,7 @@ show_export() {
   s3 cp "s3://$bucket/${folder}manifest-files.json" - >"$WORK/files"
   ANSWER=$(jq --arg folder "$folder" --slurpfile summary "$WORK/summary" --slurpfile files "$WORK/files" \
     '{description: .ExportDescription, $folder, summary: $summary[0], $files}' <<<"$ANSWER")
-  jq '{summary, files}' <<<"$ANSWER"
+  jq '{folder, summary, files}' <<<"$ANSWER"
   text_at '.files[].dataFileS3Key' | while read -r key; do s3 cp "s3://$bucket/$key" - | gzip -dc; done
 }
 

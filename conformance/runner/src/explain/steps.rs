@@ -1,6 +1,6 @@
 //! Translates the steps of a case into lines of a shell script, which call the [functions](super::functions) of the script.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -37,6 +37,11 @@ impl Script {
         for line in text.lines() {
             self.line(&format!("# {line}"));
         }
+    }
+
+    /// Emits a remark that the script prints when it runs.
+    pub fn print_note(&mut self, text: &str) {
+        self.line(&format!("print_note {}", quote(text)));
     }
 
     pub fn text(mut self) -> String {
@@ -137,7 +142,7 @@ impl Script {
             .as_ref()
             .or(step.not_promised.as_ref())
         {
-            self.comment(&format!(
+            self.print_note(&format!(
                 "Any other answer ends the case without a failure: {reason}"
             ));
         }
@@ -166,6 +171,11 @@ impl Script {
             self.bind_placeholder(name, pointer);
         }
         self.expected("", expect);
+        if expect.is_some_and(|it| it.body.is_some()) {
+            self.print_note(
+                "Lookback computes this body from what it reads in S3, as docs/cases.md describes; this script does not.",
+            );
+        }
     }
 
     fn items(&mut self, step: &ItemsStep) {
@@ -229,6 +239,13 @@ impl Script {
         }
         if let Some(expectation) = &step.expect {
             self.expected("of the whole export: ", Some(expectation));
+            let computed = Vec::from_iter(computed_export_members(expectation));
+            if !computed.is_empty() {
+                self.print_note(&format!(
+                    "Lookback computes `{}` from the files of the export, as docs/cases.md describes; this script does not.",
+                    computed.join("`, `")
+                ));
+            }
         }
     }
 
@@ -327,6 +344,18 @@ fn note(step: &Step) -> Option<&str> {
         Step::Let(step) => step.note.as_deref(),
         Step::Each(step) => step.note.as_deref(),
     }
+}
+
+/// The members of an export that an expectation names, and that `show_export` does not provide.
+fn computed_export_members(expectation: &Expectation) -> BTreeSet<&str> {
+    let body = expectation.body.as_ref().and_then(Value::as_object);
+    let in_body = body.into_iter().flatten().map(|(name, _)| name.as_str());
+    let absent = expectation.absent.iter();
+    in_body
+        .chain(absent.filter_map(|pointer| pointer.split('/').nth(1)))
+        .chain(expectation.any_of.iter().flat_map(computed_export_members))
+        .filter(|name| !name.starts_with('$') && !EXPORT_MEMBERS.contains(name))
+        .collect()
 }
 
 /// The kind of the value at a pointer into an answer, by the naming conventions of the API.

@@ -137,3 +137,72 @@ fn s3_steps_use_the_s3_command() {
         ],
     );
 }
+
+/// The notes that the script of a case with these steps prints.
+fn notes(steps: &str) -> Vec<String> {
+    let script = script_of(&format!(
+        r#"{{ "title": "t", "clauses": ["WIRE-001"], "steps": [{steps}] }}"#
+    ));
+    let lines = script.lines();
+    let notes = lines.filter_map(|line| line.strip_prefix("print_note "));
+    notes.map(str::to_owned).collect()
+}
+
+#[test]
+fn only_a_case_that_relies_on_a_short_lived_status_names_the_manual_clock() {
+    let names_clock = |steps: &[&str]| {
+        let notes = notes(&steps.join(","));
+        notes.iter().any(|it| it.contains("serve --clock manual"))
+    };
+    let restore = r#"{ "call": "RestoreTableFromBackup", "in": { "TargetTableName": "copy" } }"#;
+    let rejected_restore = r#"{ "call": "RestoreTableFromBackup", "in": { "TargetTableName": "copy" },
+                                "expect": { "error": "ValidationException" } }"#;
+    let import = r#"{ "call": "ImportTable", "in": { "TableCreationParameters": { "TableName": "copy" } } }"#;
+    let active = r#"{ "table": "copy", "becomes": "ACTIVE" }"#;
+    let in_use = r#"{ "call": "DeleteBackup", "expect": { "error": "BackupInUseException" } }"#;
+    let creating = r#"{ "call": "DescribeTable", "expect": { "body": { "Table": { "TableStatus": "CREATING" } } } }"#;
+    let importing = r#"{ "call": "DescribeImport",
+                         "expect": { "body": { "ImportTableDescription": { "ImportStatus": "IN_PROGRESS" } } } }"#;
+    assert!(names_clock(&[restore, in_use]));
+    assert!(names_clock(&[restore, creating]));
+    assert!(names_clock(&[import, importing]));
+    assert!(!names_clock(&[restore, active, in_use]));
+    assert!(!names_clock(&[rejected_restore, in_use]));
+    assert!(!names_clock(&[restore, r#"{ "call": "ListTables" }"#]));
+}
+
+#[test]
+fn a_script_prints_that_a_precondition_cannot_fail() {
+    assert_eq!(
+        notes(
+            r#"{ "call": "ListTables", "expect": { "body": {} }, "else_unspecified": "no list" }"#
+        ),
+        ["'Any other answer ends the case without a failure: no list'"]
+    );
+}
+
+#[test]
+fn a_script_names_the_members_of_an_export_that_it_does_not_compute() {
+    let notes_of = |body: &str| {
+        notes(&format!(
+            r#"{{ "export": "arn", "expect": {{ "body": {body} }} }}"#
+        ))
+    };
+    let notes = notes_of(r#"{ "summary": {}, "sums": {}, "wrong": {} }"#).concat();
+    assert!(notes.contains("computes `sums`, `wrong` from"), "{notes}");
+    assert!(notes_of(r#"{ "summary": {} }"#).is_empty());
+}
+
+#[test]
+fn a_script_prints_the_joined_list_of_all_pages() {
+    assert_lines(
+        r#"{ "pages": "ListExports", "collect": "/ExportSummaries", "cursor": "/NextToken", "as_input": "NextToken" }"#,
+        &["The joined list:\\n'\n  jq . <<<\"$ANSWER\"\n"],
+    );
+}
+
+#[test]
+fn a_script_says_that_it_does_not_compute_the_body_of_an_s3_read() {
+    let notes = notes(r#"{ "objects": "files", "expect": { "body": { "keys": [] } } }"#).concat();
+    assert!(notes.contains("this script does not"), "{notes}");
+}

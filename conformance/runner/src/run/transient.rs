@@ -12,9 +12,10 @@ use serde_json::{Value, json};
 use super::Answer;
 use super::reason::{NOT_SHOWN, STATUS_MISSED};
 use super::session::{Session, Stop};
-use crate::case::{CallStep, Expectation};
+use crate::case::{CallStep, Expectation, Step};
 use crate::pattern::Difference;
 use crate::target::Request;
+use crate::tier::path::flattened;
 
 /// In a control attempt, the status has to last this many times the interval from its start to the answer of the omitted request.
 const DURATION_MARGIN: f64 = 4.0;
@@ -93,6 +94,32 @@ pub(super) fn ignoring_backup_progress(
     differences
 }
 
+/// Whether the right answer to one of these steps depends on a transient status. The status is tracked as in a run in which
+/// every answer is the expected one.
+pub(crate) fn relies_on_transient_status(steps: &[Step]) -> bool {
+    let mut tracked: Option<Transient> = None;
+    for step in flattened(steps) {
+        match step {
+            Step::Call(step) => {
+                let transient = tracked.take().map(|it| it.before_step(step));
+                let expectation = step.expect.clone().unwrap_or_default();
+                if step.until.is_none()
+                    && let Some(transient) = &transient
+                    && transient.affects_answer(step, &expectation)
+                {
+                    return true;
+                }
+                tracked = Transient::expected_after(step)
+                    .or(transient)
+                    .and_then(|it| it.after_step(step));
+            }
+            Step::Wait(_) | Step::Table(_) | Step::Export(_) => tracked = None,
+            _ => {}
+        }
+    }
+    false
+}
+
 impl Transient {
     /// Whether a request may trigger a transient status.
     pub fn may_be_triggered_by(request: &Request) -> bool {
@@ -103,17 +130,43 @@ impl Transient {
 
     /// The status that a request has triggered; `None` if it was rejected or triggers none.
     pub fn triggered_by(request: &Request, answer: &Answer, triggered_at_s: f64) -> Option<Self> {
-        let mut triggers = TRIGGERS.into_iter().filter(|_| answer.is_ok());
-        let (_, pointer, status) =
-            triggers.find(|(operation, ..)| *operation == request.operation)?;
+        if !answer.is_ok() {
+            return None;
+        }
+        let import_arn = answer.at("/ImportTableDescription/ImportArn");
+        let mut transient = Self::after_accepted(request, import_arn, triggered_at_s)?;
+        transient.was_reported = transient.is_reported_in(answer);
+        Some(transient)
+    }
+
+    /// The status that a step triggers if it is answered as expected.
+    fn expected_after(step: &CallStep) -> Option<Self> {
+        if step.expect.as_ref().is_some_and(Expectation::wants_error) {
+            return None;
+        }
+        // Nothing is sent, so any value can stand for the ARN.
+        let import_arn = (step.call == "ImportTable").then_some(Value::Null);
+        let request = Request::of(&step.call, &step.input);
+        Self::after_accepted(&request, import_arn.as_ref(), 0.0)
+    }
+
+    /// The status that follows an accepted request, if any. `import_arn` is the import that the request has started.
+    fn after_accepted(
+        request: &Request,
+        import_arn: Option<&Value>,
+        triggered_at_s: f64,
+    ) -> Option<Self> {
+        let (_, pointer, status) = TRIGGERS
+            .into_iter()
+            .find(|(operation, ..)| *operation == request.operation)?;
         let body = body(request);
         let table = body.pointer(pointer)?.clone();
         let index = body.pointer("/GlobalSecondaryIndexUpdates/0/Create/IndexName");
-        let describe = match answer.at("/ImportTableDescription/ImportArn") {
+        let describe = match import_arn {
             Some(arn) => Request::of("DescribeImport", &json!({ "ImportArn": arn })),
             None => Request::of("DescribeTable", &json!({ "TableName": table })),
         };
-        let mut transient = Self {
+        Some(Self {
             status: if index.is_some() { "CREATING" } else { status },
             table,
             index: index.cloned(),
@@ -124,9 +177,7 @@ impl Transient {
             triggered_at_s,
             was_reported: false,
             is_asserted_by_case: false,
-        };
-        transient.was_reported = transient.is_reported_in(answer);
-        Some(transient)
+        })
     }
 
     /// Adjusts the tracked status before a step. A new index also makes its table UPDATING, which the step may be testing.
