@@ -332,6 +332,24 @@ fn verdict(data: &Data, options: &Options) -> Check {
     }
     // A restore that ignores the requested time returns exactly the live table.
     let is_instant_unproved = data.is_live_comparison && matches!(options.origin, Origin::At(_));
+    if data.is_of_empty_shard() {
+        let (status, advice) = if is_instant_unproved {
+            (
+                Status::Unproved,
+                "; give --bucket to prove the state at --at",
+            )
+        } else {
+            (Status::Passed, "")
+        };
+        return Check::new(
+            "data",
+            status,
+            format!(
+                "shard {} holds no key of the copy ({items}) or of {reference}, so nothing was compared{advice}",
+                options.shard
+            ),
+        );
+    }
     if is_instant_unproved && data.difference_counts.is_empty() {
         return Check::new(
             "data",

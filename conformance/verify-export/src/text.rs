@@ -22,6 +22,8 @@ pub fn text(report: &Report) -> String {
     }
     let _ = match &report.key {
         Some(key) => writeln!(text, "key         {}", key.join(", ")),
+        // No item was read, so none was compared as a whole.
+        None if report.exports.iter().all(|export| export.read.is_none()) => Ok(()),
         None => writeln!(text, "key         not known: items are compared as a whole"),
     };
     for note in &report.notes {

@@ -150,7 +150,7 @@ pub fn verify_with(
         Ok(sides) => sides,
         Err(locations) => {
             return Ok(Verified {
-                report: unreadable_report(locations, findings),
+                report: unreadable_report(locations, options.key.as_ref(), findings),
                 sides: ComparedInputs::default(),
                 differing: None,
             });
@@ -227,7 +227,7 @@ pub fn check_manifests(
 }
 
 /// The report for the case that some export's manifests are unusable.
-fn unreadable_report(locations: Vec<String>, findings: Findings) -> Report {
+fn unreadable_report(locations: Vec<String>, key: Option<&KeyNames>, findings: Findings) -> Report {
     let (finding_counts, findings) = findings.finish();
     Report {
         sound: false,
@@ -238,7 +238,7 @@ fn unreadable_report(locations: Vec<String>, findings: Findings) -> Report {
                 read: None,
             })
             .collect(),
-        key: None,
+        key: key.map(|key| key.iter().map(str::to_owned).collect()),
         finding_counts,
         findings,
         comparison: None,

@@ -136,6 +136,11 @@ pub fn outcome(before: &Report, now: &Report) -> Outcome {
         })
         .count();
     let (_, common) = common_figures(before, now);
+    let none_attempted = if regressions + now_unjudged == 0 {
+        "nothing was compared: no common case passed or failed in the later run"
+    } else {
+        "no common case passed or failed in the later run"
+    };
     Outcome::success(&format!(
         "nothing is worse in {}",
         counted(common.cases, "common case")
@@ -161,11 +166,7 @@ pub fn outcome(before: &Report, now: &Report) -> Outcome {
             counted(now_unjudged, "case")
         ),
     )
-    .and_if(
-        common.attempted == 0,
-        NOT_JUDGED,
-        "nothing was compared: no common case passed or failed",
-    )
+    .and_if(common.attempted == 0, NOT_JUDGED, none_attempted)
 }
 
 /// The changes as text: regressions, new passes, other changes, and totals.

@@ -177,6 +177,31 @@ fn exit_status_is_1_for_an_unexpected_verdict_3_for_a_missing_one_and_else_0() {
 }
 
 #[test]
+fn a_comparison_that_finds_a_change_does_not_say_that_nothing_was_compared() {
+    let all = |verdict| {
+        let mut report = report(&Rules::default());
+        for case in &mut report.cases {
+            (case.verdict, case.reason) = (verdict, None);
+        }
+        report
+    };
+    for (before, now, status, was_compared) in [
+        (Verdict::Pass, Verdict::Unsupported, 1, true),
+        (Verdict::Pass, Verdict::Indeterminate, 3, true),
+        (Verdict::Unsupported, Verdict::Unsupported, 3, false),
+    ] {
+        let outcome = moved::outcome(&all(before), &all(now));
+        let text = &outcome.text;
+        assert_eq!(outcome.status, status, "{text}");
+        assert_eq!(
+            !text.contains("nothing was compared"),
+            was_compared,
+            "{text}"
+        );
+    }
+}
+
+#[test]
 fn a_comparison_does_not_succeed_if_a_pass_has_become_any_other_verdict() {
     let with_verdict = |verdict| {
         let mut report = report(&Rules::default());

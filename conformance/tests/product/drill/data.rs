@@ -376,7 +376,10 @@ async fn a_sharded_drill_says_how_many_items_it_compared() {
         text.contains("passed: shard 7/1000000 of orders holds no key"),
         "{text}"
     );
-    assert!(text.contains("(0 of 10 items compared)"), "{text}");
+    let unwrapped = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = unwrapped(&text);
+    assert!(text.contains("no key of the copy (10 items)"), "{text}");
+    assert!(text.contains("so nothing was compared"), "{text}");
     let mut total = 0;
     for (value, shard) in [(1, "0/2"), (2, "1/2")] {
         // Every item drifts, so a shard has as many differences as items.
@@ -388,6 +391,11 @@ async fn a_sharded_drill_says_how_many_items_it_compared() {
         let report = service.drill(options(shard)).await;
         let data = report.data.as_ref().unwrap();
         assert_eq!(data.items_in_shard, Some(data.drifted));
+        let compared = format!("({} of 10 items compared)", data.drifted);
+        assert_eq!(
+            unwrapped(&report.text()).contains(&compared),
+            data.drifted > 0
+        );
         // The items outside the shard do not count as agreeing.
         assert_eq!(report.verdict() == Status::Unproved, data.drifted > 0);
         total += data.drifted;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use lookback_conformance::verify_export::text::text;
 use lookback_formats::manifest::{FileEntry, Summary};
 use lookback_formats::{Format, Md5, part_etag};
 use proptest::prelude::*;
@@ -248,6 +249,10 @@ fn a_missing_summary_is_reported() {
     assert!(!report.sound);
     let missing = ("layout", "manifest-summary.json".to_owned(), None);
     assert_eq!(finding_locations(&report), [missing]);
+    assert!(text(&report).contains("\nkey         pk\n"));
+    let mut without_key = options(&export);
+    without_key.key = None;
+    assert!(!text(&run_verify(&without_key).unwrap()).contains("\nkey "));
 }
 
 #[test]
