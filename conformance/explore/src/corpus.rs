@@ -95,6 +95,7 @@ pub fn describe_agreements(source: &Source, reports: Vec<Report>) -> Result<Stri
                 .to_owned(),
         ));
     }
+    // `SIDES` is the number of targets that must agree. If fewer are compared, all of them must.
     let agreeing_targets_min = count.min(agreement::SIDES);
     let found = agreement::agreements(reports, &KnownCauses::all(source)?, agreeing_targets_min)
         .map_err(CommandError)?;

@@ -32,11 +32,11 @@ pub struct Settings {
     pub steps: u64,
     /// The share of the programs that this job runs.
     pub shard: Shard,
-    /// How many programs may send requests at once; waiting ones do not count. Forced to 1 if the service has a virtual clock.
+    /// How many programs may send requests at once; waiting ones do not count. Forced to 1 if the service has a movable clock.
     pub jobs: usize,
     /// Whether to continue after a new finding.
     pub keeps_going: bool,
-    /// If the service has no virtual clock: the limit, in seconds, on a program's total waiting time and on each poll.
+    /// If the service has no movable clock: the limit, in seconds, on a program's total waiting time and on each poll.
     pub wait_s_max: u64,
     /// The settings of the program generator.
     pub programs: Programs,
@@ -66,7 +66,7 @@ impl Default for Settings {
 pub struct Explorer {
     target: TargetFactory,
     settings: Settings,
-    /// Whether the target has a virtual clock that a run can advance.
+    /// Whether the target has a movable clock that a run can advance.
     has_movable_clock: bool,
     /// Makes the table names of each batch unique.
     batch_count: AtomicU64,

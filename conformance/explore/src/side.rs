@@ -185,8 +185,8 @@ impl Side {
             {
                 return;
             }
-            let has_virtual_clock = self.target.describe().movable_clock;
-            let pause_ms = if has_virtual_clock {
+            let has_movable_clock = self.target.describe().movable_clock;
+            let pause_ms = if has_movable_clock {
                 5_000
             } else {
                 5 + u64::from(poll) * 10

@@ -1,6 +1,8 @@
 //! Runs the admin operations of a soak test: backups, restores, exports and table deletions, concurrently with the load.
 //!
-//! The items of each backup, restore or export are recorded in the history. Failures are counted in [`Notes`].
+//! An *artefact* is a backup, a restore or an export. The items of each are recorded in the history. Failures are counted in
+//! [`Notes`]. An operation is left out if the target *lacks* a capability that it needs: the user has declared so with `--lacks`,
+//! or the target has answered that it does not implement it. The module `lacks` has the names of the capabilities.
 
 mod admin_client;
 mod deletion;
@@ -53,6 +55,7 @@ pub struct Driver {
     prefix: String,
     /// Set once the export bucket exists.
     bucket_created: OnceCell<()>,
+    /// The intervals in which the backups so far may capture items. Unrelated to the window of point-in-time recovery.
     backup_windows: Arc<Bands>,
     /// Limits the number of concurrent admin operations.
     permits: Arc<Semaphore>,
@@ -218,7 +221,7 @@ impl Driver {
             AdminOperationKind::BackupTwice => back_up(&admin, name, 2).await,
             AdminOperationKind::RecoveryOn => admin.set_recovery(name, true).await,
             AdminOperationKind::RecoveryOff => {
-                let _reset = source.begin_window_reset();
+                let _reset = source.begin_recovery_window_reset();
                 admin.set_recovery(name, false).await
             }
             AdminOperationKind::RestoreToSecond

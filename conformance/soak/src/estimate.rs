@@ -66,7 +66,7 @@ impl Sample {
 /// Computes bounds of the clock offset from recent readings.
 #[derive(Clone, Debug, Default)]
 pub struct Estimator {
-    /// The margin added to every bound. It covers the lag of a virtual target clock that stands still between requests to
+    /// The margin added to every bound. It covers the lag of a movable target clock that stands still between requests to
     /// advance it.
     slack_us: i64,
     samples: VecDeque<Sample>,

@@ -1,4 +1,4 @@
-//! Advances a target's virtual clock, so that minutes pass in seconds.
+//! Advances a target's movable clock, so that minutes pass in seconds.
 //!
 //! During the load, the clock advances in fractions of a second, and the tasks that wake up run between the steps. A step
 //! never passes the wake-up time of a task that must wake at an exact time. After the load, the clock jumps from one
@@ -24,7 +24,7 @@ const YIELD_MS_MAX: u32 = 15;
 /// The pause before retrying a clock that does not respond.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// Advances the target's virtual clock during one run.
+/// Advances the target's movable clock during one run.
 pub struct Pacer<'a> {
     /// Reaches the target directly, without the fault proxy.
     pub caller: &'a Caller,
@@ -39,7 +39,7 @@ pub struct Pacer<'a> {
     pub followed_us: i64,
 }
 
-/// Whether the target's virtual clock is frozen, that is, moves only on request.
+/// Whether the target's movable clock is frozen, that is, moves only on request.
 ///
 /// # Errors
 /// The target's clock cannot be read.
@@ -52,7 +52,7 @@ pub async fn stands_still(caller: &Caller) -> Result<bool, String> {
 }
 
 impl Pacer<'_> {
-    /// Keeps advancing a virtual clock. It never returns: drop the future to stop it.
+    /// Keeps advancing a movable clock. It never returns: drop the future to stop it.
     pub async fn run(mut self) -> Infallible {
         while self.caller.time.is_movable() && !self.caller.time.is_stopped() {
             self.yield_to_tasks().await;

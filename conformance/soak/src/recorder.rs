@@ -138,7 +138,7 @@ impl Recorder {
         }));
     }
 
-    /// Records that the target's virtual clock was advanced, and advances the recorder's clock equally.
+    /// Records that the target's movable clock was advanced, and advances the recorder's clock equally.
     pub fn moved(&self, moved_us: i64) {
         let mut inner = self.lock();
         let at_us = self.time.now_us();

@@ -26,9 +26,9 @@ use super::recorder::Recorder;
 use super::time::Time;
 use lookback_runner::target::Target;
 
-/// How far a virtual target clock that only moves on request may lag behind the recorder's.
+/// How far a movable target clock that only moves on request may lag behind the recorder's.
 const FROZEN_CLOCK_LAG_US_MAX: i64 = 200_000;
-/// How long to wait for unfinished admin operations on a virtual clock. It is longer than any restore is allowed to take.
+/// How long to wait for unfinished admin operations on a movable clock. It is longer than any restore is allowed to take.
 const DRAIN_US: i64 = 4 * HOUR_US;
 
 /// The parameters of a soak.
@@ -42,7 +42,7 @@ pub struct Plan {
     pub clients: u32,
     /// The duration of the load, in seconds of the target's clock.
     pub seconds: f64,
-    /// How long unfinished admin operations may take after the load, in seconds. Ignored on a virtual clock.
+    /// How long unfinished admin operations may take after the load, in seconds. Ignored on a movable clock.
     pub wait_s_max: f64,
     /// The prefix of every table, backup and bucket name.
     pub prefix: String,
@@ -71,7 +71,7 @@ pub struct Progress {
     pub calls: AtomicU64,
     /// Backups, restores and exports read so far.
     pub artefacts: AtomicU64,
-    /// Seconds elapsed since the run began, including advances of a virtual clock.
+    /// Seconds elapsed since the run began, including advances of a movable clock.
     pub passed_s: AtomicU64,
 }
 

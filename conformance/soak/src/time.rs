@@ -1,5 +1,5 @@
 //! The recorder's clock: this machine's monotonic clock plus all *moves*, the jumps by which the run advances the target's
-//! virtual clock.
+//! movable clock.
 //!
 //! Calls hold a shared lock and moves an exclusive one, so the clock never jumps during a call.
 
@@ -35,7 +35,7 @@ struct Sleepers {
 }
 
 /// A guard that keeps a task registered with the clock. While the task is not sleeping, the run briefly delays advancing a
-/// virtual clock.
+/// movable clock.
 #[derive(Debug)]
 pub struct Awake<'a>(&'a Time);
 
@@ -73,18 +73,18 @@ impl Time {
         }
     }
 
-    /// Microseconds since the run began, including advances of the target's virtual clock.
+    /// Microseconds since the run began, including advances of the target's movable clock.
     pub fn now_us(&self) -> i64 {
         self.real_us()
             .saturating_add(self.moved_us.load(Ordering::SeqCst))
     }
 
-    /// Real microseconds since the run began, excluding advances of the target's virtual clock.
+    /// Real microseconds since the run began, excluding advances of the target's movable clock.
     pub fn real_us(&self) -> i64 {
         i64::try_from(self.started.elapsed().as_micros()).unwrap_or(i64::MAX)
     }
 
-    /// Whether the target has a virtual clock that the run advances, so that waiting takes almost no real time.
+    /// Whether the target has a movable clock that the run advances, so that waiting takes almost no real time.
     pub fn is_movable(&self) -> bool {
         self.movable
     }
@@ -95,7 +95,7 @@ impl Time {
         self.changes.send_replace(());
     }
 
-    /// Registers the current task until the guard is dropped, so that it gets time to run before a virtual clock advances.
+    /// Registers the current task until the guard is dropped, so that it gets time to run before a movable clock advances.
     pub fn register_task(&self) -> Awake<'_> {
         self.awake.fetch_add(1, Ordering::Relaxed);
         Awake(self)
@@ -127,12 +127,12 @@ impl Time {
         self.advance_lock.write().await
     }
 
-    /// Sleeps until `at_us` or until the run stops. A virtual clock may jump past that time.
+    /// Sleeps until `at_us` or until the run stops. A movable clock may jump past that time.
     pub async fn sleep_until(&self, at_us: i64) {
         self.wait(at_us, false).await;
     }
 
-    /// Like [`Self::sleep_until`], but a virtual clock never jumps past `at_us`.
+    /// Like [`Self::sleep_until`], but a movable clock never jumps past `at_us`.
     pub async fn sleep_exactly_until(&self, at_us: i64) {
         self.wait(at_us, true).await;
     }

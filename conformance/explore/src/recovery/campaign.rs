@@ -11,7 +11,7 @@ use lookback_traffic::recovery::{Feature, Program};
 use super::execute::{Abort, Execution, model_failure};
 use super::{Explorer, Finding, Summary};
 
-/// The batch size for a service without a virtual clock. Its programs run concurrently, so that their waits overlap.
+/// The batch size for a service without a movable clock. Its programs run concurrently, so that their waits overlap.
 const BATCH_PROGRAMS: usize = 32;
 /// The longest that a feature probe may wait in real time. It is short, because a service reports a missing feature at once.
 const PROBE_WAIT_S_MAX: u64 = 2;

@@ -7,7 +7,8 @@ use lookback_traffic::recovery::Program;
 use super::execute::model_failure;
 use super::{Explorer, Finding};
 
-/// The batch size for a service without a virtual clock. Its candidates run concurrently, so that their waits overlap.
+/// The batch size for a service without a movable clock, where waits take real time. Its candidates run concurrently, so that
+/// their waits overlap.
 const BATCH_CANDIDATES: usize = 6;
 /// No further candidate starts after this time.
 const DURATION_MAX: Duration = Duration::from_secs(45);
@@ -45,6 +46,7 @@ impl Explorer {
             && started.elapsed() < DURATION_MAX
             && !self.is_interrupted()
         {
+            // The last step is the one that failed, so a candidate must end with the same kind of step and expected outcome.
             let untried = candidates
                 .by_ref()
                 .filter(|it| it.ends_like(&program) && !tried.contains(it));
@@ -71,6 +73,7 @@ impl Explorer {
             }
             tokio::task::yield_now().await;
         }
+        // The case cites `finding.clause`: the id of the documented promise that the service broke, if there is one.
         let case_file = program.script().case_file(
             &finding.cause,
             &finding.clause,

@@ -28,7 +28,8 @@ pub fn problems(case: &Case) -> Vec<Problem> {
         problems.push(Problem::new(
             "/clauses",
             "this case cites no clause",
-            "cite at least one id of corpus/clauses",
+            "a clause is a documented promise that the case tests; add the id of one from corpus/clauses to `clauses`, \
+             as in \"clauses\": [\"BACKUP-CREATE-001\"]",
         ));
     }
     if case.steps.is_empty() {
@@ -65,7 +66,7 @@ fn check_table(at: &str, spec: &TableSpec, problems: &mut Vec<Problem>) {
 fn check_steps(at: &str, steps: &[Step], problems: &mut Vec<Problem>) {
     for (index, step) in steps.iter().enumerate() {
         let step_pointer = format!("{at}/{index}");
-        problems.extend(generated::check(&step_pointer, step).err());
+        problems.extend(generated::check_data_use(&step_pointer, step).err());
         match step {
             Step::Call(step) => check_call(&step_pointer, step, problems),
             Step::Wait(step) => {
@@ -119,6 +120,7 @@ fn check_operation(step_pointer: &str, verb: &str, name: &str, problems: &mut Ve
 }
 
 fn check_call(step_pointer: &str, step: &CallStep, problems: &mut Vec<Problem>) {
+    // `$write`, which writes generated test items, is not an operation of DynamoDB.
     if step.call != generated::WRITE {
         check_operation(step_pointer, "call", &step.call, problems);
     }

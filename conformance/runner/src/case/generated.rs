@@ -164,7 +164,7 @@ impl Case {
 }
 
 /// Checks the use of generated data in one step.
-pub(super) fn check(step_pointer: &str, step: &Step) -> Result<(), Problem> {
+pub(super) fn check_data_use(step_pointer: &str, step: &Step) -> Result<(), Problem> {
     match step {
         Step::Call(step) if step.call == WRITE => check_write(step_pointer, step),
         Step::Items(step) => {

@@ -1,4 +1,6 @@
 //! Deletes and re-creates a table, and restores the SYSTEM backup that DynamoDB takes automatically on deletion.
+//!
+//! The restored items are recorded in the history as an *artefact*: the contents of a backup, a restore or an export.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -31,7 +33,8 @@ impl AdminClient<'_> {
             Err(AdminError::Unsupported(_)) => false,
             result => result?,
         };
-        let reset_guard = source.begin_window_reset();
+        // Deleting the table discards its point-in-time recovery window, which a concurrent restore or export may need.
+        let reset_guard = source.begin_recovery_window_reset();
         let table_name = table.to_owned();
         let delete_result = self
             .with_retries(&DeleteTableInput { table_name }.into())
@@ -57,6 +60,7 @@ impl AdminClient<'_> {
         if !expects_system_backup {
             return Ok(());
         }
+        // The rest is left out if the target does not offer these capabilities (see `--lacks`).
         self.require(BACKUPS)?;
         self.require(SYSTEM_BACKUPS)?;
         let answer = delete_result.as_ref().ok().map(|(_, answer)| answer);

@@ -1,4 +1,6 @@
 //! Requests exports in DynamoDB JSON and Ion, and reads their files from the target's S3.
+//!
+//! Exports, or those in Ion, are left out if the target does not offer them (see `--lacks`).
 
 use lookback_formats::manifest::{FileEntry, Summary};
 use lookback_formats::{Format, Md5, RecordReader};
@@ -55,7 +57,7 @@ impl AdminClient<'_> {
         if !operation.draw.is_multiple_of(3) {
             let begin_us = self.time_to_restore(operation, table).await?;
             from_us = Some(begin_us);
-            // An incremental export covers at least 15 minutes, so it is only taken on a virtual clock, where waiting is
+            // An incremental export covers at least 15 minutes, so it is only taken on a movable clock, where waiting is
             // free.
             let length_us = PERIOD_US_MIN + micros((operation.draw % 600) as f64);
             let is_incremental = self.caller.time.is_movable() && operation.draw % 3 == 2;

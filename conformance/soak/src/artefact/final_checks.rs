@@ -1,4 +1,6 @@
 //! After the load: a final scan of each table, and the exports and SYSTEM backup that a short random run might miss.
+//!
+//! What needs a capability that the target does not offer is left out (see `--lacks`).
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -43,7 +45,7 @@ impl Driver {
         lost_tables
     }
 
-    /// Checks full and incremental exports of the first table if the target has S3 and a virtual clock, then the table's
+    /// Checks full and incremental exports of the first table if the target has S3 and a movable clock, then the table's
     /// SYSTEM backup. If point-in-time recovery cannot be enabled, checks an on-demand backup instead.
     pub(crate) async fn run_final_operations(&self) {
         let _task = self.caller.time.register_task();

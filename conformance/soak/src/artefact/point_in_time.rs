@@ -1,4 +1,6 @@
 //! Enables and disables point-in-time recovery, and restores to random times.
+//!
+//! The *recovery window* is the interval of times to which a table can be restored.
 
 use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
 use lookback_protocol::wire::continuous_backups::{
@@ -67,7 +69,7 @@ impl AdminClient<'_> {
         // A re-created table starts with recovery disabled.
         self.set_recovery(table, true).await?;
         let restore_time_us = if operation.kind == AdminOperationKind::RestoreToLatest {
-            // Waiting is free on a virtual clock, so wait until the window is not empty.
+            // Waiting is free on a movable clock, so wait until the window is not empty.
             if self.caller.time.is_movable() {
                 self.poll_window(table, |window| window.latest_us > window.earliest_us)
                     .await?;

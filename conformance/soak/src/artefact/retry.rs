@@ -37,6 +37,7 @@ impl AdminClient<'_> {
         request: &Request,
     ) -> Result<(u64, Answer), AdminError> {
         let operation = request.operation().name();
+        // A request is not sent if it needs a capability that `--lacks` declares missing.
         if let Some(name) = self.options.lacks.needed_by(request) {
             return Err(AdminError::Unsupported(name.to_owned()));
         }

@@ -1,4 +1,6 @@
 //! Tracks when the run deletes a table or disables its recovery, so that the service is not blamed for the consequences.
+//!
+//! Both discard the *recovery window*: the interval of times that point-in-time recovery can restore or export.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -33,9 +35,9 @@ pub(super) struct SourceTable {
 }
 
 /// Held while the table is being deleted or its recovery is being disabled.
-pub(super) struct WindowResetGuard<'a>(&'a SourceTable);
+pub(super) struct RecoveryWindowResetGuard<'a>(&'a SourceTable);
 
-impl Drop for WindowResetGuard<'_> {
+impl Drop for RecoveryWindowResetGuard<'_> {
     fn drop(&mut self) {
         self.0.resets_ended.fetch_add(1, Ordering::SeqCst);
     }
@@ -43,9 +45,9 @@ impl Drop for WindowResetGuard<'_> {
 
 impl SourceTable {
     /// Marks the table's recovery window as being discarded until the guard is dropped.
-    pub fn begin_window_reset(&self) -> WindowResetGuard<'_> {
+    pub fn begin_recovery_window_reset(&self) -> RecoveryWindowResetGuard<'_> {
         self.resets_begun.fetch_add(1, Ordering::SeqCst);
-        WindowResetGuard(self)
+        RecoveryWindowResetGuard(self)
     }
 
     /// Runs `work`, which needs the recovery window. If the run discarded the window meanwhile, by deleting the table or

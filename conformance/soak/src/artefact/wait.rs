@@ -1,4 +1,4 @@
-//! Polls the target until a table or backup reaches a state. A virtual clock allows longer waits than a real one.
+//! Polls the target until a table or backup reaches a state. A movable clock allows longer waits than a real one.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -11,13 +11,13 @@ use lookback_runner::run::Answer;
 
 /// The first and the longest polling interval on a real clock, in seconds.
 const POLL_INTERVALS_REAL_S: (f64, f64) = (0.25, 5.0);
-/// The first and the longest polling interval on a virtual clock, in seconds.
-const POLL_INTERVALS_VIRTUAL_S: (f64, f64) = (0.25, 20.0);
+/// The first and the longest polling interval on a movable clock, in seconds.
+const POLL_INTERVALS_MOVABLE_S: (f64, f64) = (0.25, 20.0);
 /// How long a new backup may be missing from responses on a real clock, in seconds. DynamoDB takes up to 10 s
 /// (SYSTEM-BACKUP-001).
 const VISIBILITY_TIMEOUT_REAL_S: i64 = 60;
-/// Like [`VISIBILITY_TIMEOUT_REAL_S`], on a virtual clock.
-const VISIBILITY_TIMEOUT_VIRTUAL_S: i64 = 600;
+/// Like [`VISIBILITY_TIMEOUT_REAL_S`], on a movable clock.
+const VISIBILITY_TIMEOUT_MOVABLE_S: i64 = 600;
 
 impl Driver {
     /// Fails once the deadline has passed or the run is over.
@@ -35,7 +35,7 @@ impl Driver {
     pub(super) fn visibility_deadline_us(&self) -> i64 {
         let time = &self.caller.time;
         let timeout_s = if time.is_movable() {
-            VISIBILITY_TIMEOUT_VIRTUAL_S
+            VISIBILITY_TIMEOUT_MOVABLE_S
         } else {
             VISIBILITY_TIMEOUT_REAL_S
         };
@@ -51,7 +51,7 @@ impl Driver {
     ) -> Result<T, AdminError> {
         let time = &self.caller.time;
         let (mut pause_s, pause_s_max) = if time.is_movable() {
-            POLL_INTERVALS_VIRTUAL_S
+            POLL_INTERVALS_MOVABLE_S
         } else {
             POLL_INTERVALS_REAL_S
         };

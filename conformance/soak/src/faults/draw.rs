@@ -7,6 +7,7 @@ use std::time::Duration;
 use lookback_faults::Fault;
 use oorandom::Rand64;
 
+// Deprecated names of earlier releases, kept at their old path. `Delivery` and `choose_delivery` replace them.
 #[allow(deprecated)]
 pub use crate::compat::{Fate, fate};
 

@@ -47,6 +47,19 @@ something could not be judged.
 
 The verdict covers what the history records, not whether its run completed every check.";
 
+// clap indents an option's help by 10 columns, which leaves 70 for each line of the list.
+const CONTRACTS: &str = "\
+What the service promises of each backup, restore and export: a file (docs/histories.md), or one of:
+  dynamodb           as DynamoDB's documentation says
+  dynamodb-observed  as DynamoDB was seen to behave
+  snapshot           a consistent snapshot at its nominal time
+  log-prefix         all writes up to one position of the log
+  statement          a snapshot at some instant of its call
+  postgresql         a dump is a snapshot, a recovery a log prefix
+  yugabytedb         a snapshot, possibly from just after its call
+
+[default: the one named in the history, else dynamodb]";
+
 /// The options of `lookback history check`.
 #[derive(Clone, Debug, Args)]
 pub struct CheckHistoryArgs {
@@ -56,7 +69,7 @@ pub struct CheckHistoryArgs {
     /// What the service promises: dynamodb, dynamodb-observed, snapshot, log-prefix, statement, postgresql,
     /// yugabytedb, or a file
     /// [default: the one named in the history, else dynamodb]
-    #[arg(long, value_name = "NAME|FILE")]
+    #[arg(long, value_name = "NAME|FILE", long_help = CONTRACTS)]
     pub contract: Option<String>,
     /// Print the verdict as JSON
     #[arg(long)]
