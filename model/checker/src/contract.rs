@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Around;
 

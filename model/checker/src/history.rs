@@ -31,6 +31,7 @@ pub use parse::{HistoryError, Location, Problem, Reader, Truncation, read};
 pub use stats::{Latency, OperationStats, Stats, Tally};
 pub use write::{append_line, to_lines};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Place;
 

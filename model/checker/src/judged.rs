@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Contract, History, Options, Outcome, judge};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Expected, Judged, Promise};
 

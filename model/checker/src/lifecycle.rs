@@ -191,6 +191,8 @@ impl ControlCall {
 
     /// Describes this call and its outcome as an event of a counterexample.
     fn fact(&self, outcome: &str) -> Fact {
+        // In a report, `words` is the event's sentence, `lane` its row of the timeline and `what` its label. `shown_us` is
+        // the interval of the call, and `allowed_us` says when it may have taken effect.
         let client_name = format!("client {}", self.client);
         let label = format!("{} {outcome}", self.operation);
         let interval_us = (self.sent_us, self.returned_us);
@@ -215,6 +217,7 @@ fn violation(clause: &str, grade: Grade, summary: String, facts: Vec<Fact>) -> V
         rule: Rule::ItemOrder,
         grade,
         clauses: vec![clause.to_owned()],
+        // The number of further items with the same violation.
         also: 0,
         witness: Witness {
             summary,

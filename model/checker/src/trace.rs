@@ -59,6 +59,7 @@ use crate::history::{Fault, Header, History};
 use crate::register::{Op, ValueId};
 use crate::verdict::Rule;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{CallOf, IndexTaken, ItemOf, Placed, SourceOf, Taken};
 

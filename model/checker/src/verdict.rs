@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use crate::contract::Grade;
 use crate::differences::Differences;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Applied;
 

@@ -8,7 +8,9 @@ mod encoding;
 mod hidden;
 mod version;
 
+// Former names, kept for compatibility.
 pub use compat::NotText;
+
 pub use encoding::{EncodingError, text, text_begin};
 pub use hidden::is_hidden;
 pub use version::{describe, read};

@@ -55,6 +55,7 @@ impl Contract {
         let at_requested_time = Promise {
             echo_us_max: requested_time_tolerance_us,
             band_us: one_minute_each_side,
+            // The narrower interval that the documentation states; a read outside it is only noted.
             sure_us: Some(TimeMargins::both(SECOND_US)),
             resolution_us: 1_000,
             clauses: clauses(&["CONSISTENCY-005"]),
@@ -65,6 +66,7 @@ impl Contract {
             band_us: TimeMargins::both(SECOND_US),
             sure_us: Some(TimeMargins::default()),
             resolution_us: 1_000,
+            // The evidence for `tied`: the documentation does not promise one instant for the whole table.
             untied_is: Grade::Unspecified,
             tied: Scope::Table,
             clauses: clauses(&["PITR-RESTORE-011", "CONSISTENCY-006"]),

@@ -1,10 +1,11 @@
 //! An atomic read or a snapshot must show all of a transaction or none of it.
 //!
-//! A *group* is a set of operations that must take effect at one instant: the writes of a transaction, or the reads of
-//! an atomic read or snapshot. [`super::shared_instants`] checks each group alone, so it misses a read during a
-//! transaction that shows one item changed and another unchanged. This rule compares the two groups. A read is *after*
-//! a write if only that write can have produced the value. It is *before* the write if everything that can have
-//! produced the value ended before the write began.
+//! A *group* is a set of operations that must take effect at one instant: the writes of a transaction, or the reads of an
+//! atomic read or snapshot. [`super::shared_instants`] checks each group alone, so it misses a read during a transaction
+//! that shows one item changed and another unchanged. This rule compares the two groups. A read is *after* a write if
+//! only that write can have produced the value. It is *before* the write if everything that can have produced the value
+//! ended before the write began. `ItemChanges` evaluates the operations that depend on the item's value, such as updates
+//! and conditions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -154,7 +155,8 @@ fn read_precedes_write(context: &CheckContext<'_>, read: OpRef, write: OpRef) ->
     !may_have_expired
         && fixed_written_value(context, write) != Some(value)
         && context.trace.ops_of(item).iter().all(|candidate| {
-            let ended_before_write = candidate.op.must && candidate.op.hi_us < write.op.lo_us;
+            let took_effect = candidate.op.must;
+            let ended_before_write = took_effect && candidate.op.hi_us < write.op.lo_us;
             ended_before_write
                 || match fixed_written_value(context, candidate) {
                     Some(written) => written != value,
@@ -198,11 +200,13 @@ fn report(context: &CheckContext<'_>, group: Group, op_refs: [OpRef; 4], finding
         .iter()
         .map(|(item, traced)| fact(context.trace, context.read_intervals, item, traced))
         .collect();
+    // The events of the counterexample (`witness`), in the order of their calls.
     facts.sort_by_key(|fact| fact.shown_us);
     findings.violations.push(Violation {
         rule,
         grade,
         clauses,
+        // The number of further items with the same violation.
         also: 0,
         witness: Witness {
             summary,

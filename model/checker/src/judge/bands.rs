@@ -92,6 +92,7 @@ fn permitted_read_interval<'a>(
             let anchor_us = artefact
                 .anchor_us
                 .ok_or("the history does not say which point in time it represents")?;
+            // `knows` says whether a time of the service can be converted to the recorder's clock.
             if !trace.clock.knows(anchor_us) {
                 return Err(
                     "its point in time counts from 1970, the times of the calls do not, and there is no estimate of the \
@@ -171,6 +172,7 @@ fn check_time_within_call(
             format_duration(from_us.saturating_sub(answered_us))
         )
     };
+    // The counterexample (`witness`) has one event, which `words` describes in a sentence.
     let mut fact = artefact_fact(artefact, (first_us, last_us), Some(from_us));
     fact.words = format!(
         "{} names a time that is {offset_description} the call that asked for it.",
@@ -180,6 +182,7 @@ fn check_time_within_call(
         rule: Rule::AnchorInCall,
         grade: crate::contract::Grade::Documented,
         clauses: guarantee.clauses.clone(),
+        // The number of further items with the same violation.
         also: 0,
         witness: Witness {
             summary: fact.words.clone(),

@@ -20,6 +20,7 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
                 "An index of {name} does not match its items. {name}: its index {} {difference}.",
                 index.name
             );
+            // `settled`: the index had time to catch up with its table.
             if index.global && !index.settled {
                 findings.remarks.push(Remark {
                     rule: Rule::IndexEntries,
@@ -29,12 +30,14 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
                 continue;
             }
             let call_interval_us = artefact.call_us.unwrap_or_default();
+            // The only event of the counterexample; `words` is its description.
             let mut fact = artefact_fact(artefact, call_interval_us, None);
             fact.words.clone_from(&summary);
             findings.violations.push(Violation {
                 rule: Rule::IndexEntries,
                 grade: Grade::Documented,
                 clauses: vec!["CONSISTENCY-008".to_owned()],
+                // The number of further items with the same violation.
                 also: 0,
                 witness: Witness {
                     summary,

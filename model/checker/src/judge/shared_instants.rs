@@ -65,6 +65,7 @@ pub(super) fn judge(
             });
             continue;
         }
+        // The events of the counterexample, each with the instants at which it may have taken effect.
         let mut facts: Vec<_> = disjoint_members
             .iter()
             .filter_map(|member| {
@@ -80,6 +81,7 @@ pub(super) fn judge(
             rule,
             grade,
             clauses,
+            // The number of further items with the same violation.
             also: 0,
             witness: Witness {
                 summary,
@@ -147,6 +149,7 @@ pub(super) fn evidence_grade_and_clauses(
     };
     match artefact.and_then(|artefact| read_interval_of(context, artefact)) {
         Some(read_interval) => (
+            // The evidence for the requirement that the items are read at one instant.
             read_interval.guarantee.untied_is,
             read_interval.guarantee.clauses.clone(),
         ),

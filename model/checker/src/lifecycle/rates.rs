@@ -144,6 +144,7 @@ pub(super) fn throttled_call_took_effect(
         "A throttled {} took effect. {} {effect}, which no other call explains.",
         throttled.operation, observer.operation
     );
+    // The events of the counterexample.
     let facts = vec![throttled.fact("was throttled"), observer.fact(effect)];
     violation("ERRORS-015", Grade::Inference, summary, facts)
 }

@@ -38,6 +38,7 @@ pub(super) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
         let created_us = backup.time_us("BackupCreationDateTime");
         match (string_member(backup.details, "BackupType"), created_us) {
             (Some("USER"), _) if all_clients_recorded => violations.extend(backup.check_not_lost()),
+            // `knows` says whether a time of the service can be converted to the recorder's clock.
             (Some("SYSTEM"), Some(created_us))
                 if all_clients_recorded && trace.clock.knows(created_us) =>
             {
@@ -160,6 +161,7 @@ impl Backup<'_> {
         call: &ControlCall,
     ) -> Violation {
         let summary = format!("{headline}. {} does not find {}.", call.operation, self.arn);
+        // The events of the counterexample.
         let facts = vec![
             self.first_description.fact("showed the backup"),
             call.fact("did not find it"),

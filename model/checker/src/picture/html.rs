@@ -77,5 +77,6 @@ pub(super) fn page(violation: &Violation, meta: &Meta) -> Markup {
 }
 
 fn describe_fact(fact: &Fact) -> Markup {
+    // `words` describes the event in a sentence.
     html! { li { (escape_hidden(&fact.words)) } }
 }

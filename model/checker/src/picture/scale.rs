@@ -4,6 +4,7 @@
 //! [`ScaleExtent::gap_min`]. Beyond a fraction of the total width it grows only logarithmically, and is marked with an axis
 //! [`Break`]. A longer gap is never narrower than a shorter one.
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Room;
 

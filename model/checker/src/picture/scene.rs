@@ -300,6 +300,7 @@ impl<'a> Lane<'a> {
         let has_no_call = call_span
             .zip(allowed)
             .is_none_or(|(call_span, allowed)| call_span.contains(allowed));
+        // `AnchorInCall` compares the reported time with the call, so its picture has no read interval.
         if rule != Rule::AnchorInCall && has_no_call {
             self.permitted_interval = call_span;
             return;

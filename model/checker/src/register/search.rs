@@ -15,6 +15,8 @@
 //!
 //! `search_with_strategy` also uses `lookahead`, which prunes a state as soon as a later operation can no longer be
 //! satisfied.
+//!
+//! `Changes` evaluates the operations that depend on the item's value, such as updates and conditions.
 
 mod layout;
 mod lookahead;
@@ -29,6 +31,7 @@ use self::walk::BestFirstSearch;
 pub(crate) use self::walk::SearchStrategy;
 use super::{Changes, Op, Order, ValueId};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Searched;
 

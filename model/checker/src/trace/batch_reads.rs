@@ -67,6 +67,7 @@ impl Builder {
                 };
                 for value in values {
                     let is_eventual = request.is_eventually_consistent;
+                    // The 0 says that the read is not part of a transaction.
                     self.record_read(
                         completed,
                         *key,

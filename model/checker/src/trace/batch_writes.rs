@@ -49,7 +49,7 @@ impl Builder {
                         UNBOUNDED_US
                     },
                     effect,
-                    must: is_acknowledged,
+                    is_required: is_acknowledged,
                     is_eventually_consistent: false,
                     // Not part of a transaction.
                     atomic_group: 0,

@@ -111,7 +111,7 @@ pub(super) struct UnresolvedOp {
     pub hi_us: i64,
     pub effect: Effect,
     /// Whether it certainly took effect.
-    pub must: bool,
+    pub is_required: bool,
     /// Whether it is eventually consistent, and so may return any state since the table's creation.
     pub is_eventually_consistent: bool,
     /// Its atomic group, such as a transaction; 0 for none.

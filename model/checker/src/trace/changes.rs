@@ -357,6 +357,7 @@ impl Changes for ItemChanges<'_> {
         let expires_us =
             (earliest_seconds.is_finite() && earliest_seconds.abs() < 9e12).then(|| {
                 let expires_us = (earliest_seconds * 1e6) as i64;
+                // If the time cannot be converted to the clock of the history, the item may expire at any time.
                 match clock.knows(expires_us) {
                     true => clock.on_recorder_us(expires_us).0,
                     false => i64::MIN,

@@ -1,6 +1,7 @@
 //! Resolves table names and groups the operations by item, once all tables are known.
 //!
-//! An *artefact* is the recorded content of a backup, restore or export.
+//! An *artefact* is the recorded content of a backup, restore or export. A `Change` is an operation that depends on the
+//! item's value, such as an update or a condition.
 
 mod duplicates;
 mod implied_reads;
@@ -150,7 +151,7 @@ fn add_duplicated_requests(builder: &mut Builder) {
         copies.push(UnresolvedOp {
             effect,
             hi_us: UNBOUNDED_US,
-            must: false,
+            is_required: false,
             atomic_group: 0,
             ..*unresolved
         });
@@ -296,6 +297,7 @@ impl Resolver {
             let Some(lifetime) = self.tables.get(table as usize) else {
                 continue;
             };
+            // A table has no `rules` (key schema) if its content is unknown.
             if lifetime.rules.is_none() {
                 self.skip_unchecked("a call on a table that was restored or imported");
                 continue;
@@ -305,7 +307,7 @@ impl Resolver {
             } else {
                 unresolved.lo_us
             };
-            let is_required = unresolved.must && !ambiguous;
+            let is_required = unresolved.is_required && !ambiguous;
             let item = self.intern_item(table, unresolved.key);
             self.ops.push(ItemOp {
                 item,

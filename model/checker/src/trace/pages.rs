@@ -178,6 +178,7 @@ impl Builder {
             };
             // Index reads are treated as eventually consistent.
             let is_eventually_consistent = page.is_index_read || !page.consistent;
+            // The 0 says that the read is not part of a transaction.
             self.record_read(completed, key, effect, is_eventually_consistent, 0, source);
         }
         returned_items.sort_unstable();

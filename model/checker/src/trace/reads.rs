@@ -85,7 +85,7 @@ impl Builder {
             lo_us: completed.call.at_us,
             hi_us: completed.at_us,
             effect,
-            must: true,
+            is_required: true,
             is_eventually_consistent,
             atomic_group,
             source,

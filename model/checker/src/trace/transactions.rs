@@ -141,7 +141,7 @@ impl Builder {
                     UNBOUNDED_US
                 },
                 effect,
-                must: took_effect,
+                is_required: took_effect,
                 is_eventually_consistent: false,
                 atomic_group,
                 source,
@@ -199,7 +199,7 @@ impl Builder {
             unresolved.lo_us = unresolved.lo_us.min(completed.call.at_us);
             if is_acknowledged {
                 unresolved.hi_us = unresolved.hi_us.min(completed.at_us);
-                unresolved.must = true;
+                unresolved.is_required = true;
             }
         }
     }

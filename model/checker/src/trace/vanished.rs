@@ -81,7 +81,7 @@ impl Builder {
     /// The end of the first operation that certainly took effect, by table name id.
     fn first_use_us(&self) -> BTreeMap<u32, i64> {
         let mut first_use_us: BTreeMap<u32, i64> = BTreeMap::new();
-        for op in self.unresolved_ops.iter().filter(|op| op.must) {
+        for op in self.unresolved_ops.iter().filter(|op| op.is_required) {
             if let Some((name_id, _)) = self.keys.get_index(op.key as usize) {
                 let first_us = first_use_us.entry(*name_id).or_insert(op.hi_us);
                 *first_us = op.hi_us.min(*first_us);

@@ -163,7 +163,7 @@ impl Builder {
                 UNBOUNDED_US
             },
             effect,
-            must: is_outcome_known,
+            is_required: is_outcome_known,
             is_eventually_consistent: false,
             // Not part of a transaction.
             atomic_group: 0,

@@ -1,7 +1,8 @@
 //! Describes a contradiction about one item.
 //!
 //! In names and messages, an *artefact* is a backup, restore or export, its *anchor* is the point in time that it
-//! represents, and its [`ReadInterval`] is the interval in which it may read its items.
+//! represents, and its [`ReadInterval`] is the interval in which it may read its items. `ItemChanges` evaluates the
+//! operations that depend on the item's value, such as updates and conditions.
 
 use super::{
     Candidate, Core, fact, format_duration, format_time, is_read, item_name, surrounding_faults,
@@ -29,6 +30,7 @@ pub(crate) fn build_witness(
             Some(fact)
         })
         .collect();
+    // A fact is one event of the counterexample; `shown_us` is the interval of its call.
     facts.sort_by_key(|fact| fact.shown_us);
     let mut summary = summary(trace, read_intervals, item, core);
     let main_read = main_read(trace, read_intervals, item, &core.candidates);

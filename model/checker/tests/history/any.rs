@@ -163,6 +163,7 @@ impl HistoryBuilder {
                 let index = IndexContents {
                     name: step.text.clone(),
                     global: step.flag,
+                    // Whether the index had caught up with its table.
                     settled: !step.flag,
                     key_schema: step.body.clone(),
                     attribute_definitions: step.body.clone(),
@@ -175,6 +176,7 @@ impl HistoryBuilder {
                     name: step.flag.then(|| step.text.clone()),
                     table: step.text,
                     call: referenced_call,
+                    // The time or log position that it represents, and the id of the artefacts that were taken with it.
                     anchor_us: step.flag.then_some(-step.logging_delay_us),
                     position: step.flag.then_some(step.number),
                     group: (!step.flag).then_some(step.number),

@@ -1,4 +1,6 @@
 //! Reads and writes, without backups.
+//!
+//! A `Script` builds a history from calls, each with its start and end in milliseconds.
 
 use serde_json::json;
 

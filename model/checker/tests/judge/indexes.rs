@@ -1,4 +1,6 @@
 //! Indexes that project only some attributes of the items of a restored table.
+//!
+//! A `Script` builds a history from calls, each with its start and end in milliseconds.
 
 use serde_json::{Value, json};
 
@@ -21,11 +23,13 @@ fn passes(projection: &Value, entries: [Value; 2]) -> bool {
         let input = json!({"TableName": "t", "Item": item});
         script.call(0, 5, "PutItem", input, json!({}));
     }
+    // `settled`: the index had time to catch up with its table.
     let index = json!({
         "name": "by-v", "global": false, "settled": true, "items": entries, "projection": projection,
         "key_schema": [{"AttributeName": "v", "KeyType": "HASH"}],
         "attribute_definitions": [{"AttributeName": "v", "AttributeType": "N"}],
     });
+    // The artefact is the recorded content of a snapshot, and `anchor_us` the time that it represents.
     let members = json!({"indexes": [index], "anchor_us": us(2_000)});
     script.artefact(3_000, "snapshot", &items, members);
     script.judge("snapshot").is_pass()

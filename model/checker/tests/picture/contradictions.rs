@@ -28,6 +28,7 @@ fn lost_write_subset(rule: Rule, indices: &[usize], change: impl Fn(&mut Fact)) 
 #[test]
 fn a_reported_time_outside_its_call_gets_an_arrow_and_no_read_instants() {
     let violation = lost_write_subset(Rule::AnchorInCall, &[3], |fact| {
+        // `shown_us` is the interval of the call; `allowed_us` says when the event may have taken effect.
         fact.anchor_us = Some(fact.shown_us.1 + 2_400_000);
         fact.allowed_us = vec![fact.shown_us];
     });

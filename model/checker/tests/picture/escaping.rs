@@ -17,6 +17,7 @@ fn markup_in_names_is_escaped() {
     violation.witness.summary = HOSTILE_TEXT.into();
     violation.clauses = vec![HOSTILE_TEXT.into()];
     for fact in &mut violation.witness.facts {
+        // The row name, the label and the description of each event.
         (fact.lane, fact.what, fact.words) = (
             HOSTILE_TEXT.into(),
             HOSTILE_TEXT.into(),

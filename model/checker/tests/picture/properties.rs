@@ -50,6 +50,8 @@ prop_compose! {
         lane in name(),
         item in proptest::option::of(prop_oneof![Just("a".to_owned()), name()]),
         what in name(),
+        // The interval of the call, the intervals in which the event may take effect, and the time that a backup
+        // represents.
         shown_us in span(),
         allowed_us in vec(span(), 0..4),
         anchor_us in proptest::option::of(time()),
@@ -65,6 +67,7 @@ prop_compose! {
             Rule::ItemOrder, Rule::AnchorInCall, Rule::CommonCut, Rule::ReadInstant, Rule::LogPosition,
         ]),
         clauses in vec(name(), 0..3),
+        // The number of further items with the same violation.
         also in 0..3_u64,
         summary in name(),
         facts in vec(fact(), 0..12),

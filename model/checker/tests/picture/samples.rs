@@ -64,6 +64,7 @@ pub fn lost_write() -> Violation {
         rule: Rule::ItemOrder,
         grade: Grade::Documented,
         clauses: vec!["CONSISTENCY-001".into(), "CONSISTENCY-002".into()],
+        // The number of further items with the same violation.
         also: 0,
         witness: Witness {
             summary: "A@12:00:03.120 is present, B@12:00:01.900 was acknowledged 61.2 s before the backup's creation \

@@ -71,6 +71,7 @@ fn title_and_description_contain_the_counterexample() {
         Some("lookback-title lookback-desc")
     );
     assert_eq!(text_of(by_id("lookback-title")), sample.witness.summary);
+    // It has the sentence (`words`) of each event (`fact`).
     let description = text_of(by_id("lookback-desc"));
     assert!(
         sample

@@ -76,6 +76,7 @@ impl Contract {
         let at_target_time = Promise {
             // The documentation does not say whether a commit at exactly that time is included; clock skew covers both.
             tied: Scope::Database,
+            // The evidence for `tied`.
             untied_is: Grade::Documented,
             joint: Joint::Documented,
             ..Promise::default()

@@ -1,7 +1,7 @@
 //! Chooses which events of a counterexample (its *facts*) to highlight, and which arrows to draw.
 //!
 //! An *artefact* is a backup, restore or export. Arrow labels call its nominal time the "anchor", and its permitted read
-//! interval the "band".
+//! interval the "band". A *lane* is the horizontal strip of one client or artefact, with one row per event.
 
 use super::{Lane, ReadInstantsStyle, Row, Span};
 use crate::picture::wording::duration;
@@ -28,10 +28,13 @@ pub(in crate::picture) struct Arrow {
 /// This only presents the counterexample. An arrow is drawn only where its meaning is unambiguous.
 pub(super) fn highlight(rule: Rule, lanes: &mut [Lane<'_>]) -> (Vec<Arrow>, Option<Vec<Span>>) {
     match rule {
+        // The reported time lies outside its call.
         Rule::AnchorInCall => (arrows_to_call(lanes), None),
+        // The items of a snapshot, a transaction or an atomic read share no instant.
         Rule::CommonCut | Rule::TransactionInstant | Rule::ReadInstant => {
             (Vec::new(), highlight_reads(lanes))
         }
+        // The reported time is not the requested one.
         Rule::AnchorAsAsked => (Vec::new(), None),
         Rule::ItemOrder | Rule::LogPosition | Rule::IndexEntries => {
             for row in reads(lanes).filter(|row| row.fact.role == Role::ArtefactRead) {

@@ -1,6 +1,7 @@
 //! Draws the instants at which each read of a counterexample can have seen its value, and the instants common to all reads.
 //!
-//! Labels and CSS classes call such an instant a "cut".
+//! Labels and CSS classes call such an instant a "cut". A *lane* is the horizontal strip of one client, backup, restore
+//! or export.
 
 use maud::{Markup, html};
 

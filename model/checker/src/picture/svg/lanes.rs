@@ -2,7 +2,7 @@
 //! They show the calls, the intervals in which a backup may read, and the contradiction.
 //!
 //! An *artefact* is a backup, restore or export. Labels and CSS classes call its nominal time the "anchor", and its
-//! permitted read interval the "band".
+//! permitted read interval the "band". A row's `fact` is its event, with a short label (`what`) and a sentence (`words`).
 
 use maud::{Markup, html};
 

@@ -1,7 +1,8 @@
 //! Draws the time axis and the legend below a terminal timeline.
 //!
-//! An *artefact* is a backup, restore or export. The legend calls its nominal time the "anchor", its permitted read interval
-//! the "band", and an instant at which it may have read an item a "cut".
+//! An *artefact* is a backup, restore or export. The legend calls its nominal time the "anchor", its permitted read
+//! interval the "band", and an instant at which it may have read an item a "cut". A *lane* is the horizontal strip of one
+//! client or artefact.
 
 use super::line::Line;
 use super::{Drawing, paragraph};

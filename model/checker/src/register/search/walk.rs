@@ -235,6 +235,7 @@ impl<'a> BestFirstSearch<'a> {
         let after = match effect {
             Effect::Sees(read_value) => return (read_value == value).then_some(value),
             Effect::Writes(written) => return Some(written),
+            // An operation that depends on the value, such as an update or a condition.
             Effect::Changes(change) => self.features.changes().apply(change, value)?,
         };
         let alias = self.problem.aliases.get(&after);

@@ -20,6 +20,7 @@ impl Resolver {
                 .or_else(|| Some(builder.clock.on_recorder_us(metadata.anchor_us?)))
                 .unwrap_or((i64::MIN, UNBOUNDED_US));
             let mut overlapping = self.overlapping_tables(artefact.name_id, from_us, to_us);
+            // A table has no `rules` (key schema) if its content is unknown.
             overlapping.retain(|table| {
                 let lifetime = self.tables.get(*table as usize);
                 lifetime.is_some_and(|lifetime| lifetime.rules.is_some())
@@ -54,9 +55,11 @@ impl Resolver {
                             lo_us: i64::MIN,
                             hi_us: UNBOUNDED_US,
                             effect: Effect::Sees(value),
+                            // Every linearization must include the read.
                             must: true,
                         },
                         source: OpSource::Artefact(artefact),
+                        // Not part of a transaction.
                         tie: 0,
                     },
                 });

@@ -74,6 +74,7 @@ impl Resolver {
                 ));
                 continue;
             }
+            // A table without `rules` (its key schema) counts as one whose content is unknown.
             if let Some(lifetime) = self.tables.get_mut(table as usize) {
                 lifetime.rules = None;
             }
@@ -277,6 +278,7 @@ impl Resolver {
                 .artefact_requests
                 .get(&origin.call.id)
                 .and_then(|request| request.time_us),
+            // The point in time and the position in the service's log of writes that the content represents.
             anchor_us: recorded_content.map_or(origin.point_in_time_us, |recorded_content| {
                 recorded_content.metadata.anchor_us
             }),

@@ -19,11 +19,14 @@ pub(super) fn confirm_transactions(
             let Effect::Writes(value) = traced.op.effect else {
                 continue;
             };
+            // `must` says that the write certainly took effect. `tie` is the index of its atomic group (its transaction);
+            // 0 means none.
             if traced.op.must || traced.tie == 0 || value == item.initial || value == ABSENT {
                 continue;
             }
             let writes = ops.iter().filter(|other| match other.op.effect {
                 Effect::Writes(written) => written == value,
+                // An update or a conditional write.
                 Effect::Changes(change) => changes
                     .get(change as usize)
                     .is_some_and(|change| change.may_write(value)),

@@ -33,6 +33,7 @@ fn contract() -> Contract {
     contract.name = "tiny".to_owned();
     contract.artefacts.clear();
     for mode in ArtefactMode::ALL {
+        // When the items may be read, which of them at one instant, and whether they must agree with ordinary reads.
         let guarantees = Promise {
             band_us: TimeMargins::both(tiny::SECOND_US),
             tied: if mode.is_atomic() {

@@ -4,13 +4,13 @@
 
 use std::collections::BTreeSet;
 
-use super::tiny::{EXPIRING, Operation, PutCondition, PutOutcome, State, TinyHistory, TinyOp};
+use super::tiny::{EXPIRING, ItemState, Operation, PutCondition, PutOutcome, TinyHistory, TinyOp};
 
 /// What a step does to one item, or requires of it.
 #[derive(Clone, Copy, Debug)]
 enum ItemEffect {
-    Reads(State),
-    Writes(State),
+    Reads(ItemState),
+    Writes(ItemState),
     /// Adds one, with the result if the response returned it.
     Adds(Option<u8>),
     /// A put whose condition must hold.
@@ -42,7 +42,7 @@ impl Step {
     }
 
     /// The items after the step; `None` if it is impossible in this state.
-    fn apply(&self, items: &[State]) -> Option<Vec<State>> {
+    fn apply(&self, items: &[ItemState]) -> Option<Vec<ItemState>> {
         let mut after = items.to_vec();
         for (item, effect) in &self.effects {
             let state = items[*item];
@@ -190,8 +190,8 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
 }
 
 /// The end of the first ordinary read of a value that only these writes can have produced.
-fn confirmed_by_s(tiny: &TinyHistory, writes: &[(usize, State)]) -> Option<i64> {
-    let has_one_source = |item_index: usize, state: State| {
+fn confirmed_by_s(tiny: &TinyHistory, writes: &[(usize, ItemState)]) -> Option<i64> {
+    let has_one_source = |item_index: usize, state: ItemState| {
         let mut sources = usize::from(tiny.initial[item_index] == state);
         for op in &tiny.ops {
             sources += match &op.operation {
@@ -211,7 +211,7 @@ fn confirmed_by_s(tiny: &TinyHistory, writes: &[(usize, State)]) -> Option<i64> 
         }
         state.is_some() && sources == 1
     };
-    let is_unique = |write: &(usize, State)| has_one_source(write.0, write.1);
+    let is_unique = |write: &(usize, ItemState)| has_one_source(write.0, write.1);
     let unique_writes: Vec<_> = writes
         .iter()
         .filter(|write| is_unique(write))

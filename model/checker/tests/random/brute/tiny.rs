@@ -14,7 +14,7 @@ use crate::rng::Rng;
 pub use lookback_protocol::time::SECOND_US;
 
 /// A value of an item, or its absence.
-pub type State = Option<u8>;
+pub type ItemState = Option<u8>;
 
 /// A value of `EXPIRING + s`, with `s` below 50, denotes an item that expires at second `s`.
 pub const EXPIRING: u8 = 100;
@@ -42,7 +42,7 @@ pub enum PutCondition {
 }
 
 impl PutCondition {
-    pub fn holds(self, state: State) -> bool {
+    pub fn holds(self, state: ItemState) -> bool {
         match self {
             Self::Absent => state.is_none(),
             Self::Has(value) => state == Some(value),
@@ -94,7 +94,7 @@ pub enum Operation {
     /// A put, or a deletion.
     Write {
         item: usize,
-        written: State,
+        written: ItemState,
         unanswered: bool,
     },
     /// Adds one; an absent item counts as zero.
@@ -113,22 +113,22 @@ pub enum Operation {
     },
     /// A transaction.
     TransactWrite {
-        writes: Vec<(usize, State)>,
+        writes: Vec<(usize, ItemState)>,
         unanswered: bool,
     },
     Get {
         item: usize,
-        observed: State,
+        observed: ItemState,
         /// Whether the read is strongly consistent.
         strong: bool,
     },
     TransactGet {
-        observed: Vec<(usize, State)>,
+        observed: Vec<(usize, ItemState)>,
     },
     /// A backup, restore or export of the table as of the operation's start. It holds one state for each item.
     Artefact {
         mode: ArtefactMode,
-        observed: Vec<State>,
+        observed: Vec<ItemState>,
     },
 }
 
@@ -145,7 +145,7 @@ pub struct TinyOp {
 /// A history that is small enough to check by brute force.
 #[derive(Clone, Debug)]
 pub struct TinyHistory {
-    pub initial: Vec<State>,
+    pub initial: Vec<ItemState>,
     pub ops: Vec<TinyOp>,
     /// Whether time to live is enabled.
     pub expires: bool,
@@ -164,7 +164,7 @@ impl TinyHistory {
         };
         generator.expires = !generator.counters && rng.one_in(4);
         let initial = (0..generator.items).map(|item| rng.one_in(4).then_some(201 + item as u8));
-        let initial: Vec<State> = initial.collect();
+        let initial: Vec<ItemState> = initial.collect();
         let count = 2 + rng.below(6);
         let mut ops: Vec<TinyOp> = (0..count)
             .map(|_| {
@@ -235,7 +235,8 @@ impl TinyHistory {
 
     /// Whether no item gets the same state from two of: its initial state, a plain write, a transaction.
     fn values_have_one_source(&self) -> bool {
-        let mut sources: Vec<(usize, State)> = self.initial.iter().copied().enumerate().collect();
+        let mut sources: Vec<(usize, ItemState)> =
+            self.initial.iter().copied().enumerate().collect();
         for op in &self.ops {
             match &op.operation {
                 Operation::Write { item, written, .. } => sources.push((*item, *written)),

@@ -13,15 +13,15 @@ use super::facts::{
 use super::{add_successful_call, pick};
 use crate::rng::Rng;
 use crate::store::{
-    Action, Artefact, Body, ItemWrite, Key, Operation, RecordedCall, Returns, SECOND_US, Scenario,
-    State,
+    Action, Artefact, ItemBody, ItemState, ItemWrite, Key, Operation, RecordedCall, Returns,
+    SECOND_US, Scenario,
 };
 
 /// Replaces one item of a backup, restore or export by an impossible state from `alternatives`.
 fn replace_item(
     scenario: &mut Scenario,
     rng: &mut Rng,
-    alternatives: impl Fn(&Scenario, &Artefact, Key, State) -> Vec<State>,
+    alternatives: impl Fn(&Scenario, &Artefact, Key, ItemState) -> Vec<ItemState>,
 ) -> Option<()> {
     let mut candidates = Vec::new();
     let keys = keys(scenario);
@@ -48,7 +48,7 @@ fn replace_item(
 }
 
 /// Sets or removes an item of a backup, restore or export, and drops the index contents, which would no longer match.
-pub fn set_item(artefact: &mut Artefact, key: Key, state: State) {
+pub fn set_item(artefact: &mut Artefact, key: Key, state: ItemState) {
     artefact.indexes.clear();
     match state {
         Some(body) => artefact.items.insert(key, body),
@@ -57,7 +57,7 @@ pub fn set_item(artefact: &mut Artefact, key: Key, state: State) {
 }
 
 /// Whether some write that can have produced `state` had begun by `at_us`.
-fn write_began_by(scenario: &Scenario, key: Key, state: State, at_us: i64) -> bool {
+fn write_began_by(scenario: &Scenario, key: Key, state: ItemState, at_us: i64) -> bool {
     sources(scenario, key, state)
         .iter()
         .any(|it| it.lo_us <= at_us)
@@ -108,20 +108,20 @@ pub fn resurrected(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 /// An item has a value that no call wrote.
 pub fn never_written(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     replace_item(scenario, rng, |_, _, _, _| {
-        vec![Some(Body::with_value(777_777))]
+        vec![Some(ItemBody::with_value(777_777))]
     })
 }
 
 /// An item combines attributes of two different writes.
 pub fn mixed_versions(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     replace_item(scenario, rng, |scenario, _, key, _| {
-        let versions: Vec<Body> = states(scenario, key).into_iter().flatten().collect();
+        let versions: Vec<ItemBody> = states(scenario, key).into_iter().flatten().collect();
         let pairs = versions
             .iter()
             .flat_map(|a| versions.iter().map(move |b| (a, b)));
         let different_pairs = pairs.filter(|(a, b)| a.v != b.v);
         different_pairs
-            .map(|(a, b)| Some(Body { w: b.w, ..*a }))
+            .map(|(a, b)| Some(ItemBody { w: b.w, ..*a }))
             .collect()
     })
 }
@@ -154,7 +154,7 @@ pub fn swapped_items(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 /// An item with a time to live is missing before it can have expired.
 pub fn expired_too_early(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     replace_item(scenario, rng, |_, _, _, observed| match observed {
-        Some(Body { ttl_s: Some(_), .. }) => vec![None],
+        Some(ItemBody { ttl_s: Some(_), .. }) => vec![None],
         _ => Vec::new(),
     })
 }
@@ -174,9 +174,9 @@ pub fn counter_too_high(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     set_item(
         &mut scenario.artefacts[index],
         key,
-        Some(Body {
+        Some(ItemBody {
             n: Some(10_000),
-            ..Body::default()
+            ..ItemBody::default()
         }),
     );
     Some(())
@@ -216,7 +216,7 @@ fn add_put(
     from_us: i64,
     to_us: i64,
     key: Key,
-    body: Body,
+    body: ItemBody,
 ) -> &mut RecordedCall {
     let item_write = ItemWrite {
         key,
@@ -261,7 +261,7 @@ pub fn contradicting_snapshots(scenario: &mut Scenario, rng: &mut Rng) -> Option
         }
     }
     let (first, second, key, (from_us, to_us)) = pick(rng, &candidates)?;
-    let body = Body::with_value(666_666);
+    let body = ItemBody::with_value(666_666);
     add_put(scenario, from_us, to_us, key, body);
     set_item(&mut scenario.artefacts[first], key, Some(body));
     // Each snapshot must be legal without the other.
@@ -317,19 +317,19 @@ pub fn torn_statement(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
         from_us + 1,
         from_us + 2,
         a,
-        Body::with_value(666_666),
+        ItemBody::with_value(666_666),
     );
     add_put(
         scenario,
         from_us + 4,
         from_us + 5,
         b,
-        Body::with_value(666_667),
+        ItemBody::with_value(666_667),
     );
     set_item(
         &mut scenario.artefacts[index],
         b,
-        Some(Body::with_value(666_667)),
+        Some(ItemBody::with_value(666_667)),
     );
     Some(())
 }
@@ -358,7 +358,7 @@ pub fn stale_global_index(scenario: &mut Scenario, _: &mut Rng) -> Option<()> {
 
 /// The log positions of an item's writes with the resulting states, ascending, without those whose condition failed.
 /// `None` unless all are puts or deletions, and each that may have taken effect did so once, at a known position.
-fn log_of(scenario: &Scenario, key: Key) -> Option<Vec<(u64, State)>> {
+fn log_of(scenario: &Scenario, key: Key) -> Option<Vec<(u64, ItemState)>> {
     let mut log = Vec::new();
     for call in &scenario.calls {
         for item_write in item_writes(call)

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::store::{
-    Action, ItemWrite, Key, Operation, Outcome, RecordedCall, SECOND_US, Scenario, State,
+    Action, ItemState, ItemWrite, Key, Operation, Outcome, RecordedCall, SECOND_US, Scenario,
 };
 
 /// A write of one item, with the interval in which it may have taken effect.
@@ -14,7 +14,7 @@ pub struct Writer {
     /// Whether it certainly happened.
     pub is_certain: bool,
     /// The resulting state: `Some(None)` for a deletion, and `None` for an increment, whose result is unknown.
-    pub value: Option<State>,
+    pub value: Option<ItemState>,
 }
 
 /// The per-item writes of a call.
@@ -143,7 +143,7 @@ pub fn happened_once(scenario: &Scenario, call: &RecordedCall) -> bool {
 }
 
 /// The writes that can have produced this state.
-pub fn sources(scenario: &Scenario, key: Key, state: State) -> Vec<Writer> {
+pub fn sources(scenario: &Scenario, key: Key, state: ItemState) -> Vec<Writer> {
     let mut writers = writers(scenario, key).to_vec();
     writers.retain(|it| match it.value {
         Some(value) => value == state,
@@ -154,7 +154,13 @@ pub fn sources(scenario: &Scenario, key: Key, state: State) -> Vec<Writer> {
 
 /// Whether an item cannot have had this state between `lo_us` and `hi_us`: no write of the state had begun, or the
 /// state had certainly been overwritten. There may be false negatives, but no false positives.
-pub fn is_impossible(scenario: &Scenario, key: Key, state: State, lo_us: i64, hi_us: i64) -> bool {
+pub fn is_impossible(
+    scenario: &Scenario,
+    key: Key,
+    state: ItemState,
+    lo_us: i64,
+    hi_us: i64,
+) -> bool {
     let sources = sources(scenario, key, state);
     if sources.iter().all(|it| it.lo_us > hi_us) {
         return true;
@@ -170,16 +176,16 @@ pub fn is_impossible(scenario: &Scenario, key: Key, state: State, lo_us: i64, hi
 }
 
 /// Whether every write that can have produced this state ended before `at_us`.
-pub fn ended_before(scenario: &Scenario, key: Key, state: State, at_us: i64) -> bool {
+pub fn ended_before(scenario: &Scenario, key: Key, state: ItemState, at_us: i64) -> bool {
     sources(scenario, key, state)
         .iter()
         .all(|it| it.hi_us < at_us)
 }
 
 /// All states that the calls can have given an item.
-pub fn states(scenario: &Scenario, key: Key) -> Vec<State> {
+pub fn states(scenario: &Scenario, key: Key) -> Vec<ItemState> {
     let states = writers(scenario, key).iter().filter_map(|it| it.value);
-    let states: BTreeSet<State> = states.chain([None]).collect();
+    let states: BTreeSet<ItemState> = states.chain([None]).collect();
     states.into_iter().collect()
 }
 
@@ -215,7 +221,7 @@ pub fn is_never_replaced(scenario: &Scenario, table: u8) -> bool {
 
 /// Whether the checker's cross-item rules are complete (miss no violation) for an item: all its writes are
 /// unconditional puts or deletions, nothing expires, and only one write can have produced the observed state.
-pub fn is_fully_checkable(scenario: &Scenario, key: Key, observed: State) -> bool {
+pub fn is_fully_checkable(scenario: &Scenario, key: Key, observed: ItemState) -> bool {
     let is_unconditional_put_or_delete = |item_write: &ItemWrite| {
         item_write.condition.is_none()
             && matches!(item_write.action, Action::Put(_) | Action::Delete)
@@ -224,7 +230,11 @@ pub fn is_fully_checkable(scenario: &Scenario, key: Key, observed: State) -> boo
 }
 
 /// Like [`is_fully_checkable`], but allows conditional writes.
-pub fn is_fully_checkable_with_conditions(scenario: &Scenario, key: Key, observed: State) -> bool {
+pub fn is_fully_checkable_with_conditions(
+    scenario: &Scenario,
+    key: Key,
+    observed: ItemState,
+) -> bool {
     let is_put_or_delete =
         |item_write: &ItemWrite| matches!(item_write.action, Action::Put(_) | Action::Delete);
     has_one_source(scenario, key, observed, is_put_or_delete)
@@ -235,7 +245,7 @@ pub fn is_fully_checkable_with_conditions(scenario: &Scenario, key: Key, observe
 fn has_one_source(
     scenario: &Scenario,
     key: Key,
-    observed: State,
+    observed: ItemState,
     is_allowed: impl Fn(&ItemWrite) -> bool,
 ) -> bool {
     let mut writes = scenario

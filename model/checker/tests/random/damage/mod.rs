@@ -341,7 +341,7 @@ fn add_successful_call(
         has_return_entry: true,
         operation,
         outcome: Outcome::Done,
-        change: None,
+        before_and_after: None,
         observed: Vec::new(),
         last_evaluated_key: None,
         position: None,

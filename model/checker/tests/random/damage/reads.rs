@@ -4,14 +4,14 @@
 use super::facts::{is_impossible, is_never_replaced, keys, sources, states};
 use super::pick;
 use crate::rng::Rng;
-use crate::store::{Body, Key, Operation, RecordedCall, Scenario, State};
+use crate::store::{ItemBody, ItemState, Key, Operation, RecordedCall, Scenario};
 
 /// Replaces one item in the result of a read by an impossible state from `alternatives`.
 fn replace_result(
     scenario: &mut Scenario,
     rng: &mut Rng,
     is_selected: impl Fn(&RecordedCall) -> bool,
-    alternatives: impl Fn(&Scenario, &RecordedCall, Key, State) -> Vec<State>,
+    alternatives: impl Fn(&Scenario, &RecordedCall, Key, ItemState) -> Vec<ItemState>,
 ) -> Option<()> {
     let mut candidates = Vec::new();
     for (index, call) in scenario.calls.iter().enumerate() {
@@ -50,19 +50,29 @@ fn is_strong_get(call: &RecordedCall) -> bool {
     )
 }
 
-fn write_began_by(scenario: &Scenario, key: Key, state: State, at_us: i64) -> bool {
+fn write_began_by(scenario: &Scenario, key: Key, state: ItemState, at_us: i64) -> bool {
     sources(scenario, key, state)
         .iter()
         .any(|it| it.lo_us <= at_us)
 }
 
-fn older_states(scenario: &Scenario, call: &RecordedCall, key: Key, _: State) -> Vec<State> {
+fn older_states(
+    scenario: &Scenario,
+    call: &RecordedCall,
+    key: Key,
+    _: ItemState,
+) -> Vec<ItemState> {
     let mut older_states = states(scenario, key);
     older_states.retain(|it| it.is_some() && write_began_by(scenario, key, *it, call.from_us));
     older_states
 }
 
-fn newer_states(scenario: &Scenario, call: &RecordedCall, key: Key, _: State) -> Vec<State> {
+fn newer_states(
+    scenario: &Scenario,
+    call: &RecordedCall,
+    key: Key,
+    _: ItemState,
+) -> Vec<ItemState> {
     let mut newer_states = states(scenario, key);
     newer_states.retain(|it| it.is_some() && !write_began_by(scenario, key, *it, call.to_us));
     newer_states
@@ -84,7 +94,7 @@ pub fn missing_item(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 
 pub fn never_written(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     replace_result(scenario, rng, is_strong_get, |_, _, _, _| {
-        vec![Some(Body::with_value(777_777))]
+        vec![Some(ItemBody::with_value(777_777))]
     })
 }
 

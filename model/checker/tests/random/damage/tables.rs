@@ -6,7 +6,7 @@ use super::facts::{ended_before, is_impossible, keys, states};
 use super::pick;
 use super::writes::add_strong_read;
 use crate::rng::Rng;
-use crate::store::{Key, Operation, Scenario, State};
+use crate::store::{ItemState, Key, Operation, Scenario};
 
 /// A recreated table returns an item of its predecessor.
 pub fn item_of_deleted_table(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
@@ -22,7 +22,7 @@ pub fn item_of_deleted_table(scenario: &mut Scenario, rng: &mut Rng) -> Option<(
 }
 
 /// The values of the first table whose writes all ended before an instant.
-fn values_written_before(scenario: &Scenario, at_us: i64) -> Vec<(Key, State)> {
+fn values_written_before(scenario: &Scenario, at_us: i64) -> Vec<(Key, ItemState)> {
     let mut candidates = Vec::new();
     for key in keys(scenario).into_iter().filter(|key| key.table == 0) {
         for state in states(scenario, key) {

@@ -10,17 +10,19 @@ use super::facts::{
 use super::writes::add_strong_read;
 use super::{add_successful_call, pick};
 use crate::rng::Rng;
-use crate::store::{Action, Body, ItemWrite, Key, Operation, Outcome, Returns, Scenario, State};
+use crate::store::{
+    Action, ItemBody, ItemState, ItemWrite, Key, Operation, Outcome, Returns, Scenario,
+};
 
 /// Two puts of one transaction, with the interval of its call.
 #[derive(Clone, Debug)]
 struct PutPair {
     from_us: i64,
     to_us: i64,
-    first: (Key, Body),
-    second: (Key, Body),
+    first: (Key, ItemBody),
+    second: (Key, ItemBody),
     /// A state that the second put's item can have had only before the transaction.
-    second_old_state: State,
+    second_old_state: ItemState,
 }
 
 /// The pairs of puts in transactions that last at least `duration_us_min` and were acknowledged (`answered`) or not.
@@ -72,7 +74,7 @@ fn find_put_pairs(
                 _ => None,
             }
         });
-        let puts: Vec<(Key, Body)> = puts.collect();
+        let puts: Vec<(Key, ItemBody)> = puts.collect();
         for first in &puts {
             for second in puts.iter().filter(|second| second.0 != first.0) {
                 for second_old_state in super::facts::states(scenario, second.0) {
@@ -160,6 +162,7 @@ pub fn split_in_snapshot(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     // Move the snapshot into the transaction's interval.
     let at_us = rng.between(pair.from_us, pair.to_us);
     let artefact = &mut scenario.artefacts[index];
+    // `anchor_us` is the time that the snapshot represents, on the clock of the service.
     artefact.anchor_us = Some(scenario.clocks.target_time_us(at_us));
     set_item(artefact, pair.first.0, Some(pair.first.1));
     set_item(artefact, pair.second.0, pair.second_old_state);
@@ -179,7 +182,7 @@ pub fn items_commit_at_different_times(scenario: &mut Scenario, rng: &mut Rng) -
     );
     let item_write = ItemWrite {
         key: pair.second.0,
-        action: Action::Put(Body::with_value(666_666)),
+        action: Action::Put(ItemBody::with_value(666_666)),
         condition: None,
     };
     let put = Operation::Write {

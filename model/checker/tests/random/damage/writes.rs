@@ -9,12 +9,18 @@ use super::facts::{
 use super::{add_successful_call, pick};
 use crate::rng::Rng;
 use crate::store::{
-    Action, Body, Condition, ItemWrite, Key, Operation, Outcome, RecordedCall, Returns, Scenario,
-    State,
+    Action, Condition, ItemBody, ItemState, ItemWrite, Key, Operation, Outcome, RecordedCall,
+    Returns, Scenario,
 };
 
 /// Adds a strongly consistent read that returns this state.
-pub fn add_strong_read(scenario: &mut Scenario, from_us: i64, to_us: i64, key: Key, state: State) {
+pub fn add_strong_read(
+    scenario: &mut Scenario,
+    from_us: i64,
+    to_us: i64,
+    key: Key,
+    state: ItemState,
+) {
     let operation = Operation::Get {
         key,
         strong: true,
@@ -61,9 +67,9 @@ pub fn counter_too_low(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
         }
     }
     let (index, n) = pick(rng, &candidates)?;
-    scenario.calls[index].observed[0].1 = (n > 0).then(|| Body {
+    scenario.calls[index].observed[0].1 = (n > 0).then(|| ItemBody {
         n: Some(n),
-        ..Body::default()
+        ..ItemBody::default()
     });
     Some(())
 }
@@ -103,18 +109,18 @@ pub fn lost_update(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
         .map(|(a, b)| (a.0, b.0))
         .collect();
     let (a, b) = pick(rng, &pairs)?;
-    scenario.calls[b].change = scenario.calls[a].change;
+    scenario.calls[b].before_and_after = scenario.calls[a].before_and_after;
     Some(())
 }
 
 /// An increment with `ReturnValues: ALL_NEW` returns an impossible sum.
 pub fn wrong_all_new(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let (index, _) = pick(rng, &additions_returning_new(scenario))?;
-    let wrong = Body {
+    let wrong = ItemBody {
         n: Some(10_000),
-        ..Body::default()
+        ..ItemBody::default()
     };
-    scenario.calls[index].change = Some((None, Some(wrong)));
+    scenario.calls[index].before_and_after = Some((None, Some(wrong)));
     Some(())
 }
 
@@ -143,13 +149,13 @@ pub fn wrong_all_old(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
         }
     }
     let (index, state) = pick(rng, &candidates)?;
-    let change = &mut scenario.calls[index].change;
-    *change = change.map(|(_, after)| (state, after));
+    let recorded = &mut scenario.calls[index].before_and_after;
+    *recorded = recorded.map(|(_, after)| (state, after));
     Some(())
 }
 
 /// The puts with the condition that the item does not exist, each as its index in `scenario.calls`, key and value.
-fn puts_if_absent(scenario: &Scenario) -> Vec<(usize, Key, Body)> {
+fn puts_if_absent(scenario: &Scenario) -> Vec<(usize, Key, ItemBody)> {
     let puts = scenario
         .calls
         .iter()
@@ -181,7 +187,7 @@ pub fn put_if_absent_overwrites_item(scenario: &mut Scenario, rng: &mut Rng) -> 
     });
     let (index, _, body) = pick(rng, &rejected_puts)?;
     scenario.calls[index].outcome = Outcome::Done;
-    scenario.calls[index].change = Some((None, Some(body)));
+    scenario.calls[index].before_and_after = Some((None, Some(body)));
     Some(())
 }
 
@@ -199,7 +205,7 @@ pub fn spurious_condition_failure(scenario: &mut Scenario, rng: &mut Rng) -> Opt
                 .copied()
                 .filter(move |it| !is_own_write(it.lo_us, it.hi_us))
         };
-        let may_create = |value: Option<State>| value != Some(None);
+        let may_create = |value: Option<ItemState>| value != Some(None);
         let proves_absence = |deletion: super::facts::Writer| {
             deletion.is_certain
                 && deletion.value == Some(None)
@@ -283,7 +289,7 @@ pub fn lost_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 }
 
 /// Wherever the call read `body` for this key, makes it return `before` instead.
-fn hide_write(call: &mut RecordedCall, key: Key, body: Body, before: State) {
+fn hide_write(call: &mut RecordedCall, key: Key, body: ItemBody, before: ItemState) {
     for (observed_key, state) in &mut call.observed {
         if *observed_key == key && *state == Some(body) {
             *state = before;

@@ -2,12 +2,12 @@
 //!
 //! An *artefact* is a backup, restore or export. Its *nominal time* is the point in time that it represents.
 
-use super::run::Run;
+use super::run::Simulation;
 use super::{Artefact, Index, Items, Operation, SECOND_US, StoreKind};
 
 /// Produces the content of every backup, restore and export, including the SYSTEM backup of a deleted table. In-place
-/// restores are left to [`Run::execute`].
-pub fn take_all_requested(run: &mut Run) {
+/// restores are left to [`Simulation::execute`].
+pub fn take_all_requested(run: &mut Simulation) {
     for call in 0..run.calls.len() {
         let recorded = &run.calls[call];
         let (id, from_us, to_us) = (recorded.id, recorded.from_us, recorded.to_us);
@@ -22,7 +22,7 @@ pub fn take_all_requested(run: &mut Run) {
 }
 
 /// Backs up the final state of the deleted table.
-fn take_system_backup(run: &mut Run, call: u64, read_interval_us: (i64, i64)) {
+fn take_system_backup(run: &mut Simulation, call: u64, read_interval_us: (i64, i64)) {
     let is_deleted =
         |lifetime: &super::run::TableLifetime| lifetime.table == 0 && lifetime.deleted_us.is_some();
     if let Some(lifetime_index) = run.lifetimes.iter().position(is_deleted) {
@@ -41,7 +41,7 @@ fn take_system_backup(run: &mut Run, call: u64, read_interval_us: (i64, i64)) {
 /// Records a backup, restore or export, sometimes with index contents. `anchor_us` is the time that the service reports
 /// for it.
 fn add_artefact(
-    run: &mut Run,
+    run: &mut Simulation,
     kind: &'static str,
     (table, call): (u8, Option<u64>),
     anchor_us: Option<i64>,
@@ -68,13 +68,14 @@ fn add_artefact(
 }
 
 /// A local and a global index; the global one may lag behind.
-fn indexes(run: &mut Run, items: &Items) -> Vec<Index> {
+fn indexes(run: &mut Simulation, items: &Items) -> Vec<Index> {
     let entries: Items = items
         .iter()
         .filter(|(_, body)| body.v.is_some())
         .map(|(key, body)| (*key, *body))
         .collect();
     let projects_all = run.rng.one_in(2);
+    // Whether the global index has caught up with its table.
     let settled = run.rng.one_in(2);
     let mut lagging_entries = entries.clone();
     if !settled {
@@ -98,11 +99,17 @@ fn indexes(run: &mut Run, items: &Items) -> Vec<Index> {
 
 /// Takes the backup, restore or export that a call requested. Stores with consistent snapshots sometimes include the
 /// other table in the same snapshot.
-fn take_artefact(run: &mut Run, call: u64, call_us: (i64, i64), kind: &'static str, table: u8) {
+fn take_artefact(
+    run: &mut Simulation,
+    call: u64,
+    call_us: (i64, i64),
+    kind: &'static str,
+    table: u8,
+) {
     let at_us = run.rng.between(call_us.0, call_us.1);
     let is_alive = |lifetime: &super::run::TableLifetime| {
         lifetime.table == table
-            && lifetime.created_us.1 <= at_us
+            && lifetime.creation.effective_us <= at_us
             && lifetime
                 .deleted_us
                 .is_none_or(|deleted_us| at_us < deleted_us)
@@ -110,7 +117,7 @@ fn take_artefact(run: &mut Run, call: u64, call_us: (i64, i64), kind: &'static s
     let Some(lifetime_index) = run.lifetimes.iter().position(is_alive) else {
         return;
     };
-    let created_us = run.lifetimes[lifetime_index].created_us.1;
+    let created_us = run.lifetimes[lifetime_index].creation.effective_us;
     if overlapping_lifetime_count(run, table, call_us) > 1 {
         run.has_ambiguous_source_table = true;
     }
@@ -142,7 +149,7 @@ fn take_artefact(run: &mut Run, call: u64, call_us: (i64, i64), kind: &'static s
     let other_lifetime_index = run.lifetimes.iter().position(|lifetime| {
         lifetime.table != table
             && lifetime.deleted_us.is_none()
-            && lifetime.created_us.1 <= nominal_us
+            && lifetime.creation.effective_us <= nominal_us
     });
     if let Some(other_lifetime_index) = other_lifetime_index.filter(|_| run.rng.one_in(2))
         && overlapping_lifetime_count(run, 1 - table, call_us) == 1
@@ -167,7 +174,7 @@ fn take_artefact(run: &mut Run, call: u64, call_us: (i64, i64), kind: &'static s
 
 /// How many lifetimes of this table overlap the interval. Each counts from the start of its creation until the next
 /// creation is acknowledged.
-fn overlapping_lifetime_count(run: &Run, table: u8, (from_us, to_us): (i64, i64)) -> usize {
+fn overlapping_lifetime_count(run: &Simulation, table: u8, (from_us, to_us): (i64, i64)) -> usize {
     let lifetimes: Vec<_> = run
         .lifetimes
         .iter()
@@ -176,17 +183,17 @@ fn overlapping_lifetime_count(run: &Run, table: u8, (from_us, to_us): (i64, i64)
     let ends = lifetimes
         .iter()
         .skip(1)
-        .map(|lifetime| lifetime.created_us.2)
+        .map(|lifetime| lifetime.creation.acknowledged_us)
         .chain([i64::MAX]);
     let overlapping = lifetimes
         .iter()
         .zip(ends)
-        .filter(|(lifetime, end_us)| lifetime.created_us.0 <= to_us && from_us <= *end_us);
+        .filter(|(lifetime, end_us)| lifetime.creation.requested_us <= to_us && from_us <= *end_us);
     overlapping.count()
 }
 
 /// The most by which clock uncertainty can widen a permitted interval.
-pub fn clock_slack_us(run: &Run) -> i64 {
+pub fn clock_slack_us(run: &Simulation) -> i64 {
     let clocks = &run.clocks;
     match clocks.estimate_period_us {
         0 => 0,
@@ -199,7 +206,7 @@ pub fn clock_slack_us(run: &Run) -> i64 {
 /// Takes a backup, restore or export as DynamoDB may: each item is read at its own instant, within a tolerance around
 /// the reported time.
 fn take_dynamodb_artefact(
-    run: &mut Run,
+    run: &mut Simulation,
     (call, lifetime_index): (u64, usize),
     call_us: (i64, i64),
     kind: &'static str,
@@ -212,7 +219,7 @@ fn take_dynamodb_artefact(
         _ => 60 * SECOND_US,
     };
     let tolerance_us = tolerance_us + run.store_kind.skew_us();
-    let created_us = run.lifetimes[lifetime_index].created_us.1;
+    let created_us = run.lifetimes[lifetime_index].creation.effective_us;
     let (first_us, last_us) = match service_chooses_time {
         true => (call_us.0 - SECOND_US, call_us.1 + SECOND_US),
         false => (created_us, call_us.0.max(created_us)),

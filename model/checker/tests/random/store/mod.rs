@@ -90,7 +90,7 @@ pub struct Key {
 /// An item without its key. A put gives the attributes `v` and `w` the same number, so a mix of two versions is
 /// detectable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Body {
+pub struct ItemBody {
     pub v: Option<i64>,
     pub w: Option<i64>,
     /// A counter.
@@ -99,7 +99,7 @@ pub struct Body {
     pub ttl_s: Option<i64>,
 }
 
-impl Body {
+impl ItemBody {
     pub fn with_value(value: i64) -> Self {
         Self {
             v: Some(value),
@@ -110,13 +110,13 @@ impl Body {
 }
 
 /// An item, or `None` for its absence.
-pub type State = Option<Body>;
-pub type Items = BTreeMap<Key, Body>;
+pub type ItemState = Option<ItemBody>;
+pub type Items = BTreeMap<Key, ItemBody>;
 
 /// What a write does to an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    Put(Body),
+    Put(ItemBody),
     Delete,
     /// Adds this amount to the counter `n`.
     Add(i64),
@@ -133,7 +133,7 @@ pub enum Condition {
 }
 
 impl Condition {
-    pub fn holds(self, state: State) -> bool {
+    pub fn holds(self, state: ItemState) -> bool {
         match self {
             Self::Absent => state.is_none(),
             Self::Present => state.is_some(),
@@ -218,7 +218,7 @@ pub enum Operation {
 pub enum Outcome {
     Done,
     /// A condition failed. Holds the previous state of each item, and whether its condition held.
-    Cancelled(Vec<(State, bool)>),
+    Cancelled(Vec<(ItemState, bool)>),
     /// The call failed with this error code.
     Rejected(&'static str),
     Unanswered,
@@ -236,9 +236,9 @@ pub struct RecordedCall {
     pub operation: Operation,
     pub outcome: Outcome,
     /// The states before and after a successful write.
-    pub change: Option<(State, State)>,
+    pub before_and_after: Option<(ItemState, ItemState)>,
     /// The result of a read: all requested keys, or the items of a page.
-    pub observed: Vec<(Key, State)>,
+    pub observed: Vec<(Key, ItemState)>,
     /// The `LastEvaluatedKey` of a page.
     pub last_evaluated_key: Option<Key>,
     /// The position of its commit in the log, if the store reports one.
@@ -339,7 +339,7 @@ pub struct Scenario {
 impl Scenario {
     /// Generates the calls from the seeds in `plan`, and simulates them on this kind of store.
     pub fn from_plan(plan: &Plan, store_kind: StoreKind) -> Self {
-        let mut run = run::Run::new(plan, store_kind);
+        let mut run = run::Simulation::new(plan, store_kind);
         run.execute();
         reads::answer(&mut run);
         artefacts::take_all_requested(&mut run);

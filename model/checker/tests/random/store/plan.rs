@@ -1,7 +1,9 @@
 //! Plans the calls of a random history. Each has its own seed, so that shrinking can remove one without changing
 //! the others.
 
-use super::{Action, Body, Condition, ItemWrite, Key, Operation, Returns, SECOND_US, StoreKind};
+use super::{
+    Action, Condition, ItemBody, ItemWrite, Key, Operation, Returns, SECOND_US, StoreKind,
+};
 use crate::rng::Rng;
 
 /// The seeds of a history.
@@ -101,15 +103,15 @@ impl Workload {
         keys
     }
 
-    fn body(&self, rng: &mut Rng, unique_value: i64) -> Body {
+    fn body(&self, rng: &mut Rng, unique_value: i64) -> ItemBody {
         let value = match self.has_repeated_values && rng.one_in(2) {
             true => rng.between(1, 3),
             false => unique_value,
         };
         let expires = self.expires && rng.one_in(3);
-        Body {
+        ItemBody {
             ttl_s: expires.then(|| rng.between(0, self.last_us / SECOND_US + 1)),
-            ..Body::with_value(value)
+            ..ItemBody::with_value(value)
         }
     }
 

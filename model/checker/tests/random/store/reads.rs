@@ -1,10 +1,10 @@
 //! Answers reads from the simulated store's commit log.
 
-use super::run::Run;
-use super::{Key, Operation, Outcome, State};
+use super::run::Simulation;
+use super::{ItemState, Key, Operation, Outcome};
 
 /// Fills in the result of every read, from a state of the log that its consistency level allows.
-pub fn answer(run: &mut Run) {
+pub fn answer(run: &mut Simulation) {
     for call in 0..run.calls.len() {
         let recorded = &run.calls[call];
         let operation = recorded.operation.clone();
@@ -45,23 +45,23 @@ pub fn answer(run: &mut Run) {
 /// Reads one item; `None` if its table does not exist at `at_us`. The read sees the first `log_length` commits, or, if
 /// that is `None`, the state at a random instant that its consistency level allows.
 fn read_item(
-    run: &mut Run,
+    run: &mut Simulation,
     key: Key,
     (from_us, to_us): (i64, i64),
     at_us: i64,
     strong: bool,
     log_length: Option<usize>,
-) -> Option<State> {
+) -> Option<ItemState> {
     let lifetime_index = run.lifetimes.iter().position(|lifetime| {
         lifetime.table == key.table
-            && lifetime.created_us.1 <= at_us
+            && lifetime.creation.effective_us <= at_us
             && lifetime
                 .deleted_us
                 .is_none_or(|deleted_us| at_us < deleted_us)
     })?;
     let log_length = log_length.unwrap_or_else(|| {
         let (created_us, deleted_us) = (
-            run.lifetimes[lifetime_index].created_us.1,
+            run.lifetimes[lifetime_index].creation.effective_us,
             run.lifetimes[lifetime_index].deleted_us.unwrap_or(i64::MAX),
         );
         let first_us = if strong {
@@ -76,7 +76,7 @@ fn read_item(
 }
 
 /// Fills in the pages of one Scan or Query, and omits the planned calls that follow its last page.
-fn answer_pages(run: &mut Run, page_calls: &[usize]) {
+fn answer_pages(run: &mut Simulation, page_calls: &[usize]) {
     let mut cursor = None;
     let mut is_finished = false;
     for call in page_calls {

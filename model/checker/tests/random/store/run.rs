@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::plan::{Plan, Workload};
 use super::{
-    Artefact, Body, Clocks, Items, Key, Operation, Outcome, RecordedCall, SECOND_US, State,
+    Artefact, Clocks, ItemBody, ItemState, Items, Key, Operation, Outcome, RecordedCall, SECOND_US,
     StoreKind,
 };
 use crate::rng::Rng;
@@ -16,28 +16,35 @@ use crate::rng::Rng;
 /// A change of one item in the log.
 #[derive(Clone, Copy, Debug)]
 pub struct Commit {
-    /// The index of its commit in [`Run::commit_times`]; the changes of one transaction share it.
+    /// The index of its commit in [`Simulation::commit_times`]; the changes of one transaction share it.
     pub commit_index: usize,
-    /// The index of its table's lifetime in [`Run::lifetimes`].
+    /// The index of its table's lifetime in [`Simulation::lifetimes`].
     pub lifetime_index: usize,
     pub key: Key,
     /// The state of the item after the change.
-    pub after: State,
+    pub after: ItemState,
+}
+
+/// When the creation of a table was requested, took effect and was acknowledged.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct CreationTimes {
+    pub requested_us: i64,
+    pub effective_us: i64,
+    pub acknowledged_us: i64,
 }
 
 /// The lifetime of a table, from its creation or in-place restore.
 #[derive(Clone, Debug)]
 pub struct TableLifetime {
     pub table: u8,
-    /// When its creation began, happened and was acknowledged.
-    pub created_us: (i64, i64, i64),
+    pub creation: CreationTimes,
     pub deleted_us: Option<i64>,
     pub initial: Items,
     /// Whether time to live is enabled.
     pub expires: bool,
 }
 
-/// Something that happens to the store at one instant. Each `call` is an index into [`Run::calls`].
+/// Something that happens to the store at one instant. Each `call` is an index into [`Simulation::calls`].
 #[derive(Clone, Debug)]
 enum Event {
     Write {
@@ -67,7 +74,7 @@ enum Event {
 }
 
 /// The state of the simulated store.
-pub struct Run {
+pub struct Simulation {
     pub store_kind: StoreKind,
     pub workload: Workload,
     pub rng: Rng,
@@ -89,7 +96,7 @@ pub struct Run {
     /// The pending events by time, a random tie-breaker and a sequence number.
     queue: BTreeMap<(i64, u64, usize), Event>,
     /// The current value and version of each existing item.
-    live_items: BTreeMap<Key, (Body, usize)>,
+    live_items: BTreeMap<Key, (ItemBody, usize)>,
     /// For each table: the index of its current lifetime in `lifetimes`; `None` while it is deleted.
     current_lifetimes: [Option<usize>; 2],
     /// The client tokens of the transactions that took effect.
@@ -99,7 +106,7 @@ pub struct Run {
     batch_tables_existed: BTreeMap<usize, Vec<bool>>,
 }
 
-impl Run {
+impl Simulation {
     pub fn new(plan: &Plan, store_kind: StoreKind) -> Self {
         let workload = Workload::generate(plan.workload, store_kind);
         let mut rng = Rng::new(plan.workload ^ 0x51de);
@@ -117,7 +124,7 @@ impl Run {
         for (index, key) in workload.keys.iter().enumerate() {
             if rng.one_in(2) {
                 initial[usize::from(key.table)]
-                    .insert(*key, Body::with_value(900_000 + index as i64));
+                    .insert(*key, ItemBody::with_value(900_000 + index as i64));
             }
         }
         let mut run = Self {
@@ -141,7 +148,12 @@ impl Run {
             workload,
         };
         for (table, items) in initial.into_iter().enumerate() {
-            run.begin_lifetime(table as u8, (0, 0, 0), items, run.workload.expires);
+            run.begin_lifetime(
+                table as u8,
+                CreationTimes::default(),
+                items,
+                run.workload.expires,
+            );
         }
         if run.workload.expires {
             for client in [5_001, 5_002] {
@@ -170,7 +182,7 @@ impl Run {
             has_return_entry: true,
             operation,
             outcome,
-            change: None,
+            before_and_after: None,
             observed: Vec::new(),
             last_evaluated_key: None,
             position: None,
@@ -186,14 +198,14 @@ impl Run {
     fn begin_lifetime(
         &mut self,
         table: u8,
-        created_us: (i64, i64, i64),
+        creation: CreationTimes,
         initial: Items,
         expires: bool,
     ) {
         let lifetime_index = self.lifetimes.len();
         self.lifetimes.push(TableLifetime {
             table,
-            created_us,
+            creation,
             deleted_us: None,
             initial: initial.clone(),
             expires,
@@ -201,12 +213,12 @@ impl Run {
         self.current_lifetimes[usize::from(table)] = Some(lifetime_index);
         self.live_items.retain(|key, _| key.table != table);
         for (key, body) in initial {
-            self.set_item(lifetime_index, key, Some(body), created_us.1);
+            self.set_item(lifetime_index, key, Some(body), creation.effective_us);
         }
     }
 
     /// Sets the state of an item and schedules its expiry.
-    fn set_item(&mut self, lifetime_index: usize, key: Key, state: State, now_us: i64) {
+    fn set_item(&mut self, lifetime_index: usize, key: Key, state: ItemState, now_us: i64) {
         self.last_version += 1;
         let version = self.last_version;
         let Some(body) = state else {

@@ -9,8 +9,8 @@ use lookback_checker::history::{self, History};
 use serde_json::{Map, Value, json};
 
 use super::{
-    Action, Artefact, Body, Index, ItemWrite, Items, Key, Operation, Outcome, RecordedCall,
-    Returns, Scenario, State,
+    Action, Artefact, Index, ItemBody, ItemState, ItemWrite, Items, Key, Operation, Outcome,
+    RecordedCall, Returns, Scenario,
 };
 
 fn table_name(table: u8) -> &'static str {
@@ -25,7 +25,7 @@ fn number(number: i64) -> Value {
     json!({"N": number.to_string()})
 }
 
-fn item_json(key: Key, body: Body) -> Value {
+fn item_json(key: Key, body: ItemBody) -> Value {
     let mut item = key_json(key);
     for (name, value) in [
         ("v", body.v),
@@ -41,7 +41,7 @@ fn item_json(key: Key, body: Body) -> Value {
 }
 
 /// The response of GetItem. With `projected`, the item has only the attribute `v`.
-fn get_item_output(key: Key, state: State, projected: bool) -> Value {
+fn get_item_output(key: Key, state: ItemState, projected: bool) -> Value {
     match state {
         Some(body) if projected => {
             let projected_item: Map<String, Value> = body
@@ -235,7 +235,7 @@ impl RecordedCall {
                 returns,
                 ..
             } => {
-                let (before, after) = self.change.unwrap_or_default();
+                let (before, after) = self.before_and_after.unwrap_or_default();
                 let returned = match returns {
                     Returns::Nothing => None,
                     Returns::AllOld => before,
@@ -305,6 +305,7 @@ impl RecordedCall {
         returned["id"] = json!(self.id);
         returned["at_us"] = json!(self.to_us);
         if let Some(position) = self.position {
+            // The position of the write in the store's commit log.
             returned["position"] = json!(position);
         }
         Some(returned)
@@ -312,8 +313,8 @@ impl RecordedCall {
 
     /// The error response of a write or transaction whose condition failed. `condition_results` has the
     /// previous state of each item, and whether its condition held.
-    fn condition_failure_response(&self, condition_results: &[(State, bool)]) -> Value {
-        let item = |item_write: &ItemWrite, state: State, item_on_failure: bool| {
+    fn condition_failure_response(&self, condition_results: &[(ItemState, bool)]) -> Value {
+        let item = |item_write: &ItemWrite, state: ItemState, item_on_failure: bool| {
             state
                 .filter(|_| item_on_failure)
                 .map(|body| item_json(item_write.key, body))
@@ -384,13 +385,14 @@ impl Index {
                 true => item_json(*key, *body),
                 false => item_json(
                     *key,
-                    Body {
+                    ItemBody {
                         v: body.v,
-                        ..Body::default()
+                        ..ItemBody::default()
                     },
                 ),
             });
         json!({
+            // `settled`: the index has caught up with its table.
             "name": if self.global { "by-v" } else { "by-pk-v" },
             "global": self.global, "settled": self.settled, "key_schema": key_schema,
             "attribute_definitions": [

@@ -3,12 +3,12 @@
 //! An *artefact* is the recorded content of a backup, restore or export.
 
 use super::generator::Generator;
-use super::{EXPIRING, Operation, PutOutcome, State, TinyOp};
+use super::{EXPIRING, ItemState, Operation, PutOutcome, TinyOp};
 use crate::rng::Rng;
 
 /// Executes each operation at a random instant of its interval and records what it observes. Expired items are deleted at
 /// random, possibly never.
-pub(super) fn execute(initial: &[State], ops: &mut [TinyOp], expires: bool, rng: &mut Rng) {
+pub(super) fn execute(initial: &[ItemState], ops: &mut [TinyOp], expires: bool, rng: &mut Rng) {
     let mut items = initial.to_vec();
     // Each access is its time, a random tie-breaker, the index of its operation, and its index within the operation
     // (the item, for a backup that reads each item separately).

@@ -1,6 +1,6 @@
 //! Generates random operations.
 
-use super::{ArtefactMode, EXPIRING, LAST_S, Operation, PutCondition, PutOutcome, State};
+use super::{ArtefactMode, EXPIRING, ItemState, LAST_S, Operation, PutCondition, PutOutcome};
 use crate::rng::Rng;
 
 /// The features that the operations of one history may use.
@@ -31,7 +31,7 @@ impl Generator {
         rng.between(1, 3) as u8
     }
 
-    fn state(&mut self, rng: &mut Rng) -> State {
+    fn state(&mut self, rng: &mut Rng) -> ItemState {
         let deleted = rng.one_in(if self.unique_values { 8 } else { 3 });
         (!deleted).then(|| self.value(rng))
     }

@@ -6,7 +6,7 @@ use lookback_checker::history::{self, History};
 use serde_json::{Value, json};
 
 use super::notation::{addition, condition, set_members};
-use super::{EXPIRING, Operation, PutOutcome, SECOND_US, State, TinyHistory};
+use super::{EXPIRING, ItemState, Operation, PutOutcome, SECOND_US, TinyHistory};
 
 fn key(item: usize) -> Value {
     let name = ["a", "b", "c"][item];
@@ -23,14 +23,14 @@ fn item_json(item: usize, value: u8) -> Value {
     json
 }
 
-fn get_item_output(item: usize, state: State) -> Value {
+fn get_item_output(item: usize, state: ItemState) -> Value {
     match state {
         Some(value) => json!({"Item": item_json(item, value)}),
         None => json!({}),
     }
 }
 
-fn items_json(states: &[State]) -> Vec<Value> {
+fn items_json(states: &[ItemState]) -> Vec<Value> {
     let items = states.iter().enumerate();
     items
         .filter_map(|(item, state)| Some(item_json(item, (*state)?)))

@@ -1,11 +1,11 @@
 //! Executes the events in time order.
 
-use super::{Commit, Event, Run};
+use super::{Commit, CreationTimes, Event, Simulation};
 use crate::store::{
-    Action, Artefact, Body, ItemWrite, Items, Key, Operation, Outcome, State, StoreKind,
+    Action, Artefact, ItemBody, ItemState, ItemWrite, Items, Key, Operation, Outcome, StoreKind,
 };
 
-impl Run {
+impl Simulation {
     pub fn execute(&mut self) {
         while let Some(((at_us, ..), event)) = self.queue.pop_first() {
             match event {
@@ -33,8 +33,12 @@ impl Run {
                 Event::DeleteTable => self.end_lifetime(0, at_us),
                 Event::CreateTable { call } => {
                     let call = &self.calls[call];
-                    let created_us = (call.from_us, at_us, call.to_us);
-                    self.begin_lifetime(0, created_us, Items::new(), false);
+                    let creation = CreationTimes {
+                        requested_us: call.from_us,
+                        effective_us: at_us,
+                        acknowledged_us: call.to_us,
+                    };
+                    self.begin_lifetime(0, creation, Items::new(), false);
                 }
                 Event::RestoreInPlace {
                     call,
@@ -56,16 +60,21 @@ impl Run {
         let Some(lifetime_index) = self.current_lifetimes[0] else {
             return;
         };
-        let from_us = self.lifetimes[lifetime_index].created_us.1;
+        let from_us = self.lifetimes[lifetime_index].creation.effective_us;
         let restore_time_us = from_us + (at_us - from_us) / 100 * percent_of_lifetime;
         let log_length = self
             .log_length_at(restore_time_us)
             .min(self.commit_times.len());
         let items = self.items_at(lifetime_index, log_length);
         let recorded = &self.calls[call];
-        let created_us = (recorded.from_us, at_us, recorded.to_us);
+        let creation = CreationTimes {
+            requested_us: recorded.from_us,
+            effective_us: at_us,
+            acknowledged_us: recorded.to_us,
+        };
         let expires = self.lifetimes[lifetime_index].expires;
         let id = recorded.id;
+        // The restored content; `anchor_us` is the point in time that it represents.
         self.artefacts.push(Artefact {
             id: 1_000,
             kind: "in-place-restore",
@@ -79,11 +88,11 @@ impl Run {
             read_interval_us: (restore_time_us, restore_time_us),
         });
         self.end_lifetime(0, at_us);
-        self.begin_lifetime(0, created_us, items, expires);
+        self.begin_lifetime(0, creation, items, expires);
     }
 
     /// Commits the changes atomically. They become visible at `at_us`; their log time may be as early as `from_us`.
-    fn commit(&mut self, at_us: i64, from_us: i64, changes: &[(Key, State)]) {
+    fn commit(&mut self, at_us: i64, from_us: i64, changes: &[(Key, ItemState)]) {
         let commit_index = self.commit_times.len();
         // Log timestamps never decrease, but may precede the time at which the commit becomes visible.
         let previous_log_us = self
@@ -151,7 +160,7 @@ impl Run {
         }
         let current_state =
             |item_write: &ItemWrite| self.live_items.get(&item_write.key).map(|(body, _)| *body);
-        let condition_results: Vec<(State, bool)> = item_writes
+        let condition_results: Vec<(ItemState, bool)> = item_writes
             .iter()
             .map(|item_write| {
                 let state = current_state(item_write);
@@ -169,7 +178,7 @@ impl Run {
             }
             return;
         }
-        let changes: Vec<(Key, State)> = item_writes
+        let changes: Vec<(Key, ItemState)> = item_writes
             .iter()
             .zip(&condition_results)
             .filter(|(item_write, _)| item_write.action != Action::Check)
@@ -178,7 +187,7 @@ impl Run {
             })
             .collect();
         if has_response {
-            self.calls[call].change = Some((
+            self.calls[call].before_and_after = Some((
                 condition_results[0].0,
                 changes.first().and_then(|(_, after)| *after),
             ));
@@ -194,14 +203,14 @@ impl Run {
     }
 }
 
-fn apply_action(action: Action, state: State) -> State {
+fn apply_action(action: Action, state: ItemState) -> ItemState {
     match action {
         Action::Put(body) => Some(body),
         Action::Delete => None,
         Action::Check => state,
         Action::Add(by) => {
             let body = state.unwrap_or_default();
-            Some(Body {
+            Some(ItemBody {
                 n: Some(body.n.unwrap_or(0) + by),
                 ..body
             })

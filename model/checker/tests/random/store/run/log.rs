@@ -1,9 +1,9 @@
 //! Queries on the commit log.
 
-use super::Run;
-use crate::store::{Items, Key, Scenario, State};
+use super::Simulation;
+use crate::store::{ItemState, Items, Key, Scenario};
 
-impl Run {
+impl Simulation {
     /// The number of commits whose log timestamp is before `at_us`, plus a random number of those exactly at it.
     pub fn log_length_at(&mut self, at_us: i64) -> usize {
         let length_min = self
@@ -27,7 +27,7 @@ impl Run {
     }
 
     /// The state of an item after a prefix of the log.
-    pub fn state_at(&self, lifetime_index: usize, key: Key, log_length: usize) -> State {
+    pub fn state_at(&self, lifetime_index: usize, key: Key, log_length: usize) -> ItemState {
         let commits = self.log.iter().rev();
         let mut commits = commits.filter(|it| {
             it.lifetime_index == lifetime_index && it.key == key && it.commit_index < log_length

@@ -1,11 +1,11 @@
 //! Schedules the instant at which each call takes effect, between its request and its response. An unanswered write may
 //! also take effect later, or never, and a duplicated request may take effect again later.
 
-use super::{Event, Run};
+use super::{Event, Simulation};
 use crate::rng::Rng;
 use crate::store::{Operation, Outcome};
 
-impl Run {
+impl Simulation {
     /// Generates one operation from `seed`, and adds its calls (with any retry or further pages) and their events.
     pub(super) fn plan_call(&mut self, index: usize, seed: u64) {
         let mut rng = Rng::new(seed);
