@@ -201,7 +201,7 @@ impl SourceTable {
             })
             .collect();
         let global: Vec<_> = definition
-            .retained_global_indexes()
+            .global_indexes_not_being_deleted()
             .map(|global| GlobalSecondaryIndexInfo {
                 index_name: Some(global.index.name.clone()),
                 key_schema: Some(key_schema_to_wire(global.index.schema.as_attributes())),

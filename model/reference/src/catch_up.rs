@@ -12,8 +12,8 @@ use crate::tenant::Tenant;
 impl Service {
     /// Applies everything that has become due in one account and region (a tenant): SYSTEM backups, table deletions,
     /// TTL deletions, and the expiry of transaction tokens, imports, exports and SYSTEM backups.
-    pub(crate) fn catch_up(&mut self, caller: &Caller) {
-        let now = self.position();
+    pub(crate) fn apply_due_changes(&mut self, caller: &Caller) {
+        let now = self.commit_position();
         let now_us = now.instant_us;
         while self
             .status_changes_us
@@ -61,7 +61,7 @@ impl Service {
         let next = self.tenants.range((from, Unbounded)).next();
         self.last_caught_up = next.map(|(caller, _)| caller.clone());
         if let Some(caller) = self.last_caught_up.clone() {
-            self.catch_up(&caller);
+            self.apply_due_changes(&caller);
         }
     }
 }

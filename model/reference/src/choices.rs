@@ -271,7 +271,7 @@ mod tests {
             ..choices
         };
         assert_eq!(instant_restores.restore_us(1, 5_000_000), 0);
-        assert_eq!(choices.read_tolerance_us(), 0);
+        assert_eq!(choices.backup_read_tolerance_us(), 0);
     }
 
     #[test]

@@ -20,7 +20,7 @@ use lookback_protocol::wire::export::{
 use crate::failure::Failure;
 use crate::storage::StoreId;
 
-pub(crate) use content::{Changes, Content};
+pub(crate) use content::{Changes, ExportContent};
 pub(crate) use filter::{Filter, reject_empty_filter};
 pub(crate) use kms_key::missing_kms_key_failure;
 pub use output::{BegunExport, DueExport, ExportProgress, PartialExport};
@@ -39,7 +39,7 @@ pub(crate) struct ExportTotals {
 
 /// The progress of an export. The host is the program that embeds the model and writes to S3.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Stage {
+pub(crate) enum ExportStage {
     /// The data is pinned in storage (protected from garbage collection), and the host has not fetched it yet.
     Running,
     /// The host has fetched the records and is writing them.
@@ -76,8 +76,8 @@ pub(crate) struct Export {
     pub pending_failure: Option<Failure>,
     /// The version history of the exported table.
     pub store: StoreId,
-    pub content: Content,
-    pub stage: Stage,
+    pub content: ExportContent,
+    pub stage: ExportStage,
 }
 
 impl Export {
@@ -88,28 +88,28 @@ impl Export {
 
     /// Whether it counts towards the limit on concurrent exports.
     pub fn is_running(&self) -> bool {
-        matches!(self.stage, Stage::Running | Stage::Writing(_))
+        matches!(self.stage, ExportStage::Running | ExportStage::Writing(_))
     }
 
     /// Whether its data is still pinned in storage.
     pub fn is_content_pinned(&self) -> bool {
-        self.stage == Stage::Running
+        self.stage == ExportStage::Running
     }
 
     /// ExportStatus. COMPLETED and FAILED are final (LIFECYCLE-007).
     fn status(&self) -> &'static str {
         match self.stage {
-            Stage::Running | Stage::Writing(_) => "IN_PROGRESS",
-            Stage::Completed(_) => "COMPLETED",
-            Stage::Failed(_) => "FAILED",
+            ExportStage::Running | ExportStage::Writing(_) => "IN_PROGRESS",
+            ExportStage::Completed(_) => "COMPLETED",
+            ExportStage::Failed(_) => "FAILED",
         }
     }
 
     /// The entry for ListExports. It has a type even if the request had none (EXPORT-API-010).
     pub fn summary(&self) -> ExportSummary {
         let kind = match self.content {
-            Content::Full(_) => "FULL_EXPORT",
-            Content::Changes(_) => "INCREMENTAL_EXPORT",
+            ExportContent::Full(_) => "FULL_EXPORT",
+            ExportContent::Changes(_) => "INCREMENTAL_EXPORT",
         };
         ExportSummary {
             export_arn: Some(self.arn.clone()),
@@ -122,9 +122,9 @@ impl Export {
     /// The full description (EXPORT-FULL-003..006, -014, EXPORT-API-017).
     pub fn describe(&self) -> ExportDescription {
         match &self.stage {
-            Stage::Running | Stage::Writing(_) => self.describe_start(),
-            Stage::Completed(totals) => self.describe_completed(*totals),
-            Stage::Failed(failure) => ExportDescription {
+            ExportStage::Running | ExportStage::Writing(_) => self.describe_start(),
+            ExportStage::Completed(totals) => self.describe_completed(*totals),
+            ExportStage::Failed(failure) => ExportDescription {
                 end_time: Some(Timestamp(self.ends_us)),
                 failure_code: Some(failure.code.clone()),
                 failure_message: Some(failure.message.clone()),
@@ -135,7 +135,7 @@ impl Export {
 
     /// The naming scheme for its S3 objects.
     fn layout(&self) -> ExportLayout {
-        let incremental = matches!(self.content, Content::Changes(_));
+        let incremental = matches!(self.content, ExportContent::Changes(_));
         ExportLayout::new(self.request.s3_prefix.as_deref(), &self.id, incremental)
     }
 
@@ -157,8 +157,8 @@ impl Export {
         let or_default =
             |value: Option<String>, default: &str| value.or_else(|| Some(default.to_owned()));
         let (export_time, period) = match &self.content {
-            Content::Full(_) => (Some(Timestamp(self.export_time_us)), None),
-            Content::Changes(changes) => (None, Some(changes.specification())),
+            ExportContent::Full(_) => (Some(Timestamp(self.export_time_us)), None),
+            ExportContent::Changes(changes) => (None, Some(changes.specification())),
         };
         ExportDescription {
             export_arn: Some(self.arn.clone()),

@@ -31,7 +31,7 @@ pub(crate) struct Counts {
 
 /// The progress of an import.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Stage {
+pub(crate) enum ImportStage {
     /// Nothing was read yet, and there is no table.
     Waiting,
     /// The table exists and is being loaded.
@@ -62,7 +62,7 @@ pub(crate) struct Import {
     pub active_us: i64,
     /// When the import ends, shortly after its table becomes ACTIVE (IMPORT-009).
     pub ends_us: i64,
-    pub stage: Stage,
+    pub stage: ImportStage,
 }
 
 impl Import {
@@ -74,7 +74,7 @@ impl Import {
     /// The result, or `None` while the import is running.
     fn outcome(&self, now_us: i64) -> Option<(Counts, Option<&Failure>)> {
         match &self.stage {
-            Stage::Ended(counts, failure) if now_us >= self.ends_us => {
+            ImportStage::Ended(counts, failure) if now_us >= self.ends_us => {
                 Some((*counts, failure.as_ref()))
             }
             _ => None,

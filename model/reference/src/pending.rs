@@ -46,12 +46,12 @@ impl Service {
             .range(Caller::new(account, "")..)
             .take_while(|(owner, _)| owner.account == account)
             .flat_map(|(_, tenant)| names.iter().filter_map(|name| tenant.tables.get(*name)))
-            .any(|table| storage.prepare_step(table.store, now_us))
+            .any(|table| storage.restore_or_backfill_step(table.store, now_us))
     }
 
     /// The unfinished exports and imports of all accounts.
     pub fn pending_transfers(&self) -> impl Iterator<Item = PendingTransfer<'_>> {
-        use crate::import::Stage;
+        use crate::import::ImportStage;
         self.tenants.iter().flat_map(|(owner, tenant)| {
             let exports = tenant
                 .exports
@@ -68,14 +68,14 @@ impl Service {
             let imports = tenant
                 .imports
                 .iter_descending(None)
-                .filter(|import| !matches!(import.stage, Stage::Ended(..)));
+                .filter(|import| !matches!(import.stage, ImportStage::Ended(..)));
             exports.chain(imports.map(move |import| PendingTransfer {
                 owner,
                 table: import.table_name(),
                 bucket: &import.request.s3_bucket_source.s3_bucket,
                 due_us: import.appears_us,
                 is_import: true,
-                will_create_table: import.stage == Stage::Waiting,
+                will_create_table: import.stage == ImportStage::Waiting,
             }))
         })
     }

@@ -168,7 +168,7 @@ impl Service {
         }
         let now_us = self.advance_to(now_us);
         self.storage.before_request(now_us, self.defers_restores);
-        self.catch_up(caller);
+        self.apply_due_changes(caller);
         self.catch_up_next_tenant();
         self.complete_exports_without_host();
         self.complete_imports_without_host();
@@ -214,7 +214,7 @@ impl Service {
     }
 
     /// Registers the time of a future status change for [`Self::next_due`].
-    pub(crate) fn schedule(&mut self, due_us: i64) {
+    pub(crate) fn schedule_status_change(&mut self, due_us: i64) {
         self.status_changes_us.insert(due_us);
     }
 
@@ -247,7 +247,7 @@ impl Service {
             None => active_us.min(call.now_us + self.choices.table_visibility_us(serial)),
             Some(_) => call.now_us,
         };
-        let backups_ready_us = active_us + self.choices.backups_enabling_us(serial);
+        let backups_ready_us = active_us + self.choices.backups_ready_delay_us(serial);
         let table = Table::new(TableInit {
             id: table_id(self.choices.seed, serial),
             arn: table_arn(call.caller, &name),
@@ -261,9 +261,9 @@ impl Service {
             tags,
             name,
         });
-        self.schedule(visible_us);
-        self.schedule(active_us);
-        self.schedule(backups_ready_us);
+        self.schedule_status_change(visible_us);
+        self.schedule_status_change(active_us);
+        self.schedule_status_change(backups_ready_us);
         let description = table.describe(call.now_us, &|_| ItemTotals::default());
         self.tenant(call.caller)
             .tables
@@ -285,14 +285,14 @@ impl Service {
     }
 
     /// Allocates the next position (time and sequence number) in the service-wide order of commits.
-    pub(crate) fn next_position(&mut self) -> Position {
-        let position = self.position();
+    pub(crate) fn allocate_commit_position(&mut self) -> Position {
+        let position = self.commit_position();
         self.sequence += 1;
         position
     }
 
     /// The position that a commit would get now. All commits so far precede it.
-    pub(crate) fn position(&self) -> Position {
+    pub(crate) fn commit_position(&self) -> Position {
         Position {
             instant_us: self.now_us,
             sequence: self.sequence,

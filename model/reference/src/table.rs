@@ -262,7 +262,7 @@ impl Table {
     }
 
     /// Keeps the table CREATING until its import has been read (IMPORT-009).
-    pub fn hold_for_import(&mut self) {
+    pub fn keep_creating_for_import(&mut self) {
         self.imported = true;
         self.active_us = i64::MAX;
         self.updating_until_us = i64::MAX;
@@ -270,7 +270,7 @@ impl Table {
     }
 
     /// Lets the table become ACTIVE after its import.
-    pub fn release_after_import(&mut self, active_us: i64, backups_ready_us: i64) {
+    pub fn activate_after_import(&mut self, active_us: i64, backups_ready_us: i64) {
         self.active_us = active_us;
         self.updating_until_us = active_us;
         self.backups_ready_us = backups_ready_us;
@@ -282,7 +282,7 @@ impl Table {
     }
 
     /// The global index that UpdateTable is creating or deleting (TABLE-010).
-    pub fn changing_index(&self, now_us: i64) -> Option<&GlobalIndex> {
+    pub fn index_being_created_or_deleted(&self, now_us: i64) -> Option<&GlobalIndex> {
         let mut indexes = self.definition.global_indexes.iter();
         indexes.find(|global| match global.removed_us {
             Some(removed_us) => now_us < removed_us,
@@ -300,7 +300,7 @@ impl Table {
         if self.definition.global_indexes.iter().any(is_gone) {
             let mut definition = (*self.definition).clone();
             definition.global_indexes.retain(|global| !is_gone(global));
-            self.redefine(definition);
+            self.set_definition(definition);
         }
     }
 
@@ -326,7 +326,7 @@ impl Table {
     }
 
     /// The current settings, with OnDemandThroughput as of a recent instant (BACKUP-CREATE-019).
-    pub fn definition_at(&self, instant_us: i64) -> Arc<Definition> {
+    pub fn definition_with_on_demand_limits_at(&self, instant_us: i64) -> Arc<Definition> {
         let mut changes = self.on_demand_history.iter();
         match changes.find(|(changed_us, _)| *changed_us > instant_us) {
             Some((_, before)) if *before != self.definition.on_demand => Arc::new(Definition {
@@ -338,7 +338,7 @@ impl Table {
     }
 
     /// Gives the table new settings.
-    pub fn redefine(&mut self, definition: Definition) {
+    pub fn set_definition(&mut self, definition: Definition) {
         self.rules = Arc::new(definition.item_rules());
         self.definition = Arc::new(definition);
     }

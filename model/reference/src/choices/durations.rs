@@ -39,7 +39,7 @@ impl Choices {
     }
 
     /// The time from ACTIVE until backups can be taken: 0 to 6.23 s (BACKUP-CREATE-011, record 3.1).
-    pub(crate) fn backups_enabling_us(&self, serial: u64) -> i64 {
+    pub(crate) fn backups_ready_delay_us(&self, serial: u64) -> i64 {
         let permitted_us = (0, 6_230 * MILLISECOND_US);
         self.choose("enabling", serial, 0, 3 * SECOND_US, permitted_us)
     }
@@ -56,7 +56,7 @@ impl Choices {
     }
 
     /// The time from UpdateTable until a table has the warm throughput that was asked for: 2 to 608 s (record 10.24).
-    pub(crate) fn warming_us(&self, serial: u64) -> i64 {
+    pub(crate) fn warm_throughput_change_us(&self, serial: u64) -> i64 {
         let permitted_us = (0, 610 * SECOND_US);
         self.choose(
             "warm",
@@ -73,7 +73,7 @@ impl Choices {
     }
 
     /// How long a Kinesis destination or contributor insights are ENABLING or DISABLING: 1 to 16 s (records 18.11, 18.14).
-    pub(crate) fn integration_switch_us(&self, serial: u64) -> i64 {
+    pub(crate) fn integration_transition_us(&self, serial: u64) -> i64 {
         let permitted_us = (SECOND_US, 16 * SECOND_US);
         self.choose(
             "integration",
@@ -152,13 +152,13 @@ impl Choices {
 
     /// The duration of an export. The live service took 125 to 155 s for empty tables and 706 to 740 s for three items,
     /// and clients should allow 30 minutes (EXPORT-FULL-018, record 4.23). Items may be read up to
-    /// [`Self::read_tolerance_us`] after the request, so an export lasts at least that long.
+    /// [`Self::backup_read_tolerance_us`] after the request, so an export lasts at least that long.
     pub(crate) fn export_us(&self, serial: u64, is_table_empty: bool) -> i64 {
         let typical_s = if is_table_empty { 140 } else { 720 };
         let permitted_us = (BAND_US, 1_800 * SECOND_US);
         let exact = self.exact_export_us;
         self.choose("export", serial, exact, typical_s * SECOND_US, permitted_us)
-            .max(self.read_tolerance_us())
+            .max(self.backup_read_tolerance_us())
     }
 
     /// The timing of an import. On the live service the table appears after about 30 s and is ACTIVE some minutes

@@ -120,7 +120,7 @@ mod tests {
         assert_eq!(choices.expiry_lag(1).max_us, exact.expiry_lag(1).max_us);
         assert_eq!(
             (
-                choices.read_tolerance_us(),
+                choices.backup_read_tolerance_us(),
                 choices.global_index_lag(1).max_us
             ),
             (0, 0)

@@ -12,14 +12,14 @@ use crate::storage::{Pin, Snapshot, Store};
 
 /// The data that an export covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Content {
+pub(crate) enum ExportContent {
     /// A full export: the items of one snapshot.
     Full(Snapshot),
     /// An incremental export: the changes between two snapshots.
     Changes(Changes),
 }
 
-impl Content {
+impl ExportContent {
     /// The history that must stay readable until the records are collected.
     pub fn pin(&self) -> Pin {
         match *self {
@@ -80,8 +80,8 @@ impl Records {
     /// An empty collection of the right kind for the export.
     pub fn empty_for(export: &Export) -> Self {
         match export.content {
-            Content::Full(_) => Self::Items(Vec::new()),
-            Content::Changes(_) => Self::Changes(Vec::new()),
+            ExportContent::Full(_) => Self::Items(Vec::new()),
+            ExportContent::Changes(_) => Self::Changes(Vec::new()),
         }
     }
 
@@ -96,13 +96,13 @@ impl Records {
     ) -> Option<Key> {
         let filter = Filter::for_export(export);
         match (self, &export.content) {
-            (Self::Items(records), Content::Full(snapshot)) => {
+            (Self::Items(records), ExportContent::Full(snapshot)) => {
                 let (items, last_key) = store.page_at(snapshot, start_after, keys_max);
                 let selected = items.filter(|(key, item)| filter.selects(key, item));
                 records.extend(selected.map(|(_, item)| filter.project(item)));
                 last_key.cloned()
             }
-            (Self::Changes(records), Content::Changes(changes)) => {
+            (Self::Changes(records), ExportContent::Changes(changes)) => {
                 let period = (&changes.from, &changes.to);
                 let (key_changes, last_key) = store.changes_page(period, start_after, keys_max);
                 let is_exported = |before: Option<&Arc<Item>>, after: Option<&Arc<Item>>| {

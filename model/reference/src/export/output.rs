@@ -9,7 +9,7 @@ use lookback_protocol::key::{Key, KeySchema};
 use lookback_protocol::wire::export::ExportDescription;
 
 use super::content::{ChangeRecord, Records};
-use super::{Export, Stage};
+use super::{Export, ExportStage};
 use crate::arn::owner_of;
 use crate::caller::Caller;
 use crate::catch_up::pop_due;
@@ -133,7 +133,7 @@ impl Service {
     /// becomes FAILED. Only the first failure is kept.
     pub fn export_begun(&mut self, arn: &str, write_result: Result<(), Failure>) {
         if let (Some(export), Err(failure)) = (self.export_mut(arn), write_result)
-            && export.stage == Stage::Running
+            && export.stage == ExportStage::Running
         {
             export.pending_failure.get_or_insert(failure);
         }
@@ -182,7 +182,7 @@ impl Service {
     /// Collects the records of about `keys_max` more keys.
     pub fn gather_export(&mut self, mut partial: PartialExport, keys_max: usize) -> ExportProgress {
         if let Some(owner) = owner_of(&partial.arn) {
-            self.catch_up(&owner);
+            self.apply_due_changes(&owner);
         }
         let Some(export) = find_pinned_export(&self.tenants, &partial.arn) else {
             return ExportProgress::Gone;
@@ -198,7 +198,7 @@ impl Service {
         let Some(export) = self.export_mut(&partial.arn) else {
             return ExportProgress::Gone;
         };
-        export.stage = Stage::Writing(totals);
+        export.stage = ExportStage::Writing(totals);
         ExportProgress::Whole(Box::new(DueExport {
             description: export.describe_completed(totals),
             key: export.schema.clone(),
@@ -212,10 +212,10 @@ impl Service {
         let Some(export) = self.export_mut(arn) else {
             return;
         };
-        if let Stage::Writing(totals) = export.stage {
+        if let ExportStage::Writing(totals) = export.stage {
             export.stage = match write_result {
-                Ok(()) => Stage::Completed(totals),
-                Err(failure) => Stage::Failed(failure),
+                Ok(()) => ExportStage::Completed(totals),
+                Err(failure) => ExportStage::Failed(failure),
             };
         }
     }
@@ -230,14 +230,14 @@ impl Service {
                 && let Some(records) = self.take_records(&arn)
                 && let Some(export) = self.export_mut(&arn)
             {
-                export.stage = Stage::Completed(records.export_totals(export));
+                export.stage = ExportStage::Completed(records.export_totals(export));
             }
         }
     }
 
     /// Dequeues the ARN of the next due export.
     fn take_due_export(&mut self) -> Option<String> {
-        let now_us = self.position().instant_us;
+        let now_us = self.commit_position().instant_us;
         pop_due(&mut self.exports_running, now_us)
     }
 
@@ -249,7 +249,7 @@ impl Service {
             && let Some(pending_failure) = export.pending_failure.take()
         {
             self.storage.unpin(export.store, export.content.pin());
-            export.stage = Stage::Failed(pending_failure);
+            export.stage = ExportStage::Failed(pending_failure);
             return true;
         }
         false
@@ -257,7 +257,7 @@ impl Service {
 
     /// Collects all records of an export and unpins its data.
     fn take_records(&mut self, arn: &str) -> Option<Records> {
-        self.catch_up(&owner_of(arn)?);
+        self.apply_due_changes(&owner_of(arn)?);
         let export = find_pinned_export(&self.tenants, arn)?;
         let records = Records::collect(export, self.storage.store(export.store));
         self.storage.unpin(export.store, export.content.pin());

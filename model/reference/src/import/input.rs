@@ -9,7 +9,7 @@ use lookback_protocol::key::Key;
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::import::ImportTableDescription;
 
-use super::{Counts, Import, Stage};
+use super::{Counts, Import, ImportStage};
 use crate::arn::owner_of;
 use crate::catch_up::pop_due;
 use crate::failure::Failure;
@@ -43,11 +43,11 @@ impl Service {
         let Some(caller) = owner_of(arn) else {
             return false;
         };
-        self.catch_up(&caller);
+        self.apply_due_changes(&caller);
         let Some(import) = self.import_mut(arn) else {
             return false;
         };
-        if import.stage != Stage::Waiting {
+        if import.stage != ImportStage::Waiting {
             return false;
         }
         let name = import.table_name().to_owned();
@@ -71,15 +71,15 @@ impl Service {
             creation_us: active_us - appears_us,
             restored: None,
             definition,
-            store: Store::new(appears_us, self.choices.read_tolerance_us()),
+            store: Store::new(appears_us, self.choices.backup_read_tolerance_us()),
             tags: Tags::default(),
         };
         self.add_table(&call, table);
         if let Some(table) = self.tenant(&caller).tables.get_mut(&name) {
-            table.hold_for_import();
+            table.keep_creating_for_import();
         }
         if let Some(import) = self.import_mut(arn) {
-            import.stage = Stage::Reading(Counts::default());
+            import.stage = ImportStage::Reading(Counts::default());
         }
         true
     }
@@ -101,7 +101,7 @@ impl Service {
         for (index, item) in items.into_iter().enumerate() {
             match item.and_then(|item| Ok((validate_item(&rules, &item)?, item))) {
                 Ok((key, item)) => {
-                    let position = self.next_position();
+                    let position = self.allocate_commit_position();
                     self.storage
                         .store_mut(store)
                         .load(position, key, Arc::new(item));
@@ -114,7 +114,7 @@ impl Service {
             }
         }
         if let Some(import) = self.import_mut(arn) {
-            import.stage = Stage::Reading(counts);
+            import.stage = ImportStage::Reading(counts);
         }
         rejected
     }
@@ -125,9 +125,9 @@ impl Service {
     /// that was never opened has no table (IMPORT-023). Unknown and finished imports are ignored.
     pub fn import_ended(&mut self, arn: &str, read_result: Result<u64, Failure>) {
         let counts = match self.import_mut(arn).map(|import| &import.stage) {
-            Some(Stage::Reading(counts)) => *counts,
+            Some(ImportStage::Reading(counts)) => *counts,
             // An import that was never opened can only fail.
-            Some(Stage::Waiting) if read_result.is_err() => Counts::default(),
+            Some(ImportStage::Waiting) if read_result.is_err() => Counts::default(),
             _ => return,
         };
         let (bytes, failure) = match read_result {
@@ -154,16 +154,16 @@ impl Service {
         let Some(import) = self.import_mut(arn) else {
             return;
         };
-        let has_table = matches!(import.stage, Stage::Reading(_));
-        import.stage = Stage::Ended(counts, failure);
+        let has_table = matches!(import.stage, ImportStage::Reading(_));
+        import.stage = ImportStage::Ended(counts, failure);
         let (name, id) = (import.table_name().to_owned(), import.table_id.clone());
         let (active_us, serial) = (import.active_us, import.serial);
-        let backups_ready_us = active_us + self.choices.backups_enabling_us(serial);
+        let backups_ready_us = active_us + self.choices.backups_ready_delay_us(serial);
         if let Some(caller) = owner_of(arn).filter(|_| has_table)
             && let Some(table) = self.tenant(&caller).tables.get_mut(&name)
             && table.id == id
         {
-            table.release_after_import(active_us, backups_ready_us);
+            table.activate_after_import(active_us, backups_ready_us);
         }
     }
 
@@ -173,7 +173,7 @@ impl Service {
         arn: &str,
     ) -> Option<(Arc<ItemRules>, crate::storage::StoreId, Counts)> {
         let import = self.import_mut(arn)?;
-        let Stage::Reading(counts) = import.stage else {
+        let ImportStage::Reading(counts) = import.stage else {
             return None;
         };
         let name = import.table_name().to_owned();
@@ -183,7 +183,7 @@ impl Service {
 
     /// Dequeues the ARN of the next due import.
     fn take_due_import(&mut self) -> Option<String> {
-        let now_us = self.position().instant_us;
+        let now_us = self.commit_position().instant_us;
         pop_due(&mut self.imports_waiting, now_us)
     }
 

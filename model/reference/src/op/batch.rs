@@ -18,8 +18,8 @@ use lookback_protocol::wire::item_from_wire;
 
 use super::capacity::{CapacityDetail, ConsumptionByTable, ReadMode, RequestKind};
 use super::get_item::apply_projection;
-use super::item_call::{Target, name_without_arn, parse_projection};
-use super::item_collection::Collections;
+use super::item_call::{TargetTable, name_without_arn, parse_projection};
+use super::item_collection::ItemCollections;
 use crate::service::{Call, Service};
 
 /// The maximum number of writes in one BatchWriteItem.
@@ -32,7 +32,7 @@ const READ_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// One validated write of a batch.
 struct Write {
     table: String,
-    target: Target,
+    target: TargetTable,
     key: Key,
     /// The item to put, or the key to delete.
     item_or_key: Item,
@@ -69,7 +69,7 @@ pub(crate) fn batch_write_item(
     for (table, parsed_requests) in tables {
         let mut keys = BTreeSet::new();
         for (is_put, item_or_key) in parsed_requests {
-            let target = Target::find(service, call, &table)?;
+            let target = TargetTable::find(service, call, &table)?;
             let key = if is_put {
                 let key = validate_put(&target.rules, &item_or_key)?;
                 target.check_size_with_local_indexes(&item_or_key, TOO_LARGE)?;
@@ -93,7 +93,7 @@ pub(crate) fn batch_write_item(
     let capacity_detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
     let mut consumed = ConsumptionByTable::default();
     let mut item_collections =
-        Collections::from_request(input.return_item_collection_metrics.as_deref());
+        ItemCollections::from_request(input.return_item_collection_metrics.as_deref());
     for Write {
         table,
         target,
@@ -171,7 +171,7 @@ pub(crate) fn batch_get_item(
     }
     let targets = requested
         .iter()
-        .map(|(table, ..)| Target::find(service, call, table));
+        .map(|(table, ..)| TargetTable::find(service, call, table));
     let targets = targets
         .collect::<Result<Vec<_>, _>>()
         .map_err(|lookup_error| {
@@ -245,7 +245,7 @@ fn processed_count(service: &mut Service, request_count: usize) -> usize {
     if service.forces_partial_batch {
         return request_count.div_ceil(2);
     }
-    let call_serial = service.next_position().sequence;
+    let call_serial = service.allocate_commit_position().sequence;
     service
         .choices
         .batch_processed_count(call_serial, request_count)

@@ -43,7 +43,7 @@ pub(crate) fn update_continuous_backups(
     let serial = service.next_serial();
     let reports_window_days = service.choices.reports_window_days();
     let lag_us = service.choices.latest_restorable_lag_us(serial);
-    let position = service.position();
+    let position = service.commit_position();
     let history_us_max = service.history_us_max;
     let table = service
         .tenant(call.caller)

@@ -25,7 +25,7 @@ pub(crate) fn update(
 ) -> Result<UpdateContributorInsightsOutput, ServiceError> {
     let name = table_name(&input.table_name, "tableName", call.caller)?;
     let serial = service.next_serial();
-    let ends_us = call.now_us + service.choices.integration_switch_us(serial);
+    let ends_us = call.now_us + service.choices.integration_transition_us(serial);
     let table = service
         .tenant(call.caller)
         .table_for_settings(name, call.now_us)?;
@@ -75,7 +75,7 @@ pub(crate) fn update(
             updated_us: truncate_to_milliseconds(call.now_us),
         };
         table.insights.insert(input.index_name.clone(), insights);
-        service.schedule(ends_us);
+        service.schedule_status_change(ends_us);
     }
     Ok(output)
 }

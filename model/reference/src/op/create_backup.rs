@@ -30,7 +30,11 @@ pub(crate) fn create_backup(
     let (tenant, storage) = service.tenant_and_storage(call.caller);
     let statistics = storage.store(store_id).statistics(call.now_us);
     let table = tenant.table_in_any_state(name)?;
-    let source = SourceTable::capture(table, table.definition_at(metadata_as_of_us), statistics);
+    let source = SourceTable::capture(
+        table,
+        table.definition_with_on_demand_limits_at(metadata_as_of_us),
+        statistics,
+    );
     // The creation time is truncated to milliseconds.
     let created_us = call.now_us - call.now_us.rem_euclid(1_000);
     let backup = Backup {
@@ -49,7 +53,7 @@ pub(crate) fn create_backup(
     // The response always reports CREATING (BACKUP-CREATE-003).
     let details = backup.details(backup.arn(), "CREATING");
     survival::add_backup(tenant, storage, backup);
-    service.schedule(available_us);
+    service.schedule_status_change(available_us);
     Ok(CreateBackupOutput {
         backup_details: Some(details),
     })

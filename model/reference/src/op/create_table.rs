@@ -48,7 +48,7 @@ pub(crate) fn create_table(
         creation_us: service.choices.table_creation_us(serial),
         restored: None,
         definition,
-        store: Store::new(call.now_us, service.choices.read_tolerance_us()),
+        store: Store::new(call.now_us, service.choices.backup_read_tolerance_us()),
         tags: Tags::new(tags),
     };
     service.add_table(call, table);

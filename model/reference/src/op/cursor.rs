@@ -5,7 +5,7 @@ use lookback_protocol::key::{Key, KeyAttribute, empty_index_key, empty_key_value
 use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::{WireItem, item_from_wire};
 
-use super::page::Source;
+use super::page::TableOrIndex;
 use crate::storage::EntryKey;
 use crate::table::Index;
 
@@ -27,7 +27,7 @@ impl Cursor {
     /// record 14.10 in `corpus/records`).
     pub fn parse(
         start: Option<WireItem>,
-        source: Source<'_>,
+        source: TableOrIndex<'_>,
         index_for_errors: Option<&Index>,
     ) -> Result<Option<Self>, ServiceError> {
         let Some(start) = start else { return Ok(None) };
@@ -84,7 +84,7 @@ impl Cursor {
     }
 
     /// The encoded key of the table or index that is being read.
-    pub fn position(&self) -> &Key {
+    pub fn encoded_key(&self) -> &Key {
         match &self.position {
             CursorKey::Table(key) | CursorKey::Index((key, _)) => key,
         }

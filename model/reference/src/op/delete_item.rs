@@ -5,7 +5,7 @@ use lookback_protocol::item_op::{Guard, delete};
 use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::item::{DeleteItemInput, DeleteItemOutput};
 
-use super::item_call::{PutOrDeleteOptions, PutOrDeleteParameters, RequestedMetrics, Target};
+use super::item_call::{PutOrDeleteOptions, PutOrDeleteParameters, RequestedMetrics, TargetTable};
 use crate::service::{Call, Service};
 
 pub(crate) fn delete_item(
@@ -33,7 +33,7 @@ pub(crate) fn delete_item(
         input.return_consumed_capacity.as_deref(),
         input.return_item_collection_metrics.as_deref(),
     );
-    let target = Target::find(service, call, &input.table_name)?;
+    let target = TargetTable::find(service, call, &input.table_name)?;
     // `admit` validates the request against the table's schema and returns the encoded key.
     let key = delete::admit(&target.rules, &key_attributes)?;
     let existing = target.get(service, &key);

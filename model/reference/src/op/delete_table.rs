@@ -28,12 +28,12 @@ pub(crate) fn delete_table(
     // A quota error is returned below, after the errors about the table's state.
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
     // The first commit that the SYSTEM backup will not contain.
-    let first_excluded = service.position();
+    let first_excluded = service.commit_position();
     let tenant = service.tenant(call.caller);
     let table = tenant.table_in_any_state(name)?;
     let state = match table.status(call.now_us) {
         Status::Creating => Some("created"),
-        Status::Updating if table.changing_index(call.now_us).is_some() => {
+        Status::Updating if table.index_being_created_or_deleted(call.now_us).is_some() => {
             return Err(in_use_error(
                 "Cannot delete table while indexes are being created, updated, or deleted.",
             ));
@@ -70,9 +70,9 @@ pub(crate) fn delete_table(
     service
         .storage
         .pin(store, Pin::Snapshot(deletion.snapshot()));
-    service.schedule(backup_due_us);
-    service.schedule(backups_allowed_until_us);
-    service.schedule(removed_us);
+    service.schedule_status_change(backup_due_us);
+    service.schedule_status_change(backups_allowed_until_us);
+    service.schedule_status_change(removed_us);
     Ok(DeleteTableOutput {
         table_description: Some(description(service, call, name)?),
     })

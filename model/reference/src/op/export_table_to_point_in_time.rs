@@ -13,7 +13,8 @@ use super::restore_table_to_point_in_time::recovery_disabled_error;
 use crate::calendar::{truncate_to_milliseconds, truncate_to_seconds};
 use crate::client_tokens::TokenLookup;
 use crate::export::{
-    Content, Export, Filter, Stage, export_arn, missing_kms_key_failure, reject_empty_filter,
+    Export, ExportContent, ExportStage, Filter, export_arn, missing_kms_key_failure,
+    reject_empty_filter,
 };
 use crate::ids::generated_token;
 use crate::promises::backup_band::backup_snapshot;
@@ -74,20 +75,24 @@ pub(crate) fn export_table_to_point_in_time(
             let changes =
                 validated_period.into_changes(&window, call.now_us, includes_unchanged)?;
             let started_us = truncate_to_seconds(call.now_us);
-            (Content::Changes(changes), started_us, started_us)
+            (ExportContent::Changes(changes), started_us, started_us)
         }
         (ExportScope::Instant(instant_us), _) => {
             let allows_recent_time = service.choices.allows_recent_export_time(serial);
             let instant_us =
                 validate_export_time(&window, instant_us, call.now_us, allows_recent_time)?;
             let snapshot = Snapshot::At {
-                instant_us: window.snapshot_us(instant_us),
+                instant_us: window.clamp_to_enabling_time_us(instant_us),
             };
-            (Content::Full(snapshot), instant_us, request_time_us)
+            (ExportContent::Full(snapshot), instant_us, request_time_us)
         }
         (ExportScope::Now | ExportScope::Changes(_), _) => {
             let snapshot = backup_snapshot(service, call, serial);
-            (Content::Full(snapshot), request_time_us, request_time_us)
+            (
+                ExportContent::Full(snapshot),
+                request_time_us,
+                request_time_us,
+            )
         }
     };
     check_export_quota(service, call)?;
@@ -102,7 +107,7 @@ pub(crate) fn export_table_to_point_in_time(
     let token = input.client_token.clone();
     let token = token.unwrap_or_else(|| generated_token(seed, serial));
     request.client_token = Some(token.clone());
-    let incremental = matches!(content, Content::Changes(_));
+    let incremental = matches!(content, ExportContent::Changes(_));
     let id = loop {
         let exports = &mut service.tenant(call.caller).exports;
         let id = exports.next_id(seed, serial, &table_arn, started_us, incremental);
@@ -126,7 +131,7 @@ pub(crate) fn export_table_to_point_in_time(
         pending_failure: missing_kms_key_failure(input, call.caller),
         store,
         content,
-        stage: Stage::Running,
+        stage: ExportStage::Running,
     };
     let (arn, expires_us) = (export.arn.clone(), export.expires_us());
     exports
@@ -135,8 +140,8 @@ pub(crate) fn export_table_to_point_in_time(
     exports.add(export);
     service.exports_running.insert((ends_us, arn.clone()));
     service.queue_start_marker(&arn);
-    service.schedule(ends_us);
-    service.schedule(expires_us);
+    service.schedule_status_change(ends_us);
+    service.schedule_status_change(expires_us);
     build_response(service, call, &arn)
 }
 

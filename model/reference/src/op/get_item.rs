@@ -10,7 +10,7 @@ use lookback_protocol::wire::item::{GetItemInput, GetItemOutput};
 use lookback_protocol::wire::{AnswerItem, item_from_wire};
 
 use super::capacity::{CapacityDetail, Consumption, ReadMode, RequestKind};
-use super::item_call::{Target, name_without_arn, parse_projection};
+use super::item_call::{TargetTable, name_without_arn, parse_projection};
 use crate::service::{Call, Service};
 
 pub(crate) fn get_item(
@@ -26,7 +26,7 @@ pub(crate) fn get_item(
         input.attributes_to_get.as_deref(),
     )?;
 
-    let target = Target::find(service, call, &input.table_name)?;
+    let target = TargetTable::find(service, call, &input.table_name)?;
     // `admit` validates the request against the table's schema and returns the encoded key.
     let key = get::admit(&target.rules, &key)?;
     let item = target.get(service, &key);

@@ -8,7 +8,7 @@ use crate::arn::table_arn;
 use crate::calendar::truncate_to_milliseconds;
 use crate::client_tokens::TokenLookup;
 use crate::ids::table_id;
-use crate::import::{Import, Stage, create_table_input};
+use crate::import::{Import, ImportStage, create_table_input};
 use crate::quotas::{TableOperation, check_import_quota, check_table_quotas};
 use crate::service::{Call, Service, internal_error};
 use crate::table::Definition;
@@ -99,7 +99,7 @@ pub(crate) fn import_table(
         appears_us: call.now_us + times.appears_us,
         active_us: call.now_us + times.active_us,
         ends_us: call.now_us + times.ends_us,
-        stage: Stage::Waiting,
+        stage: ImportStage::Waiting,
     };
     let arn = import.arn.clone();
     let description = import.describe(call.now_us);
@@ -110,7 +110,7 @@ pub(crate) fn import_table(
     service.imports_waiting.insert((import.appears_us, arn));
     service.tenant(call.caller).imports.add(import);
     for due_us in status_changes_us {
-        service.schedule(due_us);
+        service.schedule_status_change(due_us);
     }
     Ok(ImportTableOutput {
         import_table_description: description,

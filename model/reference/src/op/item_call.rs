@@ -24,13 +24,13 @@ use crate::table::Definition;
 use crate::tenant::{item_table_not_found, table_name};
 
 /// The table that an item operation accesses.
-pub(super) struct Target {
+pub(super) struct TargetTable {
     pub rules: Arc<ItemRules>,
     pub definition: Arc<Definition>,
     pub store: StoreId,
 }
 
-impl Target {
+impl TargetTable {
     /// Finds a table by name or ARN. A CREATING table is not found, but an UPDATING or DELETING one is.
     pub fn find(service: &mut Service, call: &Call<'_>, table: &str) -> Result<Self, ServiceError> {
         let name = table_name(table, "tableName", call.caller)?;
@@ -91,10 +91,10 @@ impl Target {
 
     /// Writes an item, or deletes it if `item` is `None`.
     pub fn commit(&self, service: &mut Service, key: &Key, item: Option<Arc<Item>>) {
-        let position = service.next_position();
+        let position = service.allocate_commit_position();
         let store = service.storage.store_mut(self.store);
         if let Some(visible_us) = store.commit(position, key, item) {
-            service.schedule(visible_us);
+            service.schedule_status_change(visible_us);
         }
     }
 }
@@ -122,7 +122,7 @@ impl RequestedMetrics {
     /// ConsumedCapacity, if requested.
     pub fn consumed_capacity(
         &self,
-        target: &Target,
+        target: &TargetTable,
         table: &str,
         old: Option<&Item>,
         new: Option<&Item>,
@@ -137,7 +137,7 @@ impl RequestedMetrics {
     pub fn item_collection_metrics(
         &self,
         service: &Service,
-        target: &Target,
+        target: &TargetTable,
         item: &Item,
     ) -> Result<Option<ItemCollectionMetrics>, ServiceError> {
         if self.wants_item_collection_metrics {

@@ -9,7 +9,7 @@ use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::capacity::ItemCollectionMetrics;
 
 use super::capacity::entry_size_bytes;
-use super::item_call::Target;
+use super::item_call::TargetTable;
 use crate::service::Service;
 use crate::table::Definition;
 
@@ -22,7 +22,7 @@ pub(super) fn is_requested(parameter: Option<&str>) -> bool {
 /// key.
 pub(super) fn metrics(
     service: &Service,
-    target: &Target,
+    target: &TargetTable,
     item: &Item,
 ) -> Result<Option<ItemCollectionMetrics>, ServiceError> {
     let definition = &target.definition;
@@ -66,7 +66,7 @@ pub(super) fn local_entries_size_bytes(definition: &Definition, item: &Item) -> 
 
 /// The distinct item collections that a batch or transaction wrote to.
 #[derive(Default)]
-pub(super) struct Collections {
+pub(super) struct ItemCollections {
     is_requested: bool,
     /// The table name and encoded partition key of each collection recorded so far.
     recorded_collections: BTreeSet<(String, Vec<u8>)>,
@@ -74,7 +74,7 @@ pub(super) struct Collections {
     metrics: BTreeMap<String, Vec<ItemCollectionMetrics>>,
 }
 
-impl Collections {
+impl ItemCollections {
     /// Reads ReturnItemCollectionMetrics.
     pub fn from_request(parameter: Option<&str>) -> Self {
         Self {
@@ -88,7 +88,7 @@ impl Collections {
         &mut self,
         service: &Service,
         table: &str,
-        target: &Target,
+        target: &TargetTable,
         item: &Item,
     ) -> Result<(), ServiceError> {
         let schema = &target.definition.schema;

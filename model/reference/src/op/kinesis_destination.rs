@@ -21,7 +21,7 @@ pub(crate) fn enable(
 ) -> Result<KinesisStreamingDestinationOutput, ServiceError> {
     let name = table_name(&input.table_name, "tableName", call.caller)?;
     let serial = service.next_serial();
-    let ends_us = call.now_us + service.choices.integration_switch_us(serial);
+    let ends_us = call.now_us + service.choices.integration_transition_us(serial);
     let table = changeable_table(service, call, name)?;
     // A table streams to at most one destination.
     let mut statuses = table
@@ -53,7 +53,7 @@ pub(crate) fn enable(
         input.stream_arn.clone(),
         KinesisDestination { status, precision },
     );
-    service.schedule(ends_us);
+    service.schedule_status_change(ends_us);
     Ok(KinesisStreamingDestinationOutput {
         table_name: Some(name.to_owned()),
         stream_arn: Some(input.stream_arn),
@@ -94,7 +94,7 @@ pub(crate) fn update(
         status,
         precision: Some(precision.clone()),
     };
-    service.schedule(ends_us);
+    service.schedule_status_change(ends_us);
     Ok(UpdateKinesisStreamingDestinationOutput {
         table_name: Some(name.to_owned()),
         stream_arn: Some(input.stream_arn),
@@ -115,7 +115,7 @@ pub(crate) fn disable(
         ));
     }
     let serial = service.next_serial();
-    let ends_us = call.now_us + service.choices.integration_switch_us(serial);
+    let ends_us = call.now_us + service.choices.integration_transition_us(serial);
     let table = changeable_table(service, call, name)?;
     let status = Transition {
         during: "DISABLING",
@@ -123,7 +123,7 @@ pub(crate) fn disable(
         after: "DISABLED",
     };
     active_destination(table, call, &input.stream_arn, "DISABLE")?.status = status;
-    service.schedule(ends_us);
+    service.schedule_status_change(ends_us);
     Ok(KinesisStreamingDestinationOutput {
         table_name: Some(name.to_owned()),
         stream_arn: Some(input.stream_arn),

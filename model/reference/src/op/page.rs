@@ -18,12 +18,12 @@ const PAGE_BYTES_MAX: usize = 1024 * 1024;
 
 /// The table or index that is read.
 #[derive(Clone, Copy)]
-pub(super) struct Source<'a> {
+pub(super) struct TableOrIndex<'a> {
     pub definition: &'a Definition,
     pub index: Option<&'a Index>,
 }
 
-impl<'a> Source<'a> {
+impl<'a> TableOrIndex<'a> {
     /// Resolves IndexName. Rejects consistent reads of a global index (ITEM-013) and reads during its backfill
     /// (TABLE-011).
     pub fn find(
@@ -104,7 +104,7 @@ pub(super) struct Selection<'a> {
 impl<'a> Selection<'a> {
     /// Validates Select against the requested attributes.
     pub fn new(
-        source: Source<'a>,
+        source: TableOrIndex<'a>,
         select: Option<&str>,
         requested: RequestedAttributes<'a>,
     ) -> Result<Self, ServiceError> {
@@ -249,7 +249,7 @@ pub(super) struct CapacityOptions<'a> {
 /// Reads a page: `limit` counts items before the filter (ITEM-022).
 pub(super) fn read_page<'s>(
     items: impl Iterator<Item = &'s Arc<Item>>,
-    source: Source<'_>,
+    source: TableOrIndex<'_>,
     filter: Option<&Condition<'_>>,
     selection: &Selection<'_>,
     limit: Option<i32>,

@@ -7,7 +7,7 @@ use lookback_protocol::item_op::{Guard, ReturnValues, TOO_LARGE, put};
 use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::item::{PutItemInput, PutItemOutput};
 
-use super::item_call::{PutOrDeleteOptions, PutOrDeleteParameters, RequestedMetrics, Target};
+use super::item_call::{PutOrDeleteOptions, PutOrDeleteParameters, RequestedMetrics, TargetTable};
 use crate::service::{Call, Service};
 
 pub(crate) fn put_item(
@@ -35,7 +35,7 @@ pub(crate) fn put_item(
         input.return_consumed_capacity.as_deref(),
         input.return_item_collection_metrics.as_deref(),
     );
-    let target = Target::find(service, call, &input.table_name)?;
+    let target = TargetTable::find(service, call, &input.table_name)?;
     // `admit` validates the request against the table's schema and returns the encoded key.
     let key = put::admit(&target.rules, &item)?;
     target.check_size_with_local_indexes(&item, TOO_LARGE)?;

@@ -10,7 +10,9 @@ use lookback_protocol::wire::query::{QueryInput, QueryOutput};
 use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
 use super::item_call::{reject_unused_placeholders, values_from_wire};
-use super::page::{CapacityOptions, Filtering, FilteringInput, Page, Selection, Source, read_page};
+use super::page::{
+    CapacityOptions, Filtering, FilteringInput, Page, Selection, TableOrIndex, read_page,
+};
 use super::query_range::QueryRange;
 use crate::service::{Call, Service, internal_error};
 use crate::storage::Store;
@@ -78,7 +80,7 @@ pub(crate) fn query(
         .tenant(call.caller)
         .table_for_items(name, call.now_us)?;
     let (definition, store) = (std::sync::Arc::clone(&table.definition), table.store);
-    let source = Source::find(
+    let source = TableOrIndex::find(
         &definition,
         input.index_name.as_deref(),
         input.consistent_read.unwrap_or(false),
@@ -145,7 +147,7 @@ pub(crate) fn query(
 
 /// A filter may use only projected attributes, even though a local index could fetch the others.
 fn check_filter_is_projected(
-    source: Source<'_>,
+    source: TableOrIndex<'_>,
     index: &str,
     filter: &Condition<'_>,
 ) -> Result<(), ServiceError> {
@@ -170,7 +172,7 @@ fn check_filter_is_projected(
 /// The items of a range in either direction, from the cursor on.
 pub(super) fn items_in_range<'s>(
     store: &'s Store,
-    source: Source<'_>,
+    source: TableOrIndex<'_>,
     range: KeyRange,
     cursor: Option<&Cursor>,
     forward: bool,
@@ -184,8 +186,8 @@ pub(super) fn items_in_range<'s>(
         return Ok(entries.range(&range, after, forward));
     }
     let range = match (cursor, forward) {
-        (Some(cursor), true) => range.after(cursor.position().as_bytes()),
-        (Some(cursor), false) => range.before(cursor.position().as_bytes()),
+        (Some(cursor), true) => range.after(cursor.encoded_key().as_bytes()),
+        (Some(cursor), false) => range.before(cursor.encoded_key().as_bytes()),
         (None, _) => range,
     };
     let items = store.range(&range).map(|(_, item)| item);

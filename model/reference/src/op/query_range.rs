@@ -6,11 +6,11 @@ use lookback_protocol::key::{KeyRange, RangeCondition};
 use lookback_protocol::value::Item;
 
 use super::cursor::Cursor;
-use super::page::Source;
+use super::page::TableOrIndex;
 
 /// A key range and the direction in which it is read.
 pub(super) struct QueryRange<'a> {
-    source: Source<'a>,
+    source: TableOrIndex<'a>,
     pub range: KeyRange,
     forward: bool,
 }
@@ -18,7 +18,7 @@ pub(super) struct QueryRange<'a> {
 impl<'a> QueryRange<'a> {
     /// The keys that fulfil a condition.
     pub fn new(
-        source: Source<'a>,
+        source: TableOrIndex<'a>,
         condition: &LeadingCondition,
         forward: bool,
     ) -> Result<Self, ServiceError> {
@@ -95,7 +95,7 @@ impl<'a> QueryRange<'a> {
         };
         start_values.extend_from_slice(range_values);
         let requested_range = schema.key_range(&start_values, Some(range_condition))?;
-        let position = cursor.position().as_bytes();
+        let position = cursor.encoded_key().as_bytes();
         let predicate_mismatch_message =
             "The provided starting key does not match the range key predicate";
         if !requested_range.contains(position) {

@@ -175,7 +175,7 @@ fn store_revision(
     resource
         .policy
         .change(call.now_us, visible_us, Some(revision));
-    service.schedule(visible_us);
+    service.schedule_status_change(visible_us);
     Ok(changed_ms)
 }
 

@@ -24,7 +24,7 @@ pub(crate) fn restore_table_from_backup(
         ));
     }
     let owner = Caller::new(call.caller.account.as_str(), parsed_arn.region);
-    service.catch_up(&owner);
+    service.apply_due_changes(&owner);
     let backup = service
         .tenants
         .get(&owner)

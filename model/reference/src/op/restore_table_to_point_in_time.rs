@@ -48,7 +48,7 @@ pub(crate) fn restore_table_to_point_in_time(
             index.index_name
         )));
     }
-    service.catch_up(&source.owner);
+    service.apply_due_changes(&source.owner);
     // Avoids `Service::tenant`, so that naming an unused region allocates nothing.
     let table = service
         .tenants
@@ -95,7 +95,7 @@ pub(crate) fn restore_table_to_point_in_time(
         definition: restored_definition(&table.definition, &overrides, call.caller)?,
         source: table.store,
         snapshot: Snapshot::At {
-            instant_us: window.snapshot_us(restored_to_us),
+            instant_us: window.clamp_to_enabling_time_us(restored_to_us),
         },
         origin: RestoreOrigin {
             source_backup_arn: None,

@@ -12,7 +12,9 @@ use lookback_protocol::wire::query::{ScanInput, ScanOutput};
 use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
 use super::item_call::{reject_unused_placeholders, values_from_wire};
-use super::page::{CapacityOptions, Filtering, FilteringInput, Page, Selection, Source, read_page};
+use super::page::{
+    CapacityOptions, Filtering, FilteringInput, Page, Selection, TableOrIndex, read_page,
+};
 use super::query::items_in_range;
 use crate::seeded_random::seeded_hash;
 use crate::service::{Call, Service};
@@ -67,7 +69,7 @@ pub(crate) fn scan(
         .tenant(call.caller)
         .table_for_items(name, call.now_us)?;
     let (definition, store) = (Arc::clone(&table.definition), table.store);
-    let source = Source::find(
+    let source = TableOrIndex::find(
         &definition,
         input.index_name.as_deref(),
         input.consistent_read.unwrap_or(false),

@@ -72,7 +72,7 @@ pub(crate) fn start_restore(
         origin,
     } = plan;
     let serial = service.next_serial();
-    let request_position = service.next_position();
+    let request_position = service.allocate_commit_position();
     let item_count = service.storage.store(source).item_count();
     let table = NewTable {
         name: target.to_owned(),
@@ -80,7 +80,7 @@ pub(crate) fn start_restore(
         creation_us: service.choices.restore_us(serial, item_count),
         restored: Some(origin),
         definition,
-        store: Store::new(call.now_us, service.choices.read_tolerance_us()),
+        store: Store::new(call.now_us, service.choices.backup_read_tolerance_us()),
         tags: Tags::default(),
     };
     let (description, active_us) = service.add_table(call, table);

@@ -26,7 +26,7 @@ pub(crate) fn tag_resource(
     let resource_tags = tags_of(service, call, &input.resource_arn)?;
     let tags = merge_and_validate_tags(resource_tags.latest(), &input.tags)?;
     resource_tags.change(call.now_us, visible_us, tags);
-    service.schedule(visible_us);
+    service.schedule_status_change(visible_us);
     Ok(NoMembers {})
 }
 
@@ -41,7 +41,7 @@ pub(crate) fn untag_resource(
     let mut tags = resource_tags.latest().clone();
     tags.retain(|key, _| !input.tag_keys.contains(key));
     resource_tags.change(call.now_us, visible_us, tags);
-    service.schedule(visible_us);
+    service.schedule_status_change(visible_us);
     Ok(NoMembers {})
 }
 

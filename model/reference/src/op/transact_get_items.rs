@@ -11,7 +11,7 @@ use lookback_protocol::wire::transaction::{
 use lookback_protocol::wire::{AnswerItem, item_from_wire};
 
 use super::capacity::{CapacityDetail, ConsumptionByTable, ReadMode, RequestKind};
-use super::item_call::{Target, name_without_arn, parse_projection};
+use super::item_call::{TargetTable, name_without_arn, parse_projection};
 use super::transact_write_items::{
     TRANSACTION_BYTES_MAX, cancellation_for_action_error, duplicate_item_error,
 };
@@ -44,7 +44,7 @@ pub(crate) fn transact_get_items(
         .iter()
         .enumerate()
         .map(|(position, (get_request, _))| {
-            Target::find_for_transaction_action(
+            TargetTable::find_for_transaction_action(
                 service,
                 call,
                 &get_request.table_name,

@@ -10,8 +10,8 @@ use lookback_protocol::value::item_size_bytes;
 use lookback_protocol::wire::transaction::{TransactWriteItemsInput, TransactWriteItemsOutput};
 
 use super::capacity::{CapacityDetail, ConsumptionByTable, ReadMode, RequestKind};
-use super::item_call::{Target, name_without_arn};
-use super::item_collection::Collections;
+use super::item_call::{TargetTable, name_without_arn};
+use super::item_collection::ItemCollections;
 use super::transaction_member::{Action, Expressions, Member, parse_member};
 use crate::client_tokens::TokenLookup;
 use crate::service::{Call, Service};
@@ -96,7 +96,7 @@ fn execute(
         .iter()
         .enumerate()
         .map(|(position, member)| {
-            Target::find_for_transaction_action(
+            TargetTable::find_for_transaction_action(
                 service,
                 call,
                 &member.table,
@@ -159,7 +159,7 @@ fn execute(
         }
     }
     let mut collections =
-        Collections::from_request(input.return_item_collection_metrics.as_deref());
+        ItemCollections::from_request(input.return_item_collection_metrics.as_deref());
     for (table, target, item) in written_items {
         collections.record_write(service, table, &target, item)?;
     }
@@ -180,7 +180,7 @@ fn idempotent_response(
     let mut consumed = ConsumptionByTable::default();
     for member in members.iter().filter(|_| detail.is_requested()) {
         // The table may have been deleted since the original request.
-        let Ok(target) = Target::find(service, call, &member.table) else {
+        let Ok(target) = TargetTable::find(service, call, &member.table) else {
             continue;
         };
         let key = target.rules.key.key_attributes(&member.item);

@@ -56,7 +56,7 @@ pub(super) fn is_allowed_while_updating(
     updates: &[GlobalSecondaryIndexUpdate],
     now_us: i64,
 ) -> Result<bool, ServiceError> {
-    let Some(changing) = table.changing_index(now_us) else {
+    let Some(changing) = table.index_being_created_or_deleted(now_us) else {
         return Ok(false);
     };
     let deletes_index_being_created = |update: &GlobalSecondaryIndexUpdate| {
@@ -110,7 +110,7 @@ pub(super) fn change_indexes(
                     "Attempting to create an index which already exists",
                 ));
             }
-            if definition.retained_global_indexes().count() >= GLOBAL_INDEXES_MAX {
+            if definition.global_indexes_not_being_deleted().count() >= GLOBAL_INDEXES_MAX {
                 return Err(ServiceError::new(
                     ErrorCode::LimitExceededException,
                     format!(

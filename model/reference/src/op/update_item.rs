@@ -12,7 +12,7 @@ use lookback_protocol::wire::item::{UpdateItemInput, UpdateItemOutput};
 use lookback_protocol::wire::{AnswerItem, WireItem, item_from_wire};
 
 use super::item_call::{
-    RequestedMetrics, Target, condition, reject_unused_placeholders, return_values,
+    RequestedMetrics, TargetTable, condition, reject_unused_placeholders, return_values,
     validate_write_values,
 };
 use crate::service::{Call, Service};
@@ -87,7 +87,7 @@ pub(crate) fn update_item(
         input.return_consumed_capacity.as_deref(),
         input.return_item_collection_metrics.as_deref(),
     );
-    let target = Target::find(service, call, &input.table_name)?;
+    let target = TargetTable::find(service, call, &input.table_name)?;
     // `admit` validates the request against the table's schema and returns the encoded key.
     let key = update::admit(&target.rules, &validated.key, &update)?;
     let existing = target.get(service, &key);

@@ -50,7 +50,7 @@ pub(crate) fn update_table(
     let warm_times = WarmThroughputTimes {
         now_us: call.now_us,
         updated_us,
-        warm_us: call.now_us + service.choices.warming_us(serial),
+        warm_us: call.now_us + service.choices.warm_throughput_change_us(serial),
     };
     let throttling = service.throttling();
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
@@ -101,7 +101,7 @@ pub(crate) fn update_table(
             .as_ref()
             .is_none_or(|name| !removed_indexes.contains(name))
     });
-    table.redefine(definition);
+    table.set_definition(definition);
     table.warm = warm_throughput;
     table.updating_until_us = if updates.is_empty() {
         updated_us
@@ -109,9 +109,9 @@ pub(crate) fn update_table(
         index_active_us.max(updated_us)
     };
     let due_us = table.updating_until_us;
-    service.schedule(due_us);
+    service.schedule_status_change(due_us);
     if input.warm_throughput.is_some() {
-        service.schedule(warm_times.warm_us);
+        service.schedule_status_change(warm_times.warm_us);
     }
     let store = service.storage.store_mut(store);
     for index in added_indexes {

@@ -21,9 +21,9 @@ pub const BAND_US: i64 = MINUTE_US;
 
 /// Selects the item versions for a backup that is requested now. `serial` identifies the backup.
 pub(crate) fn backup_snapshot(service: &Service, call: &Call<'_>, serial: u64) -> Snapshot {
-    match service.choices.read_tolerance_us() {
+    match service.choices.backup_read_tolerance_us() {
         0 => Snapshot::Before {
-            first_excluded: service.position(),
+            first_excluded: service.commit_position(),
         },
         tolerance_us => Snapshot::Fuzzy {
             requested_us: call.now_us,
@@ -35,7 +35,7 @@ pub(crate) fn backup_snapshot(service: &Service, call: &Call<'_>, serial: u64) -
 
 impl Choices {
     /// How long before or after a backup request this service actually reads items: zero or the permitted minute.
-    pub(crate) fn read_tolerance_us(&self) -> i64 {
+    pub(crate) fn backup_read_tolerance_us(&self) -> i64 {
         match self.mode_of(ChoiceKind::BackupCut) {
             Mode::Exact | Mode::Typical => 0,
             Mode::Adversarial => BAND_US,
@@ -53,6 +53,6 @@ impl Choices {
             50 * MILLISECOND_US,
             permitted_us,
         )
-        .max(self.read_tolerance_us())
+        .max(self.backup_read_tolerance_us())
     }
 }

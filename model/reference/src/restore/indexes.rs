@@ -47,7 +47,7 @@ pub(super) fn restored_global_indexes(
         .map(|requested| {
             let name = &requested.index_name;
             let matching = source
-                .retained_global_indexes()
+                .global_indexes_not_being_deleted()
                 .find(|global| matches_override(&global.index, &requested.key_schema, &requested.projection))
                 .ok_or_else(|| no_such_index(name))?;
             let throughput = match (billing, &requested.provisioned_throughput) {
@@ -86,7 +86,7 @@ fn inherited_global_indexes(
     billing: Billing,
 ) -> Result<Vec<GlobalIndex>, ServiceError> {
     source
-        .retained_global_indexes()
+        .global_indexes_not_being_deleted()
         .map(|global| {
             if billing == Billing::Provisioned && source.billing == Billing::PayPerRequest {
                 return Err(ServiceError::invalid_parameter(format_args!(

@@ -38,7 +38,7 @@ impl Storage {
 
     /// Does one step towards making a store readable: copies a batch of its restore, if the table is already ACTIVE,
     /// or else of its index backfills. Returns `false` once they are complete.
-    pub fn prepare_step(&mut self, id: StoreId, now_us: i64) -> bool {
+    pub fn restore_or_backfill_step(&mut self, id: StoreId, now_us: i64) -> bool {
         self.continue_due_restore(id, now_us) || self.store_mut(id).backfill_step()
     }
 

@@ -176,12 +176,15 @@ impl Definition {
     pub fn index(&self, name: &str) -> Option<&Index> {
         self.local_indexes
             .iter()
-            .chain(self.retained_global_indexes().map(|global| &global.index))
+            .chain(
+                self.global_indexes_not_being_deleted()
+                    .map(|global| &global.index),
+            )
             .find(|index| index.name == name)
     }
 
     /// The global indexes that are not being removed (TABLE-011).
-    pub fn retained_global_indexes(&self) -> impl Iterator<Item = &GlobalIndex> {
+    pub fn global_indexes_not_being_deleted(&self) -> impl Iterator<Item = &GlobalIndex> {
         self.global_indexes
             .iter()
             .filter(|global| global.removed_us.is_none())
@@ -189,7 +192,7 @@ impl Definition {
 
     /// Whether the index of this name was added by UpdateTable and is not filled yet (TABLE-011).
     pub fn is_backfilling(&self, name: &str, now_us: i64) -> bool {
-        self.retained_global_indexes()
+        self.global_indexes_not_being_deleted()
             .any(|global| global.index.name == name && now_us < global.active_us)
     }
 

@@ -82,7 +82,7 @@ impl Window {
     }
 
     /// The instant that a restore actually reads, which is never before recovery was enabled.
-    pub fn snapshot_us(&self, restored_to_us: i64) -> i64 {
+    pub fn clamp_to_enabling_time_us(&self, restored_to_us: i64) -> i64 {
         restored_to_us.max(self.enabled_at.instant_us)
     }
 

@@ -106,10 +106,10 @@ impl WarmThroughputState {
         warm.table
             .request("table", input.warm_throughput.as_ref(), times)?;
         warm.indexes.retain(|name, _| {
-            let mut kept = definition.retained_global_indexes();
+            let mut kept = definition.global_indexes_not_being_deleted();
             kept.any(|global| global.index.name == *name)
         });
-        for global in definition.retained_global_indexes() {
+        for global in definition.global_indexes_not_being_deleted() {
             warm.indexes
                 .entry(global.index.name.clone())
                 .or_insert_with(|| WarmSetting::new(definition.billing, global.throughput))

@@ -4,40 +4,44 @@
 use lookback_protocol::time::MINUTE_US;
 use serde_json::json;
 
-use crate::world::{Items, World, text};
+use crate::fixture::{Items, TestService, text};
 
 const KEYS: usize = 100;
 
 /// Writes version `v` of every item now.
-fn write_all_items(aws: &mut World, v: i64) {
+fn write_all_items(aws: &mut TestService, v: i64) {
     for key in 0..KEYS {
         aws.put("music", json!({"pk": format!("{key}"), "v": v}));
     }
 }
 
 /// Deletes every item now.
-fn delete_all_items(aws: &mut World) {
+fn delete_all_items(aws: &mut TestService) {
     for key in 0..KEYS {
         aws.delete("music", json!({"pk": format!("{key}")}));
     }
 }
 
 /// A table whose items have had version 0 for an hour.
-fn world_with_old_items(seed: u64) -> World {
-    let mut aws = World::adversarial(seed);
-    aws.table("music");
+fn fixture_with_old_items(seed: u64) -> TestService {
+    let mut aws = TestService::adversarial(seed);
+    aws.create_table("music");
     write_all_items(&mut aws, 0);
     aws.advance_s(3_600);
     aws
 }
 
-fn start_backup(aws: &mut World) -> String {
+fn start_backup(aws: &mut TestService) -> String {
     text(&aws.start_backup("music")["BackupArn"])
 }
 
 /// Restores a backup to `target`. Returns how many items have version 0, have version 1, and are absent.
-fn restore_and_count_versions(aws: &mut World, arn: &str, target: &str) -> (usize, usize, usize) {
-    aws.settle();
+fn restore_and_count_versions(
+    aws: &mut TestService,
+    arn: &str,
+    target: &str,
+) -> (usize, usize, usize) {
+    aws.wait_for_pending_changes();
     aws.restore(arn, target);
     let items = aws.items(target);
     let count_version = |v: i64| items.values().filter(|item| item["v"] == v).count();
@@ -47,7 +51,7 @@ fn restore_and_count_versions(aws: &mut World, arn: &str, target: &str) -> (usiz
 #[test]
 fn a_write_a_minute_before_the_request_is_included() {
     for seed in 0..20 {
-        let mut aws = world_with_old_items(seed);
+        let mut aws = fixture_with_old_items(seed);
         write_all_items(&mut aws, 1);
         aws.advance_us(MINUTE_US);
         let arn = start_backup(&mut aws);
@@ -62,7 +66,7 @@ fn a_write_a_minute_before_the_request_is_included() {
 #[test]
 fn a_write_more_than_a_minute_after_the_request_is_excluded() {
     for seed in 0..20 {
-        let mut aws = world_with_old_items(seed);
+        let mut aws = fixture_with_old_items(seed);
         let arn = start_backup(&mut aws);
         aws.advance_us(MINUTE_US + 1);
         write_all_items(&mut aws, 1);
@@ -77,7 +81,7 @@ fn a_write_more_than_a_minute_after_the_request_is_excluded() {
 #[test]
 fn a_deletion_is_included_a_minute_before_and_excluded_over_a_minute_after() {
     for seed in 0..20 {
-        let mut aws = world_with_old_items(seed);
+        let mut aws = fixture_with_old_items(seed);
         let before = start_backup(&mut aws);
         aws.advance_us(MINUTE_US + 1);
         delete_all_items(&mut aws);
@@ -98,7 +102,7 @@ fn a_deletion_is_included_a_minute_before_and_excluded_over_a_minute_after() {
 
 #[test]
 fn writes_at_the_request_time_are_included_for_only_some_items() {
-    let mut aws = world_with_old_items(1);
+    let mut aws = fixture_with_old_items(1);
     write_all_items(&mut aws, 1);
     let arn = start_backup(&mut aws);
     let (old, new, absent) = restore_and_count_versions(&mut aws, &arn, "again");
@@ -108,13 +112,13 @@ fn writes_at_the_request_time_are_included_for_only_some_items() {
 
 #[test]
 fn a_later_write_can_be_included_without_an_earlier_one() {
-    let mut aws = world_with_old_items(2);
+    let mut aws = fixture_with_old_items(2);
     let arn = start_backup(&mut aws);
     for key in 0..KEYS {
         aws.advance_ms(500);
         aws.put("music", json!({"pk": format!("{key}"), "v": 1}));
     }
-    aws.settle();
+    aws.wait_for_pending_changes();
     aws.restore(&arn, "again");
     let items = aws.items("again");
     let versions: Vec<i64> = (0..KEYS)
@@ -128,8 +132,8 @@ fn a_later_write_can_be_included_without_an_earlier_one() {
 
 #[test]
 fn a_backup_may_or_may_not_contain_items_created_or_deleted_within_a_minute() {
-    let mut aws = World::adversarial(3);
-    aws.table("music");
+    let mut aws = TestService::adversarial(3);
+    aws.create_table("music");
     aws.advance_s(3_600);
     write_all_items(&mut aws, 1);
     let after_creation = start_backup(&mut aws);
@@ -147,10 +151,10 @@ fn a_backup_may_or_may_not_contain_items_created_or_deleted_within_a_minute() {
 
 #[test]
 fn every_restore_of_a_backup_has_the_same_items() {
-    let mut aws = world_with_old_items(4);
+    let mut aws = fixture_with_old_items(4);
     write_all_items(&mut aws, 1);
     let arn = start_backup(&mut aws);
-    aws.settle();
+    aws.wait_for_pending_changes();
     aws.restore(&arn, "one");
     write_all_items(&mut aws, 1);
     aws.restore(&arn, "two");
@@ -159,10 +163,10 @@ fn every_restore_of_a_backup_has_the_same_items() {
 
 #[test]
 fn two_backups_of_one_instant_read_items_at_different_times() {
-    let mut aws = world_with_old_items(5);
+    let mut aws = fixture_with_old_items(5);
     write_all_items(&mut aws, 1);
     let (first, second) = (start_backup(&mut aws), start_backup(&mut aws));
-    aws.settle();
+    aws.wait_for_pending_changes();
     aws.restore(&first, "one");
     aws.restore(&second, "two");
     assert_ne!(aws.items("one"), aws.items("two"));
@@ -171,10 +175,10 @@ fn two_backups_of_one_instant_read_items_at_different_times() {
 #[test]
 fn item_read_times_depend_on_the_seed() {
     let restored = |seed| {
-        let mut aws = world_with_old_items(seed);
+        let mut aws = fixture_with_old_items(seed);
         write_all_items(&mut aws, 1);
         let arn = start_backup(&mut aws);
-        aws.settle();
+        aws.wait_for_pending_changes();
         aws.restore(&arn, "again");
         aws.items("again")
     };
@@ -184,7 +188,7 @@ fn item_read_times_depend_on_the_seed() {
 
 #[test]
 fn reads_of_the_live_table_return_the_latest_versions_during_a_backup() {
-    let mut aws = world_with_old_items(8);
+    let mut aws = fixture_with_old_items(8);
     write_all_items(&mut aws, 1);
     start_backup(&mut aws);
     assert!(aws.items("music").values().all(|item| item["v"] == 1));
@@ -193,8 +197,8 @@ fn reads_of_the_live_table_return_the_latest_versions_during_a_backup() {
 #[test]
 fn a_backup_right_after_a_restore_contains_every_restored_item() {
     for seed in 0..40 {
-        let mut aws = World::adversarial(seed);
-        aws.table("music");
+        let mut aws = TestService::adversarial(seed);
+        aws.create_table("music");
         for number in 0..20 {
             aws.put("music", json!({"pk": format!("{number}")}));
         }
@@ -210,8 +214,8 @@ fn a_backup_right_after_a_restore_contains_every_restored_item() {
 #[test]
 fn a_backup_taken_two_minutes_after_another_has_no_older_item_versions() {
     for seed in 0..20 {
-        let mut aws = World::adversarial(seed);
-        aws.table("music");
+        let mut aws = TestService::adversarial(seed);
+        aws.create_table("music");
         let mut backup_arns = Vec::new();
         for round in 0..3 {
             for key in 0..10 {
@@ -221,7 +225,7 @@ fn a_backup_taken_two_minutes_after_another_has_no_older_item_versions() {
             backup_arns.push(aws.start_backup("music")["BackupArn"].clone());
             aws.advance_s(121);
         }
-        aws.settle();
+        aws.wait_for_pending_changes();
         let mut previous_items: Option<Items> = None;
         for (number, arn) in backup_arns.iter().enumerate() {
             let target = format!("again-{number}");

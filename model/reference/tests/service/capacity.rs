@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::world::{World, wire_item};
+use crate::fixture::{TestService, wire_item};
 
 const KB: usize = 1024;
 
@@ -14,9 +14,9 @@ fn item(key: &str, bytes: usize) -> Value {
 
 #[test]
 fn batches_report_capacity_per_table() {
-    let mut aws = World::exact();
-    aws.table("music");
-    aws.table("films");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
+    aws.create_table("films");
     let put = |key: &str| json!({"PutRequest": {"Item": item(key, 2 * KB)}});
     let written = aws.ok(
         "BatchWriteItem",
@@ -45,8 +45,8 @@ fn batches_report_capacity_per_table() {
 
 #[test]
 fn only_tables_with_local_indexes_report_collection_metrics() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     let put = json!({"TableName": "music", "Item": item("a", 100), "ReturnItemCollectionMetrics": "SIZE"});
     assert_eq!(aws.ok("PutItem", put), json!({}));
     aws.create_indexed_table("films");

@@ -5,8 +5,8 @@ use lookback_reference::{Choices, Settings};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::program::{Run, Step, program};
-use crate::world::{DAY_US, START_US, World};
+use crate::fixture::{DAY_US, START_US, TestService};
+use crate::program::{ProgramRunner, Step, program};
 
 /// Runs the steps and returns every response body.
 fn transcript(choices: Choices, start_us: i64, program: &[Step]) -> Vec<Vec<u8>> {
@@ -14,9 +14,9 @@ fn transcript(choices: Choices, start_us: i64, program: &[Step]) -> Vec<Vec<u8>>
         choices,
         ..Settings::default()
     };
-    let mut run = Run::new(settings, start_us);
-    run.world.transcript = Some(Vec::new());
-    run.run(program).world.transcript.unwrap()
+    let mut run = ProgramRunner::new(settings, start_us);
+    run.aws.transcript = Some(Vec::new());
+    run.run(program).aws.transcript.unwrap()
 }
 
 /// The responses with every instant counted from the start of the run.
@@ -140,19 +140,19 @@ fn adversarial_responses_depend_only_on_the_seed_and_the_requests() {
             choices: Choices::adversarial(seed),
             ..Settings::default()
         };
-        let mut aws = World::new(settings, start_us);
+        let mut aws = TestService::new(settings, start_us);
         aws.transcript = Some(Vec::new());
         aws.create_table_with_pitr("music");
         for number in 0..30 {
             aws.put("music", json!({"pk": format!("{number}")}));
             aws.start_backup("music");
             aws.describe("music");
-            aws.recovery("music");
+            aws.describe_recovery("music");
             aws.advance_s(1_800);
         }
         aws.start_delete_table("music");
         for _ in 0..200 {
-            aws.status("music");
+            aws.table_status("music");
             aws.system_backups();
             aws.advance_ms(100);
         }
@@ -168,8 +168,8 @@ fn adversarial_responses_depend_only_on_the_seed_and_the_requests() {
 #[test]
 fn identifiers_depend_on_the_seed() {
     let id = |seed| {
-        let mut aws = World::adversarial(seed);
-        aws.table("music");
+        let mut aws = TestService::adversarial(seed);
+        aws.create_table("music");
         aws.describe("music")["TableId"].clone()
     };
     assert_eq!(id(1), id(1));
@@ -178,8 +178,8 @@ fn identifiers_depend_on_the_seed() {
 
 #[test]
 fn time_does_not_go_backwards_when_the_clock_does() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     aws.advance_s(100);
     let latest = aws.now_s();
     aws.start_backup("music");

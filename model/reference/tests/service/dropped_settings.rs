@@ -4,7 +4,7 @@
 use lookback_reference::Throttling;
 use serde_json::{Value, json};
 
-use crate::world::World;
+use crate::fixture::TestService;
 
 fn policy(sid: &str) -> String {
     let statement = json!({"Sid": sid, "Effect": "Deny", "Principal": "*", "Action": "dynamodb:Scan", "Resource": "*"});
@@ -13,13 +13,13 @@ fn policy(sid: &str) -> String {
 
 #[test]
 fn a_table_and_each_of_its_streams_have_separate_policies() {
-    let mut aws = World::typical();
+    let mut aws = TestService::with_aws_delays();
     let stream_enabled = json!({"StreamEnabled": true, "StreamViewType": "KEYS_ONLY"});
-    aws.table_with(
+    aws.create_table_with(
         "music",
         json!({"ResourcePolicy": policy("OfTable"), "StreamSpecification": stream_enabled}),
     );
-    let get_policy = |aws: &mut World, arn_field: &str| {
+    let get_policy = |aws: &mut TestService, arn_field: &str| {
         let arn = aws.describe("music")[arn_field].take();
         aws.call("GetResourcePolicy", json!({"ResourceArn": arn}))
             .map_or_else(|error| error.code, |body| body.to_string())
@@ -34,14 +34,14 @@ fn a_table_and_each_of_its_streams_have_separate_policies() {
         "PolicyNotFoundException",
         "a new policy is not visible immediately"
     );
-    aws.settle();
+    aws.wait_for_pending_changes();
     assert!(get_policy(&mut aws, "LatestStreamArn").contains("OfStream"));
     for stream in [json!({"StreamEnabled": false}), stream_enabled] {
         aws.ok(
             "UpdateTable",
             json!({"TableName": "music", "StreamSpecification": stream}),
         );
-        aws.settle();
+        aws.wait_for_pending_changes();
     }
     assert_eq!(
         get_policy(&mut aws, "LatestStreamArn"),
@@ -53,8 +53,8 @@ fn a_table_and_each_of_its_streams_have_separate_policies() {
 #[test]
 fn a_second_policy_at_the_same_instant_is_a_new_revision_or_throttled() {
     for throttling in [Throttling::Off, Throttling::Observed] {
-        let mut aws = World::throttled(throttling);
-        aws.table("music");
+        let mut aws = TestService::throttled(throttling);
+        aws.create_table("music");
         let arn = aws.describe("music")["TableArn"].take();
         let put = |sid| json!({"ResourceArn": arn, "Policy": policy(sid)});
         let first = aws.ok("PutResourcePolicy", put("A"));
@@ -72,8 +72,8 @@ fn a_second_policy_at_the_same_instant_is_a_new_revision_or_throttled() {
 
 #[test]
 fn the_error_for_a_malformed_policy_names_the_fault() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     let arn = aws.describe("music")["TableArn"].take();
     for (document, fault) in [
         ("[]".to_owned(), "JSON object"),
@@ -98,8 +98,8 @@ fn the_error_for_a_malformed_policy_names_the_fault() {
 
 #[test]
 fn the_lifecycle_of_a_kinesis_destination() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     let table = aws.describe("music")["TableArn"].take();
     let same_account_stream = table
         .as_str()
@@ -134,7 +134,7 @@ fn the_lifecycle_of_a_kinesis_destination() {
             text.contains("EnableKinesisStreamingConfiguration"),
             response == "ENABLING"
         );
-        aws.settle();
+        aws.wait_for_pending_changes();
         let body = aws.ok(
             "DescribeKinesisStreamingDestination",
             json!({"TableName": "music"}),
@@ -152,9 +152,9 @@ fn the_lifecycle_of_a_kinesis_destination() {
 
 #[test]
 fn insights_are_paginated_and_removed_with_their_index() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.create_indexed_table("music");
-    aws.table("music-2");
+    aws.create_table("music-2");
     let index = aws.describe("music")["GlobalSecondaryIndexes"][0]["IndexName"].take();
     let mut expected = vec![
         json!(["music", null]),
@@ -167,8 +167,8 @@ fn insights_are_paginated_and_removed_with_their_index() {
         let error = aws.expect_error("UpdateContributorInsights", input("DISABLE"));
         assert!(error.message.contains("must be ENABLED or FAILED"));
     }
-    let list = |aws: &mut World| {
-        aws.settle();
+    let list = |aws: &mut TestService| {
+        aws.wait_for_pending_changes();
         let (mut listed, mut token) = (Vec::new(), Value::Null);
         while listed.is_empty() || !token.is_null() {
             let page = aws.ok(

@@ -4,8 +4,9 @@
 use lookback_reference::Choices;
 use serde_json::json;
 
-use crate::world::{
-    HOUR_US, SECOND_US, START_US, World, export_period, export_time, merged, records, table_arn,
+use crate::fixture::{
+    HOUR_US, SECOND_US, START_US, TestService, export_period, export_time, merged, records,
+    table_arn,
 };
 
 /// The start of the incremental export periods in these tests.
@@ -16,7 +17,7 @@ const TO_US: i64 = FROM_US + 900 * SECOND_US;
 /// EXPORT-FULL-018.
 #[test]
 fn in_typical_mode_exports_take_minutes() {
-    let mut aws = World::typical();
+    let mut aws = TestService::with_aws_delays();
     aws.create_table_with_pitr("empty");
     aws.create_table_with_pitr("full");
     aws.put("full", json!({"pk": "a"}));
@@ -33,7 +34,7 @@ fn in_typical_mode_exports_take_minutes() {
 fn an_adversarial_export_reads_within_a_minute_of_the_request() {
     let mut skewed_count = 0;
     for seed in 0..30 {
-        let mut aws = World::with_buckets(Choices::adversarial(seed));
+        let mut aws = TestService::with_buckets(Choices::adversarial(seed));
         aws.create_table_with_pitr("music");
         aws.advance_s(1_000);
         let start_us = aws.now_us;
@@ -61,7 +62,7 @@ fn an_adversarial_export_reads_within_a_minute_of_the_request() {
 /// Recovery needs to be enabled only when the export is requested.
 #[test]
 fn a_running_export_is_unaffected_by_disabling_recovery() {
-    let mut aws = World::with_buckets(Choices::exact());
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     aws.put("music", json!({"pk": "a", "v": 1}));
     aws.advance_s(600);
@@ -77,7 +78,7 @@ fn a_running_export_is_unaffected_by_disabling_recovery() {
 /// EXPORT-INCR-003.
 #[test]
 fn the_period_includes_its_start_and_excludes_its_end() {
-    let mut aws = World::with_buckets(Choices::exact());
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     for (pk, us) in [
         ("before", FROM_US - 1),
@@ -97,8 +98,8 @@ fn the_period_includes_its_start_and_excludes_its_end() {
 /// Writes happen just before and just after enabling recovery, in the same microsecond.
 #[test]
 fn a_period_may_begin_when_recovery_was_enabled() {
-    let mut aws = World::with_buckets(Choices::exact());
-    aws.table("music");
+    let mut aws = TestService::with_buckets(Choices::exact());
+    aws.create_table("music");
     aws.now_us = FROM_US;
     for v in 0..3 {
         aws.put("music", json!({"pk": "old", "v": v}));
@@ -118,7 +119,7 @@ fn a_period_may_begin_when_recovery_was_enabled() {
 /// The contents are fixed at the request, even if the history is dropped while the export runs.
 #[test]
 fn an_incremental_export_survives_disabling_recovery_and_deleting_the_table() {
-    let mut aws = World::with_buckets(Choices::typical());
+    let mut aws = TestService::with_buckets(Choices::typical());
     aws.create_table_with_pitr("music");
     for v in 1..4 {
         aws.now_us = FROM_US + v * 100 * SECOND_US;
@@ -160,7 +161,7 @@ fn an_incremental_export_survives_disabling_recovery_and_deleting_the_table() {
 #[test]
 fn an_unchanged_rewrite_may_or_may_not_be_exported() {
     let count = |choices| {
-        let mut aws = World::with_buckets(choices);
+        let mut aws = TestService::with_buckets(choices);
         aws.create_table_with_pitr("music");
         aws.put("music", json!({"pk": "a"}));
         aws.advance_s(1_000);
@@ -184,7 +185,7 @@ fn an_unchanged_rewrite_may_or_may_not_be_exported() {
 #[test]
 fn an_export_time_in_the_last_five_minutes_may_be_accepted() {
     let is_accepted = |seed: &u64| {
-        let mut aws = World::adversarial(*seed);
+        let mut aws = TestService::adversarial(*seed);
         aws.create_table_with_pitr("music");
         aws.advance_us(2 * HOUR_US);
         let time = export_time(aws.now_us - SECOND_US);
@@ -199,8 +200,8 @@ fn an_export_time_in_the_last_five_minutes_may_be_accepted() {
 /// EXPORT-INCR-008, -023.
 #[test]
 fn a_period_must_begin_in_the_recovery_window() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     aws.advance_us(HOUR_US);
     aws.set_recovery("music", true, None);
     let enabled_us = aws.now_us;

@@ -3,10 +3,10 @@
 use lookback_reference::Choices;
 use serde_json::{Value, json};
 
-use crate::world::{World, export_period, validation_error};
+use crate::fixture::{TestService, export_period, validation_error};
 
-fn world_with_recovery() -> World {
-    let mut aws = World::exact();
+fn fixture_with_recovery() -> TestService {
+    let mut aws = TestService::with_fixed_delays();
     aws.create_table_with_pitr("music");
     aws
 }
@@ -21,14 +21,14 @@ fn an_empty_filter_is_rejected() {
         "Invalid Request: Invalid FilterSpecification: The specification can not be empty",
     );
     assert_eq!(
-        world_with_recovery().expect_export_error("music", filter(json!({}))),
+        fixture_with_recovery().expect_export_error("music", filter(json!({}))),
         expected
     );
 }
 
 #[test]
 fn a_filter_is_validated_like_a_query() {
-    let mut aws = world_with_recovery();
+    let mut aws = fixture_with_recovery();
     for specification in [
         json!({"FilterExpression": "v >"}),
         json!({"FilterExpression": "v = :v"}),
@@ -46,7 +46,7 @@ fn a_filter_is_validated_like_a_query() {
 
 #[test]
 fn a_filter_limits_what_is_exported() {
-    let mut aws = World::with_buckets(Choices::exact());
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     for (pk, v) in [("a", 1), ("b", 2), ("c", 3)] {
         aws.put("music", json!({"pk": pk, "v": v, "w": 0}));
@@ -75,7 +75,7 @@ fn a_filter_limits_what_is_exported() {
 
 #[test]
 fn incremental_export_records_keep_their_keys_when_the_projection_omits_them() {
-    let mut aws = World::with_buckets(Choices::exact());
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     aws.put("music", json!({"pk": "a", "v": 1, "w": 0}));
     aws.advance_s(100);

@@ -10,7 +10,7 @@ use lookback_reference::Choices;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::world::{CompletedExport, SECOND_US, World, export_period, export_time};
+use crate::fixture::{CompletedExport, SECOND_US, TestService, export_period, export_time};
 
 const TABLE: &str = "music";
 
@@ -24,16 +24,16 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 
 /// A table with writes, and three instants in its recovery window that are between 15 minutes and a day apart.
 struct Fixture {
-    aws: World,
+    aws: TestService,
     instants_us: [i64; 3],
 }
 
 /// Applies the steps and picks the three instants. `start_fractions` place the first two within their possible ranges,
 /// in units of 1/65,535.
 fn build_fixture(choices: Choices, steps: &[Step], start_fractions: (u16, u16)) -> Fixture {
-    let mut aws = World::with_buckets(choices);
+    let mut aws = TestService::with_buckets(choices);
     aws.create_table_with_pitr(TABLE);
-    let start_us = aws.window_us(TABLE).0;
+    let start_us = aws.recovery_window_us(TABLE).0;
     let mut commits_us = Vec::new();
     for (key, value, gap_s) in steps {
         aws.advance_s(*gap_s);

@@ -6,7 +6,7 @@ use lookback_reference::{
 };
 use serde_json::json;
 
-use crate::world::{World, merged, records, text};
+use crate::fixture::{TestService, merged, records, text};
 
 fn failure() -> Failure {
     Failure {
@@ -16,8 +16,8 @@ fn failure() -> Failure {
 }
 
 /// A test fixture with an export that is due to be written, and the export's ARN.
-fn world_with_due_export() -> (World, String) {
-    let mut aws = World::with_buckets(Choices::exact());
+fn fixture_with_due_export() -> (TestService, String) {
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     aws.put("music", json!({"pk": "a"}));
     let arn = text(&aws.start_export("music", json!({}))["ExportArn"]);
@@ -27,7 +27,7 @@ fn world_with_due_export() -> (World, String) {
 
 #[test]
 fn a_service_without_buckets_rejects_exports_and_imports() {
-    let mut aws = World::with_buckets(Choices::exact());
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.service = Service::new(Settings::default()).with_buckets(Buckets::Absent);
     for operation in ["ListExports", "ListImports"] {
         let error = aws.expect_error(operation, json!({}));
@@ -37,7 +37,7 @@ fn a_service_without_buckets_rejects_exports_and_imports() {
 
 #[test]
 fn an_export_is_in_progress_until_it_was_written() {
-    let (mut aws, arn) = world_with_due_export();
+    let (mut aws, arn) = fixture_with_due_export();
     aws.advance_s(60);
     let description = aws.describe_export(&arn);
     assert_eq!(description["ExportStatus"], "IN_PROGRESS");
@@ -50,7 +50,7 @@ fn an_export_is_in_progress_until_it_was_written() {
 
 #[test]
 fn an_export_that_cannot_be_written_fails_and_says_why() {
-    let (mut aws, arn) = world_with_due_export();
+    let (mut aws, arn) = fixture_with_due_export();
     aws.service.export_written(&arn, Err(failure()));
     let description = aws.describe_export(&arn);
     assert_eq!(description["ExportStatus"], "FAILED");
@@ -67,7 +67,7 @@ fn an_export_that_cannot_be_written_fails_and_says_why() {
 
 #[test]
 fn a_finished_export_keeps_its_status() {
-    let (mut aws, arn) = world_with_due_export();
+    let (mut aws, arn) = fixture_with_due_export();
     aws.service.export_written(&arn, Err(failure()));
     aws.service.export_written(&arn, Ok(()));
     assert_eq!(aws.describe_export(&arn)["ExportStatus"], "FAILED");
@@ -75,7 +75,7 @@ fn a_finished_export_keeps_its_status() {
 
 #[test]
 fn next_due_export_returns_each_export_once_and_never_early() {
-    let mut aws = World::with_buckets(Choices::exact());
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     aws.start_export("music", json!({}));
     aws.advance_ms(1);
@@ -95,7 +95,7 @@ fn next_due_export_returns_each_export_once_and_never_early() {
 #[test]
 fn an_export_collected_in_steps_ignores_concurrent_writes() {
     for keys_per_step in 1..6 {
-        let mut aws = World::with_buckets(Choices::exact());
+        let mut aws = TestService::with_buckets(Choices::exact());
         aws.create_table_with_pitr("music");
         for pk in ["a", "b", "c", "d", "e"] {
             aws.put("music", json!({"pk": pk, "v": 1}));
@@ -127,7 +127,7 @@ fn an_export_collected_in_steps_ignores_concurrent_writes() {
 
 #[test]
 fn a_due_export_carries_its_final_description() {
-    let mut aws = World::with_buckets(Choices::exact());
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     let arn = text(&aws.start_export("music", json!({}))["ExportArn"]);
     let due = aws.wait_for_due_export().description;
@@ -138,7 +138,7 @@ fn a_due_export_carries_its_final_description() {
 
 #[test]
 fn export_written_ignores_an_unknown_arn() {
-    let (mut aws, arn) = world_with_due_export();
+    let (mut aws, arn) = fixture_with_due_export();
     for unknown in ["", "x", &arn.replace("music", "other")] {
         aws.service.export_written(unknown, Ok(()));
     }
@@ -148,7 +148,7 @@ fn export_written_ignores_an_unknown_arn() {
 /// EXPORT-FORMAT-004: the empty `_started` marker object is written before anything else.
 #[test]
 fn the_start_marker_is_due_immediately() {
-    let mut aws = World::with_buckets(Choices::exact());
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     assert!(!aws.service.files_due(aws.now_us));
     let parameters = json!({"S3Prefix": "/out", "S3BucketOwner": "444455556666"});
@@ -169,7 +169,7 @@ fn the_start_marker_is_due_immediately() {
 
 #[test]
 fn an_unwritable_start_marker_fails_the_export_when_due() {
-    let mut aws = World::with_buckets(Choices::exact());
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     let arn = text(&aws.start_export("music", json!({}))["ExportArn"]);
     aws.service.export_begun(&arn, Err(failure()));
@@ -194,7 +194,10 @@ fn an_unknown_key_alias_fails_the_export() {
         ("alias/aws/s3", None),
         ("arn:aws:kms:us-east-1:111122223333:key/1234abcd", None),
     ] {
-        for mut aws in [World::with_buckets(Choices::exact()), World::exact()] {
+        for mut aws in [
+            TestService::with_buckets(Choices::exact()),
+            TestService::with_fixed_delays(),
+        ] {
             aws.create_table_with_pitr("music");
             let parameters = json!({"S3SseAlgorithm": "KMS", "S3SseKmsKeyId": key});
             let arn = text(&aws.start_export("music", parameters)["ExportArn"]);
@@ -218,7 +221,7 @@ fn an_unknown_key_alias_fails_the_export() {
 
 #[test]
 fn the_client_token_of_a_failed_export_stays_in_use() {
-    let mut aws = World::with_buckets(Choices::exact());
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     let token = json!({"ClientToken": "token-1"});
     let arn = text(&aws.start_export("music", token.clone())["ExportArn"]);

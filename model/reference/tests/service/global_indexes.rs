@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use crate::world::{World, global_index, text, validation_error};
+use crate::fixture::{TestService, global_index, text, validation_error};
 
 #[test]
 fn an_index_cannot_be_read_before_it_is_filled() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     aws.put("music", json!({"pk": "a", "mood": "blue"}));
     aws.ok("UpdateTable", json!({
         "TableName": "music",
@@ -24,13 +24,13 @@ fn an_index_cannot_be_read_before_it_is_filled() {
             validation_error("Cannot read from backfilling global secondary index: by-mood")
         );
     }
-    aws.settle();
+    aws.wait_for_pending_changes();
     assert_eq!(aws.scan_index("music", "by-mood").len(), 1);
 }
 
 /// A table with a global and a local index, in adversarial mode.
-fn world_with_lagging_index(seed: u64) -> World {
-    let mut aws = World::adversarial(seed);
+fn fixture_with_lagging_index(seed: u64) -> TestService {
+    let mut aws = TestService::adversarial(seed);
     aws.create_indexed_table("music");
     aws
 }
@@ -39,7 +39,7 @@ fn world_with_lagging_index(seed: u64) -> World {
 fn only_global_indexes_may_lag_behind_their_table() {
     let mut stale_reads = 0;
     for seed in 0..20 {
-        let mut aws = world_with_lagging_index(seed);
+        let mut aws = fixture_with_lagging_index(seed);
         aws.put(
             "music",
             json!({"pk": "a", "sk": 1, "genre": "jazz", "year": 1959}),
@@ -59,7 +59,7 @@ fn only_global_indexes_may_lag_behind_their_table() {
 
 #[test]
 fn items_reach_a_global_index_out_of_order_and_none_is_lost() {
-    let mut aws = world_with_lagging_index(3);
+    let mut aws = fixture_with_lagging_index(3);
     for sk in 0..40 {
         aws.put(
             "music",
@@ -81,10 +81,10 @@ fn items_reach_a_global_index_out_of_order_and_none_is_lost() {
     sorted.sort_unstable();
     assert_ne!(sorted, in_order, "{numbers:?}");
     aws.advance_s(10);
-    let settled = aws.scan_index("music", "by-genre");
-    assert_eq!(settled.len(), 40);
+    let propagated = aws.scan_index("music", "by-genre");
+    assert_eq!(propagated.len(), 40);
     assert!(
-        settled
+        propagated
             .values()
             .all(|item| item["round"] == 2 && item["genre"] == "soul")
     );
@@ -92,16 +92,16 @@ fn items_reach_a_global_index_out_of_order_and_none_is_lost() {
 
 #[test]
 fn global_indexes_catch_up_after_a_clock_jump() {
-    let mut aws = world_with_lagging_index(5);
+    let mut aws = fixture_with_lagging_index(5);
     aws.put("music", json!({"pk": "a", "sk": 1, "genre": "jazz"}));
-    aws.settle();
+    aws.wait_for_pending_changes();
     assert_eq!(aws.scan_index("music", "by-genre").len(), 1);
 }
 
 /// Pages through entries that all have the same index key, forwards and backwards.
 #[test]
 fn pagination_resumes_between_entries_with_equal_index_keys() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.create_indexed_table("music");
     for sk in 0..6 {
         aws.put("music", json!({"pk": "a", "sk": sk, "genre": "jazz"}));
@@ -125,20 +125,20 @@ fn pagination_resumes_between_entries_with_equal_index_keys() {
 
 #[test]
 fn a_deleted_index_frees_its_name_and_no_longer_constrains_items() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     let definition = |name: &str| json!({"AttributeName": name, "AttributeType": "S"});
-    aws.table_with(
+    aws.create_table_with(
         "music",
         json!({
             "AttributeDefinitions": [definition("genre"), definition("pk")],
             "GlobalSecondaryIndexes": [global_index("by-genre", "genre", "ALL", None)],
         }),
     );
-    let update_index = |aws: &mut World, update: Value| {
+    let update_index = |aws: &mut TestService, update: Value| {
         aws.ok("UpdateTable", json!({
             "TableName": "music", "AttributeDefinitions": [definition("label")], "GlobalSecondaryIndexUpdates": [update],
         }));
-        aws.settle();
+        aws.wait_for_pending_changes();
     };
     aws.put("music", json!({"pk": "a", "genre": "jazz"}));
     update_index(&mut aws, json!({"Delete": {"IndexName": "by-genre"}}));

@@ -5,12 +5,12 @@ use lookback_protocol::value::AttributeValue;
 use lookback_reference::{Choices, Failure};
 use serde_json::{Value, json};
 
-use crate::world::{
-    SECOND_US, World, invalid_line_error, merged, source_item, table_arn, text, wire_item,
+use crate::fixture::{
+    SECOND_US, TestService, invalid_line_error, merged, source_item, table_arn, text, wire_item,
 };
 
-fn world_with_buckets() -> World {
-    World::with_buckets(Choices::exact())
+fn fixture_with_buckets() -> TestService {
+    TestService::with_buckets(Choices::exact())
 }
 
 /// A successfully parsed source item, from plain JSON.
@@ -29,7 +29,7 @@ fn counts(description: &Value) -> [i64; 3] {
 /// IMPORT-011. The table stays CREATING for as long as the source is being read.
 #[test]
 fn counts_are_reported_only_after_the_import_ends() {
-    let mut aws = world_with_buckets();
+    let mut aws = fixture_with_buckets();
     let arn = text(&aws.start_import("music", json!({}))["ImportArn"]);
     aws.wait_for_due_import();
     assert!(aws.service.open_import(&arn));
@@ -39,17 +39,17 @@ fn counts_are_reported_only_after_the_import_ends() {
     assert_eq!(description["ImportStatus"], "IN_PROGRESS");
     assert_eq!(counts(&description), [0, 0, 0]);
     assert_eq!(description.get("ProcessedSizeBytes"), None);
-    assert_eq!(aws.status("music"), "CREATING");
+    assert_eq!(aws.table_status("music"), "CREATING");
     aws.service.import_items(&arn, [item(json!({"pk": "b"}))]);
     aws.service.import_ended(&arn, Ok(10));
     assert_eq!(counts(&aws.describe_import(&arn)), [2, 2, 0]);
-    assert_eq!(aws.status("music"), "ACTIVE");
+    assert_eq!(aws.table_status("music"), "ACTIVE");
 }
 
 /// IMPORT-012, -016, -018, -019.
 #[test]
 fn bad_items_are_left_out_and_fail_the_import() {
-    let mut aws = world_with_buckets();
+    let mut aws = fixture_with_buckets();
     // Only a CSV source can produce an empty attribute name.
     let mut unnamed = source_item(json!({"pk": "b"}));
     unnamed.insert(String::new(), AttributeValue::Null);
@@ -70,14 +70,14 @@ fn bad_items_are_left_out_and_fail_the_import() {
                    for more details.";
     assert_eq!(description["FailureMessage"], message);
     assert_eq!(counts(&description), [8, 2, 6]);
-    assert_eq!(aws.status("music"), "ACTIVE");
+    assert_eq!(aws.table_status("music"), "ACTIVE");
     let keys: Vec<String> = aws.items("music").into_keys().collect();
     assert_eq!(keys, ["a", "d"]);
 }
 
 #[test]
 fn rejected_items_are_returned_with_their_errors() {
-    let mut aws = world_with_buckets();
+    let mut aws = fixture_with_buckets();
     let arn = text(&aws.start_import("music", json!({}))["ImportArn"]);
     aws.wait_for_due_import();
     assert!(aws.service.open_import(&arn));
@@ -95,7 +95,7 @@ fn rejected_items_are_returned_with_their_errors() {
 /// IMPORT-047.
 #[test]
 fn a_truncated_source_keeps_the_items_already_read() {
-    let mut aws = world_with_buckets();
+    let mut aws = fixture_with_buckets();
     let arn = text(&aws.start_import("music", json!({}))["ImportArn"]);
     aws.wait_for_due_import();
     assert!(aws.service.open_import(&arn));
@@ -111,9 +111,12 @@ fn a_truncated_source_keeps_the_items_already_read() {
 /// IMPORT-038.
 #[test]
 fn an_import_fails_if_its_table_name_is_taken_meanwhile() {
-    let mut aws = World::with_buckets(Choices::typical());
+    let mut aws = TestService::with_buckets(Choices::typical());
     let arn = text(&aws.start_import("music", json!({}))["ImportArn"]);
-    aws.ok("CreateTable", crate::world::table_input("music", json!({})));
+    aws.ok(
+        "CreateTable",
+        crate::fixture::table_input("music", json!({})),
+    );
     aws.wait_for_due_import();
     assert!(!aws.service.open_import(&arn));
     assert!(
@@ -128,7 +131,7 @@ fn an_import_fails_if_its_table_name_is_taken_meanwhile() {
 
 #[test]
 fn a_finished_import_ignores_further_calls() {
-    let mut aws = world_with_buckets();
+    let mut aws = fixture_with_buckets();
     let description = aws.run_import("music", json!({}), vec![item(json!({"pk": "a"}))]);
     let arn = text(&description["ImportArn"]);
     aws.service.import_ended(&arn, Err(Failure::new("X", "x")));
@@ -143,7 +146,7 @@ fn a_finished_import_ignores_further_calls() {
 #[test]
 fn a_backup_right_after_an_import_contains_every_item() {
     for seed in 0..20 {
-        let mut aws = World::with_buckets(Choices::adversarial(seed));
+        let mut aws = TestService::with_buckets(Choices::adversarial(seed));
         let items = (0..20).map(|number| item(json!({"pk": format!("k{number}")})));
         aws.run_import("music", json!({}), items.collect());
         while aws
@@ -166,10 +169,10 @@ fn a_backup_right_after_an_import_contains_every_item() {
 /// IMPORT-008.
 #[test]
 fn a_table_rejects_most_operations_during_its_import() {
-    let mut aws = World::typical();
+    let mut aws = TestService::with_aws_delays();
     aws.start_import("music", json!({}));
     aws.advance_s(40);
-    assert_eq!(aws.status("music"), "CREATING");
+    assert_eq!(aws.table_status("music"), "CREATING");
     let ttl = json!({"Enabled": true, "AttributeName": "expires"});
     let recovery = json!({"PointInTimeRecoveryEnabled": true});
     let on_music_table = |parameters: Value| merged(json!({"TableName": "music"}), parameters);
@@ -218,11 +221,11 @@ fn a_table_rejects_most_operations_during_its_import() {
 #[test]
 fn an_import_ends_only_after_its_table_is_active() {
     for seed in 0..30 {
-        let mut aws = World::adversarial(seed);
+        let mut aws = TestService::adversarial(seed);
         let arn = text(&aws.start_import("music", json!({}))["ImportArn"]);
         let started_us = aws.now_us;
         aws.wait_for_import(&arn);
-        assert_eq!(aws.status("music"), "ACTIVE");
+        assert_eq!(aws.table_status("music"), "ACTIVE");
         assert!(aws.now_us - started_us < 1_000 * SECOND_US);
     }
 }

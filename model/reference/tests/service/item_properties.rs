@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::world::{World, merged, plain, wire_item};
+use crate::fixture::{TestService, merged, to_plain_json, wire_item};
 
 /// Creates an indexed table with one item per element of `genres`. Values 0 to 2 select a genre, and 3 means none.
-fn table_with_genres(genres: &[u8]) -> World {
-    let mut aws = World::exact();
+fn table_with_genres(genres: &[u8]) -> TestService {
+    let mut aws = TestService::with_fixed_delays();
     aws.create_indexed_table("music");
     for (sk, genre) in genres.iter().enumerate() {
         let item = json!({"pk": format!("p{}", sk % 3), "sk": sk, "year": 2_000 - sk});
@@ -22,7 +22,7 @@ fn table_with_genres(genres: &[u8]) -> World {
 
 /// Reads all pages. Returns the items in order and the total ScannedCount.
 fn read_all_pages(
-    aws: &mut World,
+    aws: &mut TestService,
     operation: &str,
     mut input: Value,
     limit: Option<u32>,
@@ -33,7 +33,7 @@ fn read_all_pages(
     let (mut items, mut scanned) = (Vec::new(), 0);
     loop {
         let page = aws.ok(operation, input.clone());
-        items.extend(page["Items"].as_array().unwrap().iter().map(plain));
+        items.extend(page["Items"].as_array().unwrap().iter().map(to_plain_json));
         scanned += page["ScannedCount"].as_u64().unwrap();
         match page.get("LastEvaluatedKey") {
             Some(key) => input["ExclusiveStartKey"] = key.clone(),
@@ -106,8 +106,8 @@ proptest! {
             proptest::collection::btree_map(0..6_u8, (0..4_u8, 0..3_u8), 1..5), 1..12,
         ),
     ) {
-        let mut aws = World::exact();
-        aws.table("music");
+        let mut aws = TestService::with_fixed_delays();
+        aws.create_table("music");
         let mut expected: BTreeMap<u8, u8> = BTreeMap::new();
         // Each transaction maps keys to (action, value). Actions: 0 put, 1 delete, 2 add, 3 condition check.
         for actions_by_key in transactions {

@@ -4,15 +4,15 @@
 use lookback_reference::{Choices, Settings};
 use serde_json::json;
 
-use crate::world::{
-    DAY_US, HOUR_US, SECOND_US, START_US, World, error_response, merged, restore_time, table_input,
-    table_not_found, text,
+use crate::fixture::{
+    DAY_US, HOUR_US, SECOND_US, START_US, TestService, error_response, merged, restore_time,
+    table_input, table_not_found, text,
 };
 
 #[test]
 fn a_backup_is_creating_and_then_available() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     let arn = text(&aws.start_backup("music")["BackupArn"]);
     assert_eq!(aws.backup_status(&arn), "CREATING");
     aws.advance_us(49_999);
@@ -24,8 +24,8 @@ fn a_backup_is_creating_and_then_available() {
 #[test]
 fn an_adversarial_backup_is_creating_for_at_least_a_minute() {
     for seed in 0..20 {
-        let mut aws = World::adversarial(seed);
-        aws.table("music");
+        let mut aws = TestService::adversarial(seed);
+        aws.create_table("music");
         let arn = text(&aws.start_backup("music")["BackupArn"]);
         aws.advance_us(59_999_999);
         assert_eq!(aws.backup_status(&arn), "CREATING", "{seed}");
@@ -41,14 +41,14 @@ fn delays_in_exact_mode_are_configurable() {
         exact_restore_us: 7_000_000,
         ..Choices::exact()
     };
-    let mut aws = World::new(
+    let mut aws = TestService::new(
         Settings {
             choices,
             ..Settings::default()
         },
         START_US,
     );
-    aws.table("music");
+    aws.create_table("music");
     let arn = text(&aws.start_backup("music")["BackupArn"]);
     assert_eq!(
         aws.backup_status(&arn),
@@ -57,9 +57,9 @@ fn delays_in_exact_mode_are_configurable() {
     );
     aws.start_restore(&arn, "again", json!({}));
     aws.advance_us(6_999_999);
-    assert_eq!(aws.status("again"), "CREATING");
+    assert_eq!(aws.table_status("again"), "CREATING");
     aws.advance_us(1);
-    assert_eq!(aws.status("again"), "ACTIVE");
+    assert_eq!(aws.table_status("again"), "ACTIVE");
 }
 
 #[test]
@@ -68,36 +68,36 @@ fn the_restore_delay_in_typical_mode_is_configurable() {
         typical_restore_us: 20_000_000,
         ..Choices::typical()
     };
-    let mut aws = World::new(
+    let mut aws = TestService::new(
         Settings {
             choices,
             ..Settings::default()
         },
         START_US,
     );
-    aws.table("music");
+    aws.create_table("music");
     let arn = aws.backup("music");
     aws.start_restore(&arn, "again", json!({}));
     aws.advance_s(20);
-    assert_eq!(aws.status("again"), "ACTIVE");
+    assert_eq!(aws.table_status("again"), "ACTIVE");
 }
 
 #[test]
 fn statuses_do_not_depend_on_polling() {
     let final_state = |polls: bool| {
-        let mut aws = World::typical();
-        aws.table("music");
+        let mut aws = TestService::with_aws_delays();
+        aws.create_table("music");
         let arn = aws.backup("music");
         aws.start_restore(&arn, "again", json!({}));
         for _ in 0..200 {
             aws.advance_s(1);
             if polls {
-                aws.status("again");
+                aws.table_status("again");
                 aws.backup_status(&arn);
             }
         }
         (
-            aws.status("again"),
+            aws.table_status("again"),
             aws.backup_status(&arn),
             aws.describe("again"),
         )
@@ -107,23 +107,26 @@ fn statuses_do_not_depend_on_polling() {
 
 #[test]
 fn pending_operations_finish_after_a_clock_jump_of_years() {
-    let mut aws = World::adversarial(3);
-    aws.table("music");
+    let mut aws = TestService::adversarial(3);
+    aws.create_table("music");
     let arn = text(&aws.start_backup("music")["BackupArn"]);
-    aws.advance_us(3_650 * crate::world::DAY_US);
+    aws.advance_us(3_650 * crate::fixture::DAY_US);
     aws.start_restore(&arn, "again", json!({}));
     aws.start_delete_table("music");
-    aws.advance_us(3_650 * crate::world::DAY_US);
+    aws.advance_us(3_650 * crate::fixture::DAY_US);
     assert_eq!(
-        (aws.status("again").as_str(), aws.status("music").as_str()),
+        (
+            aws.table_status("again").as_str(),
+            aws.table_status("music").as_str()
+        ),
         ("ACTIVE", "gone")
     );
 }
 
 #[test]
 fn no_status_change_is_scheduled_after_all_operations_finish() {
-    let mut aws = World::typical();
-    aws.table("music");
+    let mut aws = TestService::with_aws_delays();
+    aws.create_table("music");
     let arn = aws.backup("music");
     aws.restore(&arn, "again");
     aws.delete_table("music");
@@ -132,8 +135,8 @@ fn no_status_change_is_scheduled_after_all_operations_finish() {
 
 #[test]
 fn next_due_reports_the_time_of_a_status_change() {
-    let mut aws = World::typical();
-    aws.table("music");
+    let mut aws = TestService::with_aws_delays();
+    aws.create_table("music");
     let arn = text(&aws.start_backup("music")["BackupArn"]);
     let due_us = aws.service.next_due(aws.now_us).unwrap();
     aws.now_us = due_us - 1;
@@ -144,10 +147,10 @@ fn next_due_reports_the_time_of_a_status_change() {
 
 #[test]
 fn in_typical_mode_backups_are_unavailable_for_three_seconds_after_table_creation() {
-    let mut aws = World::typical();
+    let mut aws = TestService::with_aws_delays();
     aws.ok("CreateTable", table_input("music", json!({})));
     aws.advance_s(3);
-    assert_eq!(aws.status("music"), "ACTIVE");
+    assert_eq!(aws.table_status("music"), "ACTIVE");
     let unavailable = error_response(
         "ContinuousBackupsUnavailableException",
         "Backups are being enabled for the table: music. Please retry later",
@@ -157,7 +160,7 @@ fn in_typical_mode_backups_are_unavailable_for_three_seconds_after_table_creatio
     assert_eq!(aws.try_set_recovery("music", true, None), Err(unavailable));
     // Disabling succeeds because recovery is already disabled.
     aws.set_recovery("music", false, None);
-    let status = |aws: &mut World| {
+    let status = |aws: &mut TestService| {
         let body = aws.ok("DescribeContinuousBackups", json!({"TableName": "music"}));
         text(&body["ContinuousBackupsDescription"]["ContinuousBackupsStatus"])
     };
@@ -169,45 +172,45 @@ fn in_typical_mode_backups_are_unavailable_for_three_seconds_after_table_creatio
 
 #[test]
 fn a_table_can_be_backed_up_only_briefly_after_delete_table() {
-    let mut aws = World::typical();
-    aws.table("music");
+    let mut aws = TestService::with_aws_delays();
+    aws.create_table("music");
     aws.put("music", json!({"pk": "a"}));
     aws.start_delete_table("music");
     aws.advance_ms(1_299);
     let arn = text(&aws.start_backup("music")["BackupArn"]);
     aws.advance_ms(1);
-    assert_eq!(aws.status("music"), "DELETING");
+    assert_eq!(aws.table_status("music"), "DELETING");
     let backup = json!({"TableName": "music", "BackupName": "nightly"});
     assert_eq!(
         aws.expect_error("CreateBackup", backup),
         table_not_found("music")
     );
-    aws.settle();
+    aws.wait_for_pending_changes();
     aws.restore(&arn, "again");
     assert_eq!(aws.items("again").len(), 1);
 }
 
 #[test]
 fn in_typical_mode_a_restore_takes_two_hundred_seconds() {
-    let mut aws = World::typical();
-    aws.table("music");
+    let mut aws = TestService::with_aws_delays();
+    aws.create_table("music");
     let arn = aws.backup("music");
     aws.start_restore(&arn, "again", json!({}));
     aws.advance_us(199_999_999);
-    assert_eq!(aws.status("again"), "CREATING");
+    assert_eq!(aws.table_status("again"), "CREATING");
     aws.advance_us(1);
-    assert_eq!(aws.status("again"), "ACTIVE");
+    assert_eq!(aws.table_status("again"), "ACTIVE");
 }
 
 #[test]
 fn adversarial_restore_durations_stay_within_the_observed_range() {
     for seed in 0..20 {
-        let mut aws = World::adversarial(seed);
-        aws.table("music");
+        let mut aws = TestService::adversarial(seed);
+        aws.create_table("music");
         let arn = aws.backup("music");
         aws.start_restore(&arn, "again", json!({}));
         let from_us = aws.now_us;
-        while aws.status("again") == "CREATING" {
+        while aws.table_status("again") == "CREATING" {
             aws.now_us = aws.service.next_due(aws.now_us).unwrap();
         }
         assert!(
@@ -220,8 +223,8 @@ fn adversarial_restore_durations_stay_within_the_observed_range() {
 /// TTL-005.
 #[test]
 fn an_expired_item_is_readable_for_ten_minutes() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     let ttl = json!({"Enabled": true, "AttributeName": "ttl"});
     aws.ok(
         "UpdateTimeToLive",
@@ -236,8 +239,8 @@ fn an_expired_item_is_readable_for_ten_minutes() {
 
 #[test]
 fn a_backup_is_in_use_exactly_until_its_restore_ends() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     let arn = aws.backup("music");
     let delete = json!({"BackupArn": arn});
     aws.start_restore(&arn, "again", json!({}));
@@ -255,7 +258,7 @@ fn a_backup_is_in_use_exactly_until_its_restore_ends() {
 /// EXPORT-API-015, IMPORT-048.
 #[test]
 fn exports_and_imports_are_retained_for_ninety_days() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.create_table_with_pitr("music");
     let export = text(&aws.export("music", json!({}))["ExportArn"]);
     aws.advance_us(90 * DAY_US - 1);
@@ -275,8 +278,8 @@ fn exports_and_imports_are_retained_for_ninety_days() {
 /// TTL-004.
 #[test]
 fn ttl_can_be_updated_again_only_after_an_hour() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     let ttl = |enabled| json!({"TableName": "music", "TimeToLiveSpecification": {"Enabled": enabled, "AttributeName": "ttl"}});
     aws.ok("UpdateTimeToLive", ttl(true));
     aws.advance_us(HOUR_US - 1);
@@ -288,8 +291,8 @@ fn ttl_can_be_updated_again_only_after_an_hour() {
 /// LIST-BACKUPS-009: the creation time is compared at its reported precision.
 #[test]
 fn list_backups_time_bounds_are_inclusive_at_millisecond_precision() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     aws.now_us = START_US + 10 * SECOND_US;
     aws.start_backup("music");
     let created_s = aws.now_us as f64 / 1e6;
@@ -308,7 +311,7 @@ fn list_backups_time_bounds_are_inclusive_at_millisecond_precision() {
 /// start of the recovery window.
 #[test]
 fn the_latest_restorable_time_in_errors_has_no_fraction_at_the_window_start() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.create_table_with_pitr("music");
     aws.now_us = START_US + 299 * SECOND_US + 95_000;
     let source = json!({"SourceTableName": "music", "TargetTableName": "again"});

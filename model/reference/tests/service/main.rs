@@ -9,7 +9,7 @@
     missing_docs
 )]
 
-mod world;
+mod fixture;
 
 mod adversarial;
 mod capacity;
@@ -32,7 +32,7 @@ mod staleness;
 mod statistics;
 mod throttling;
 mod transaction_atomicity;
-mod unrecorded;
+mod unspecified_responses;
 mod warm_throughput;
 mod wire_backup;
 mod wire_exports;

@@ -6,15 +6,15 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{RngAlgorithm, TestError, TestRng, TestRunner};
 
-use crate::program::{Action, Run, Step, Tally, When, program};
-use crate::world::{DAY_US, SECOND_US, START_US};
+use crate::fixture::{DAY_US, SECOND_US, START_US};
+use crate::program::{Action, ProgramRunner, Step, Tally, When, program};
 
-fn run(choices: Choices, program: &[Step]) -> Run {
+fn run(choices: Choices, program: &[Step]) -> ProgramRunner {
     let settings = Settings {
         choices,
         ..Settings::default()
     };
-    Run::new(settings, START_US).run(program)
+    ProgramRunner::new(settings, START_US).run(program)
 }
 
 proptest! {

@@ -6,5 +6,5 @@ mod run;
 mod tally;
 
 pub use lookback_traffic::recovery::races::{Action, Step, When, program};
-pub use run::Run;
+pub use run::ProgramRunner;
 pub use tally::Tally;

@@ -5,11 +5,11 @@
 use lookback_reference::Throttling;
 use serde_json::{Value, json};
 
-use crate::world::{
-    ErrorResponse, World, capacity, error_response, global_index, merged, table_input,
+use crate::fixture::{
+    ErrorResponse, TestService, capacity, error_response, global_index, merged, table_input,
 };
 
-fn create(aws: &mut World, number: usize, parameters: Value) -> Result<Value, ErrorResponse> {
+fn create(aws: &mut TestService, number: usize, parameters: Value) -> Result<Value, ErrorResponse> {
     aws.call(
         "CreateTable",
         table_input(&format!("table-{number}"), parameters),
@@ -49,18 +49,18 @@ fn accepted_count(
 
 #[test]
 fn at_most_500_tables_are_created_concurrently() {
-    let mut aws = World::throttled(Throttling::Documented);
+    let mut aws = TestService::throttled(Throttling::Documented);
     assert_eq!(
         accepted_count(510, |number| create(&mut aws, number, json!({}))),
         500
     );
-    aws.settle();
+    aws.wait_for_pending_changes();
     create(&mut aws, 600, json!({})).unwrap();
 }
 
 #[test]
 fn at_most_250_indexed_tables_are_created_concurrently() {
-    let mut aws = World::throttled(Throttling::Documented);
+    let mut aws = TestService::throttled(Throttling::Documented);
     assert_eq!(
         accepted_count(260, |number| create(
             &mut aws,
@@ -70,13 +70,13 @@ fn at_most_250_indexed_tables_are_created_concurrently() {
         250
     );
     create(&mut aws, 300, json!({})).unwrap();
-    aws.settle();
+    aws.wait_for_pending_changes();
     create(&mut aws, 301, indexed_table_parameters()).unwrap();
 }
 
 /// An account with 500 table operations in progress, and a table `music`.
-fn world_at_operation_limit() -> World {
-    let mut aws = World::throttled(Throttling::Documented);
+fn fixture_at_operation_limit() -> TestService {
+    let mut aws = TestService::throttled(Throttling::Documented);
     aws.create_table_with_pitr("music");
     for number in 0..500 {
         create(&mut aws, number, json!({})).unwrap();
@@ -86,7 +86,7 @@ fn world_at_operation_limit() -> World {
 
 #[test]
 fn the_operation_limit_also_rejects_updates_deletions_restores_and_ttl_changes() {
-    let mut aws = world_at_operation_limit();
+    let mut aws = fixture_at_operation_limit();
     let ttl = json!({"Enabled": true, "AttributeName": "expires"});
     let restore = json!({
         "SourceTableName": "music", "TargetTableName": "again", "UseLatestRestorableTime": true,
@@ -105,27 +105,27 @@ fn the_operation_limit_also_rejects_updates_deletions_restores_and_ttl_changes()
     ] {
         let error = aws.expect_error(operation, input.clone());
         assert_eq!(error.code, "LimitExceededException", "{operation}");
-        let mut later = world_at_operation_limit();
-        later.settle();
+        let mut later = fixture_at_operation_limit();
+        later.wait_for_pending_changes();
         later.ok(operation, input);
     }
 }
 
 #[test]
 fn the_operation_limit_applies_to_each_region_separately() {
-    let mut aws = world_at_operation_limit();
+    let mut aws = fixture_at_operation_limit();
     aws.caller.region = "eu-west-1".to_owned();
     create(&mut aws, 0, json!({})).unwrap();
 }
 
 #[test]
 fn the_table_quota_is_2500() {
-    let mut aws = World::throttled(Throttling::Documented);
+    let mut aws = TestService::throttled(Throttling::Documented);
     for batch in 0..25 {
         for number in 0..100 {
             create(&mut aws, 100 * batch + number, json!({})).unwrap();
         }
-        aws.settle();
+        aws.wait_for_pending_changes();
     }
     assert_eq!(
         accepted_count(3, |number| create(&mut aws, 5_000 + number, json!({}))),
@@ -138,7 +138,7 @@ fn the_table_quota_is_2500() {
 #[test]
 fn table_quotas_apply_only_in_documented_mode() {
     for throttling in [Throttling::Off, Throttling::Observed] {
-        let mut aws = World::throttled(throttling);
+        let mut aws = TestService::throttled(throttling);
         assert_eq!(
             accepted_count(510, |number| create(
                 &mut aws,
@@ -153,27 +153,27 @@ fn table_quotas_apply_only_in_documented_mode() {
 // --- how often settings change
 
 /// A fixture with a provisioned table `music` of 1,000 read and write units.
-fn world_with_provisioned_table(throttling: Throttling) -> World {
-    let mut aws = World::throttled(throttling);
-    aws.table_with(
+fn fixture_with_provisioned_table(throttling: Throttling) -> TestService {
+    let mut aws = TestService::throttled(throttling);
+    aws.create_table_with(
         "music",
         json!({"BillingMode": "PROVISIONED", "ProvisionedThroughput": capacity(1_000, 1_000)}),
     );
     aws
 }
 
-fn update(aws: &mut World, parameters: Value) -> Result<Value, ErrorResponse> {
+fn update(aws: &mut TestService, parameters: Value) -> Result<Value, ErrorResponse> {
     let answer = aws.call(
         "UpdateTable",
         merged(json!({"TableName": "music"}), parameters),
     );
-    // Advance by only a second: `settle` could move the clock far ahead and reset the daily quota.
+    // Advance by only a second: `wait_for_pending_changes` could move the clock far ahead and reset the daily quota.
     aws.advance_s(1);
     answer
 }
 
 /// Lowers the read capacity by one unit.
-fn decrease(aws: &mut World) -> Result<Value, ErrorResponse> {
+fn decrease(aws: &mut TestService) -> Result<Value, ErrorResponse> {
     let read = aws.describe("music")["ProvisionedThroughput"]["ReadCapacityUnits"].clone();
     let lower = capacity(read.as_i64().unwrap() - 1, 1_000);
     update(aws, json!({"ProvisionedThroughput": lower}))
@@ -182,7 +182,7 @@ fn decrease(aws: &mut World) -> Result<Value, ErrorResponse> {
 /// TABLE-022.
 #[test]
 fn capacity_can_be_lowered_four_times_a_day_and_then_once_per_hour() {
-    let mut aws = world_with_provisioned_table(Throttling::Documented);
+    let mut aws = fixture_with_provisioned_table(Throttling::Documented);
     aws.now_us = 1_700_006_400_000_000; // 2023-11-15T00:00:00Z
     assert_eq!(accepted_count(10, |_| decrease(&mut aws)), 4);
     let mut decreases_today = 4;
@@ -204,7 +204,7 @@ fn capacity_can_be_lowered_four_times_a_day_and_then_once_per_hour() {
 
 #[test]
 fn raising_capacity_is_not_limited() {
-    let mut aws = world_with_provisioned_table(Throttling::Documented);
+    let mut aws = fixture_with_provisioned_table(Throttling::Documented);
     let raise =
         |number: usize| json!({"ProvisionedThroughput": capacity(2_000 + number as i64, 1_000)});
     assert_eq!(
@@ -216,7 +216,7 @@ fn raising_capacity_is_not_limited() {
 /// TABLE-020.
 #[test]
 fn the_table_class_can_change_at_most_twice_in_thirty_days() {
-    let mut aws = world_with_provisioned_table(Throttling::Documented);
+    let mut aws = fixture_with_provisioned_table(Throttling::Documented);
     let class = |number: usize| match number % 2 {
         0 => json!({"TableClass": "STANDARD_INFREQUENT_ACCESS"}),
         _ => json!({"TableClass": "STANDARD"}),
@@ -230,7 +230,7 @@ fn the_table_class_can_change_at_most_twice_in_thirty_days() {
         accepted_count(3, |number| update(&mut aws, class(number))),
         2
     );
-    let mut unthrottled = world_with_provisioned_table(Throttling::Off);
+    let mut unthrottled = fixture_with_provisioned_table(Throttling::Off);
     assert_eq!(
         accepted_count(3, |number| update(&mut unthrottled, class(number))),
         2
@@ -241,7 +241,7 @@ fn the_table_class_can_change_at_most_twice_in_thirty_days() {
 #[test]
 fn observed_mode_requires_fifteen_seconds_between_deletion_protection_changes() {
     let protect = |enabled: bool| json!({"DeletionProtectionEnabled": enabled});
-    let mut aws = world_with_provisioned_table(Throttling::Observed);
+    let mut aws = fixture_with_provisioned_table(Throttling::Observed);
     update(&mut aws, protect(true)).unwrap();
     aws.advance_s(10);
     let error = update(&mut aws, protect(false)).unwrap_err();
@@ -249,7 +249,7 @@ fn observed_mode_requires_fifteen_seconds_between_deletion_protection_changes() 
     assert_eq!(error, error_response("ThrottlingException", text));
     aws.advance_s(4);
     update(&mut aws, protect(false)).unwrap();
-    let mut unthrottled = world_with_provisioned_table(Throttling::Documented);
+    let mut unthrottled = fixture_with_provisioned_table(Throttling::Documented);
     update(&mut unthrottled, protect(true)).unwrap();
     update(&mut unthrottled, protect(false)).unwrap();
 }
@@ -258,16 +258,16 @@ fn observed_mode_requires_fifteen_seconds_between_deletion_protection_changes() 
 
 #[test]
 fn at_most_50_restores_run_concurrently() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.create_table_with_pitr("music");
-    let restore = |aws: &mut World, number: usize| {
+    let restore = |aws: &mut TestService, number: usize| {
         let target = format!("again-{number}");
         aws.call("RestoreTableToPointInTime", json!({
             "SourceTableName": "music", "TargetTableName": target, "UseLatestRestorableTime": true,
         }))
     };
     assert_eq!(accepted_count(51, |number| restore(&mut aws, number)), 50);
-    assert_eq!(aws.status("again-50"), "gone");
+    assert_eq!(aws.table_status("again-50"), "gone");
     aws.advance_s(1);
     restore(&mut aws, 50).unwrap();
 }
@@ -275,7 +275,7 @@ fn at_most_50_restores_run_concurrently() {
 /// RATE-008.
 #[test]
 fn at_most_300_exports_run_concurrently_in_documented_mode() {
-    let mut aws = World::throttled(Throttling::Documented);
+    let mut aws = TestService::throttled(Throttling::Documented);
     aws.create_table_with_pitr("music");
     for _ in 0..300 {
         aws.start_export("music", json!({}));
@@ -289,7 +289,7 @@ fn at_most_300_exports_run_concurrently_in_documented_mode() {
 /// RATE-009.
 #[test]
 fn at_most_50_imports_run_concurrently_in_documented_mode() {
-    let mut aws = World::throttled(Throttling::Documented);
+    let mut aws = TestService::throttled(Throttling::Documented);
     for number in 0..50 {
         aws.start_import(&format!("music-{number}"), json!({}));
     }

@@ -2,13 +2,13 @@
 
 use serde_json::json;
 
-use crate::world::{HOME_REGION, World, text};
+use crate::fixture::{HOME_REGION, TestService, text};
 
 /// AWS record 17.8 in `corpus/records`.
 #[test]
 fn a_full_scan_consumes_read_capacity_for_every_partition() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     aws.put("music", json!({"pk": "a"}));
     // An on-demand table has four partitions. A scan that stops at its limit is charged only for what it read.
     for (consistent, limit, units) in [(true, 9, 4.0), (false, 9, 2.0), (true, 1, 1.0)] {
@@ -23,8 +23,8 @@ fn a_full_scan_consumes_read_capacity_for_every_partition() {
 /// AWS record 17.7 in `corpus/records`.
 #[test]
 fn two_spellings_of_a_number_key_are_read_once() {
-    let mut aws = World::exact();
-    aws.table_with(
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table_with(
         "music",
         json!({"AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "N"}]}),
     );
@@ -43,8 +43,8 @@ fn two_spellings_of_a_number_key_are_read_once() {
 
 #[test]
 fn table_arns_of_another_region_are_rejected() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     let arn = text(&aws.describe("music")["TableArn"]).replace(HOME_REGION, "sa-east-1");
     let input =
         json!({"TableName": arn, "ResourceArn": arn, "BackupName": "nightly", "TagKeys": ["a"]});
@@ -59,8 +59,8 @@ fn table_arns_of_another_region_are_rejected() {
 
 #[test]
 fn an_upper_case_import_id_passes_validation() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     let arn = text(&aws.describe("music")["TableArn"]) + "/import/01700000000000-ABCDEF01";
     assert_eq!(
         aws.expect_error("DescribeImport", json!({"ImportArn": arn}))

@@ -16,7 +16,7 @@ use lookback_reference::{Choices, Failure};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use crate::world::{World, merged, table_creation_parameters, text};
+use crate::fixture::{TestService, merged, table_creation_parameters, text};
 
 /// A bucket in memory.
 #[derive(Default)]
@@ -36,7 +36,7 @@ impl Sink for Bucket {
 }
 
 /// Writes the next due export, as a server would, and returns its description.
-fn run_pending_export(aws: &mut World, bucket: &mut Bucket) -> Value {
+fn run_pending_export(aws: &mut TestService, bucket: &mut Bucket) -> Value {
     let due = aws.wait_for_due_export();
     let arn = due.description.export_arn.clone().unwrap();
     let plan = ExportPlan::new(&due.description, &due.key).unwrap();
@@ -46,7 +46,7 @@ fn run_pending_export(aws: &mut World, bucket: &mut Bucket) -> Value {
 }
 
 /// Reads the next due import, as a server would, and returns its description.
-fn run_pending_import(aws: &mut World, bucket: &Bucket) -> Value {
+fn run_pending_import(aws: &mut TestService, bucket: &Bucket) -> Value {
     let due = aws.wait_for_due_import().description;
     let arn = due.import_arn.clone().unwrap();
     let source = due.s3_bucket_source.as_ref().unwrap();
@@ -73,8 +73,8 @@ fn import_parameters(prefix: &str, format: &str, compression: &str) -> Value {
 
 /// Creates a table with the given number of items and exports it. Returns the fixture, the bucket, the export's
 /// description and its folder.
-fn export_sample_table(items: usize, format: &str) -> (World, Bucket, Value, String) {
-    let mut aws = World::with_buckets(Choices::exact());
+fn export_sample_table(items: usize, format: &str) -> (TestService, Bucket, Value, String) {
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     for number in 0..items {
         let item = json!({
@@ -200,7 +200,7 @@ impl Sink for FullBucket {
 
 #[test]
 fn a_full_disk_fails_the_export_without_a_manifest() {
-    let mut aws = World::with_buckets(Choices::exact());
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     aws.start_export("music", json!({}));
     let due = aws.wait_for_due_export();
@@ -220,7 +220,7 @@ proptest! {
     #[test]
     fn any_table_survives_export_and_import(items in prop::collection::btree_map("[a-z]{1,4}", any::<i64>(), 0..30)) {
         for format in ["DYNAMODB_JSON", "ION"] {
-            let mut aws = World::with_buckets(Choices::exact());
+            let mut aws = TestService::with_buckets(Choices::exact());
             aws.create_table_with_pitr("music");
             for (pk, v) in &items {
                 aws.put("music", json!({"pk": pk, "v": v}));

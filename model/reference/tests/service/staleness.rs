@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 
-use crate::world::{DAY_US, SECOND_US, START_US, World, error_response, merged, table_input, text};
+use crate::fixture::{
+    DAY_US, SECOND_US, START_US, TestService, error_response, merged, table_input, text,
+};
 
 const SEEDS: u64 = 40;
 
@@ -11,7 +13,7 @@ const SEEDS: u64 = 40;
 fn describe_table_may_miss_a_new_table_for_three_seconds() {
     let mut late_count = 0;
     for seed in 0..SEEDS {
-        let mut aws = World::adversarial(seed);
+        let mut aws = TestService::adversarial(seed);
         aws.ok("CreateTable", table_input("music", json!({})));
         let mut hidden_ms = 0;
         while let Err(error) = aws.call("DescribeTable", json!({"TableName": "music"})) {
@@ -32,7 +34,7 @@ fn describe_table_may_miss_a_new_table_for_three_seconds() {
 #[test]
 fn a_writable_table_can_be_described() {
     for seed in 0..SEEDS {
-        let mut aws = World::adversarial(seed);
+        let mut aws = TestService::adversarial(seed);
         aws.ok("CreateTable", table_input("music", json!({})));
         let item = json!({"TableName": "music", "Item": {"pk": {"S": "a"}}});
         while aws.call("PutItem", item.clone()).is_err() {
@@ -45,7 +47,7 @@ fn a_writable_table_can_be_described() {
 #[test]
 fn a_new_table_is_listed_and_its_name_reserved_immediately() {
     for seed in 0..SEEDS {
-        let mut aws = World::adversarial(seed);
+        let mut aws = TestService::adversarial(seed);
         aws.ok("CreateTable", table_input("music", json!({})));
         assert_eq!(aws.tables(), ["music"]);
         let error = aws.expect_error("CreateTable", table_input("music", json!({})));
@@ -57,8 +59,8 @@ fn a_new_table_is_listed_and_its_name_reserved_immediately() {
 #[test]
 fn a_restoring_table_can_be_described_at_once() {
     for seed in 0..SEEDS {
-        let mut aws = World::adversarial(seed);
-        aws.table("music");
+        let mut aws = TestService::adversarial(seed);
+        aws.create_table("music");
         let arn = aws.backup("music");
         aws.start_restore(&arn, "again", json!({}));
         assert_eq!(aws.describe("again")["TableStatus"], "CREATING", "{seed}");
@@ -69,12 +71,12 @@ fn a_restoring_table_can_be_described_at_once() {
 #[test]
 fn backup_creation_and_deletion_are_visible_immediately() {
     for seed in 0..SEEDS {
-        let mut aws = World::adversarial(seed);
-        aws.table("music");
+        let mut aws = TestService::adversarial(seed);
+        aws.create_table("music");
         let arn = text(&aws.start_backup("music")["BackupArn"]);
         assert_eq!(aws.list_backup_arns(json!({})), [arn.as_str()]);
         assert_ne!(aws.backup_status(&arn), "gone");
-        aws.settle();
+        aws.wait_for_pending_changes();
         aws.delete_backup(&arn);
         assert_eq!(aws.backup_status(&arn), "gone");
         assert_eq!(aws.list_backup_arns(json!({})), Vec::<String>::new());
@@ -86,7 +88,7 @@ fn backup_creation_and_deletion_are_visible_immediately() {
 fn a_system_backup_is_listed_within_seconds_and_its_expiry_does_not_lag() {
     let (mut late_count, mut listed_while_deleting) = (0, 0);
     for seed in 0..SEEDS {
-        let mut aws = World::adversarial(seed);
+        let mut aws = TestService::adversarial(seed);
         aws.create_table_with_pitr("music");
         aws.start_delete_table("music");
         let deleted_us = aws.now_us;
@@ -95,7 +97,7 @@ fn a_system_backup_is_listed_within_seconds_and_its_expiry_does_not_lag() {
             assert!(waited_us <= 10 * SECOND_US, "{seed}: {waited_us}");
             aws.advance_ms(100);
         }
-        listed_while_deleting += i32::from(aws.status("music") == "DELETING");
+        listed_while_deleting += i32::from(aws.table_status("music") == "DELETING");
         late_count += i32::from(aws.now_us - deleted_us > 8 * SECOND_US);
         let created_us = deleted_us - deleted_us.rem_euclid(1_000);
         aws.now_us = created_us + 35 * DAY_US - 1;
@@ -113,7 +115,7 @@ fn a_system_backup_is_listed_within_seconds_and_its_expiry_does_not_lag() {
 #[test]
 fn a_system_backup_listed_during_deletion_is_unique_and_complete() {
     for seed in 0..SEEDS {
-        let mut aws = World::adversarial(seed);
+        let mut aws = TestService::adversarial(seed);
         aws.create_table_with_pitr("music");
         aws.put("music", json!({"pk": "a", "v": 1}));
         aws.start_delete_table("music");
@@ -132,8 +134,8 @@ fn a_system_backup_listed_during_deletion_is_unique_and_complete() {
 #[test]
 fn new_tags_are_listed_within_three_seconds() {
     for seed in 0..SEEDS {
-        let mut aws = World::adversarial(seed);
-        aws.table("music");
+        let mut aws = TestService::adversarial(seed);
+        aws.create_table("music");
         let arn = aws.describe("music")["TableArn"].clone();
         let tags = json!([{"Key": "team", "Value": "audio"}]);
         aws.ok("TagResource", json!({"ResourceArn": arn, "Tags": tags}));
@@ -150,14 +152,14 @@ fn on_demand_limits(read: i64) -> Value {
     json!({"OnDemandThroughput": {"MaxReadRequestUnits": read, "MaxWriteRequestUnits": 5}})
 }
 
-fn set_on_demand_limits(aws: &mut World, read: i64) {
+fn set_on_demand_limits(aws: &mut TestService, read: i64) {
     let input = merged(json!({"TableName": "music"}), on_demand_limits(read));
     aws.ok("UpdateTable", input);
-    aws.settle();
+    aws.wait_for_pending_changes();
 }
 
 /// The MaxReadRequestUnits that a new backup records.
-fn backup_read_limit(aws: &mut World) -> Option<i64> {
+fn backup_read_limit(aws: &mut TestService) -> Option<i64> {
     let arn = text(&aws.start_backup("music")["BackupArn"]);
     let backup = aws.describe_backup(&arn);
     backup["SourceTableDetails"]["OnDemandThroughput"]["MaxReadRequestUnits"].as_i64()
@@ -165,8 +167,8 @@ fn backup_read_limit(aws: &mut World) -> Option<i64> {
 
 #[test]
 fn in_typical_mode_a_backup_misses_limits_set_five_seconds_ago() {
-    let mut aws = World::typical();
-    aws.table("music");
+    let mut aws = TestService::with_aws_delays();
+    aws.create_table("music");
     set_on_demand_limits(&mut aws, 10);
     aws.advance_s(5);
     assert_eq!(backup_read_limit(&mut aws), None);
@@ -182,24 +184,24 @@ fn in_typical_mode_a_backup_misses_limits_set_five_seconds_ago() {
 fn limits_in_backups_lag_by_at_most_five_minutes_and_never_in_exact_mode() {
     let mut late_count = 0;
     for seed in 0..SEEDS {
-        let mut aws = World::adversarial(seed);
-        aws.table("music");
+        let mut aws = TestService::adversarial(seed);
+        aws.create_table("music");
         set_on_demand_limits(&mut aws, 10);
         late_count += i32::from(backup_read_limit(&mut aws).is_none());
         aws.advance_s(300);
         assert_eq!(backup_read_limit(&mut aws), Some(10), "{seed}");
     }
     assert!(late_count > 20, "{late_count} of {SEEDS}");
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     set_on_demand_limits(&mut aws, 10);
     assert_eq!(backup_read_limit(&mut aws), Some(10));
 }
 
 #[test]
 fn a_restore_has_the_limits_that_its_backup_reports() {
-    let mut aws = World::typical();
-    aws.table_with("music", on_demand_limits(10));
+    let mut aws = TestService::with_aws_delays();
+    aws.create_table_with("music", on_demand_limits(10));
     aws.advance_s(600);
     set_on_demand_limits(&mut aws, 20);
     let arn = text(&aws.start_backup("music")["BackupArn"]);
@@ -213,15 +215,15 @@ fn a_restore_has_the_limits_that_its_backup_reports() {
 
 #[test]
 fn limits_of_a_previous_billing_mode_are_not_reported() {
-    let mut aws = World::typical();
-    aws.table_with("music", on_demand_limits(10));
+    let mut aws = TestService::with_aws_delays();
+    aws.create_table_with("music", on_demand_limits(10));
     aws.advance_s(600);
     let capacity = json!({"ReadCapacityUnits": 1, "WriteCapacityUnits": 1});
     let switch = json!({
         "TableName": "music", "BillingMode": "PROVISIONED", "ProvisionedThroughput": capacity,
     });
     aws.ok("UpdateTable", switch);
-    aws.settle();
+    aws.wait_for_pending_changes();
     assert_eq!(backup_read_limit(&mut aws), None);
     assert!(
         aws.now_us < START_US + 700 * SECOND_US,
@@ -231,7 +233,11 @@ fn limits_of_a_previous_billing_mode_are_not_reported() {
 
 #[test]
 fn writes_after_the_deletion_was_requested_do_not_reach_a_system_backup() {
-    for mut aws in [World::exact(), World::typical(), World::adversarial(1)] {
+    for mut aws in [
+        TestService::with_fixed_delays(),
+        TestService::with_aws_delays(),
+        TestService::adversarial(1),
+    ] {
         aws.create_table_with_pitr("music");
         aws.put("music", json!({"pk": "a", "v": 2}));
         aws.start_delete_table("music");
@@ -251,9 +257,9 @@ fn writes_after_the_deletion_was_requested_do_not_reach_a_system_backup() {
 
 #[test]
 fn adversarial_mode_omits_the_undocumented_recovery_window_days() {
-    let mut aws = World::adversarial(1);
+    let mut aws = TestService::adversarial(1);
     aws.create_table_with_pitr("music");
-    let recovery = aws.recovery("music");
+    let recovery = aws.describe_recovery("music");
     assert_eq!(recovery["RecoveryPeriodInDays"], 35);
     assert_eq!(recovery.get("PointInTimeRecoveryWindowDays"), None);
 }
@@ -261,24 +267,24 @@ fn adversarial_mode_omits_the_undocumented_recovery_window_days() {
 /// A second tag change builds on the first, even before the first is visible (TAG-001).
 #[test]
 fn readers_see_old_tags_until_a_change_propagates() {
-    let mut aws = World::typical();
-    aws.table("music");
+    let mut aws = TestService::with_aws_delays();
+    aws.create_table("music");
     let arn = aws.describe("music")["TableArn"].clone();
-    let tag = |aws: &mut World, key: &str| {
+    let tag = |aws: &mut TestService, key: &str| {
         let tags = json!([{"Key": key, "Value": ""}]);
         aws.ok("TagResource", json!({"ResourceArn": arn, "Tags": tags}));
     };
-    let tags = |aws: &mut World| {
+    let tags = |aws: &mut TestService| {
         let listed = aws.ok("ListTagsOfResource", json!({"ResourceArn": arn}));
         let tags = listed["Tags"].as_array().unwrap();
         tags.iter().map(|tag| text(&tag["Key"])).collect::<String>()
     };
     tag(&mut aws, "a");
-    aws.settle();
+    aws.wait_for_pending_changes();
     tag(&mut aws, "b");
     assert_eq!(tags(&mut aws), "a");
     aws.advance_s(1);
     tag(&mut aws, "c");
-    aws.settle();
+    aws.wait_for_pending_changes();
     assert_eq!(tags(&mut aws), "abc");
 }

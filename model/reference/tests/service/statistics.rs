@@ -2,25 +2,25 @@
 
 use serde_json::{Value, json};
 
-use crate::world::{HOUR_US, SECOND_US, START_US, World, global_index, table_input};
+use crate::fixture::{HOUR_US, SECOND_US, START_US, TestService, global_index, table_input};
 
 const SIX_HOURS_US: i64 = 6 * HOUR_US;
 
-fn world_with_item() -> World {
-    let mut aws = World::exact();
-    aws.table("music");
+fn fixture_with_item() -> TestService {
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     aws.put("music", json!({"pk": "a", "v": 1}));
     aws
 }
 
 /// ItemCount and TableSizeBytes of a table.
-fn table_statistics(aws: &mut World, table: &str) -> (Value, Value) {
+fn table_statistics(aws: &mut TestService, table: &str) -> (Value, Value) {
     let table = aws.describe(table);
     (table["ItemCount"].clone(), table["TableSizeBytes"].clone())
 }
 
 /// ItemCount and IndexSizeBytes of an index. `index_list_name` is GlobalSecondaryIndexes or LocalSecondaryIndexes.
-fn index_statistics(aws: &mut World, index_list_name: &str, name: &str) -> (Value, Value) {
+fn index_statistics(aws: &mut TestService, index_list_name: &str, name: &str) -> (Value, Value) {
     let table = aws.describe("music");
     let indexes = table[index_list_name].as_array().unwrap();
     let index = indexes.iter().find(|index| index["IndexName"] == name);
@@ -30,14 +30,14 @@ fn index_statistics(aws: &mut World, index_list_name: &str, name: &str) -> (Valu
 
 #[test]
 fn new_items_are_not_counted_before_the_first_refresh() {
-    let mut aws = world_with_item();
+    let mut aws = fixture_with_item();
     aws.now_us = START_US + SIX_HOURS_US - 1;
     assert_eq!(table_statistics(&mut aws, "music"), (json!(0), json!(0)));
 }
 
 #[test]
 fn items_are_counted_after_six_hours() {
-    let mut aws = world_with_item();
+    let mut aws = fixture_with_item();
     aws.now_us = START_US + SIX_HOURS_US;
     // The size in bytes: "pk" 2, "a" 1, "v" 1, and 2 for a one-digit number.
     assert_eq!(table_statistics(&mut aws, "music"), (json!(1), json!(6)));
@@ -45,7 +45,7 @@ fn items_are_counted_after_six_hours() {
 
 #[test]
 fn later_changes_wait_for_the_next_refresh() {
-    let mut aws = world_with_item();
+    let mut aws = fixture_with_item();
     aws.now_us = START_US + SIX_HOURS_US;
     aws.delete("music", json!({"pk": "a"}));
     assert_eq!(table_statistics(&mut aws, "music").0, json!(1));
@@ -55,7 +55,7 @@ fn later_changes_wait_for_the_next_refresh() {
 
 #[test]
 fn a_refresh_happens_on_schedule_even_without_requests() {
-    let mut aws = world_with_item();
+    let mut aws = fixture_with_item();
     aws.now_us = START_US + SIX_HOURS_US + HOUR_US;
     aws.put("music", json!({"pk": "b", "v": 2}));
     assert_eq!(
@@ -67,11 +67,11 @@ fn a_refresh_happens_on_schedule_even_without_requests() {
 
 #[test]
 fn a_backup_records_the_lagging_statistics() {
-    let mut aws = world_with_item();
+    let mut aws = fixture_with_item();
     let fresh = aws.backup("music");
     aws.now_us = START_US + SIX_HOURS_US;
     let later = aws.backup("music");
-    let sizes_and_count = |aws: &mut World, arn: &str| {
+    let sizes_and_count = |aws: &mut TestService, arn: &str| {
         let backup = aws.describe_backup(arn);
         let source = &backup["SourceTableDetails"];
         [
@@ -87,12 +87,12 @@ fn a_backup_records_the_lagging_statistics() {
 
 #[test]
 fn a_restored_table_reports_zero_items_for_six_hours() {
-    let mut aws = world_with_item();
+    let mut aws = fixture_with_item();
     let arn = aws.backup("music");
     aws.now_us = START_US + SIX_HOURS_US;
     aws.start_restore(&arn, "again", json!({}));
     let restored_us = aws.now_us;
-    aws.settle();
+    aws.wait_for_pending_changes();
     assert_eq!(table_statistics(&mut aws, "again"), (json!(0), json!(0)));
     aws.now_us = restored_us + SIX_HOURS_US;
     assert_eq!(table_statistics(&mut aws, "again"), (json!(1), json!(6)));
@@ -100,7 +100,7 @@ fn a_restored_table_reports_zero_items_for_six_hours() {
 
 #[test]
 fn an_index_counts_its_entries_and_projected_bytes() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.create_indexed_table("music");
     aws.put(
         "music",
@@ -142,10 +142,10 @@ fn an_index_counts_its_entries_and_projected_bytes() {
 fn adversarial_statistics_are_at_most_six_hours_old() {
     let (mut current_count, mut stale_count) = (0, 0);
     for seed in 0..60 {
-        let mut aws = World::adversarial(seed);
+        let mut aws = TestService::adversarial(seed);
         let indexed = json!({"GlobalSecondaryIndexes": [global_index("by-pk", "pk", "ALL", None)]});
         aws.ok("CreateTable", table_input("music", indexed));
-        aws.settle();
+        aws.wait_for_pending_changes();
         // One item more every half hour.
         let first_us = aws.now_us;
         for count in 1..48_i64 {

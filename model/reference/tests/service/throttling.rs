@@ -3,11 +3,11 @@
 use lookback_reference::Throttling;
 use serde_json::json;
 
-use crate::world::{World, error_response, text};
+use crate::fixture::{TestService, error_response, text};
 
 /// Sends the same request `calls` times at one instant and counts those that succeed. The others must be throttled.
 fn accepted_count(
-    aws: &mut World,
+    aws: &mut TestService,
     operation: &str,
     input: &serde_json::Value,
     calls: usize,
@@ -27,9 +27,9 @@ fn accepted_count(
 }
 
 /// A fixture with one backup, and the DescribeBackup request for it.
-fn world_with_backup(throttling: Throttling) -> (World, serde_json::Value) {
-    let mut aws = World::throttled(throttling);
-    aws.table("music");
+fn fixture_with_backup(throttling: Throttling) -> (TestService, serde_json::Value) {
+    let mut aws = TestService::throttled(throttling);
+    aws.create_table("music");
     let arn = text(&aws.start_backup("music")["BackupArn"]);
     aws.advance_s(60);
     (aws, json!({"BackupArn": arn}))
@@ -37,7 +37,7 @@ fn world_with_backup(throttling: Throttling) -> (World, serde_json::Value) {
 
 #[test]
 fn nothing_is_throttled_by_default() {
-    let (mut aws, backup) = world_with_backup(Throttling::Off);
+    let (mut aws, backup) = fixture_with_backup(Throttling::Off);
     assert_eq!(
         accepted_count(&mut aws, "DescribeBackup", &backup, 200),
         200
@@ -50,7 +50,7 @@ fn nothing_is_throttled_by_default() {
 
 #[test]
 fn documented_rates_are_enforced() {
-    let (mut aws, backup) = world_with_backup(Throttling::Documented);
+    let (mut aws, backup) = fixture_with_backup(Throttling::Documented);
     assert_eq!(accepted_count(&mut aws, "DescribeBackup", &backup, 20), 10);
     assert_eq!(accepted_count(&mut aws, "ListBackups", &json!({}), 20), 5);
     let create = json!({"TableName": "music", "BackupName": "nightly"});
@@ -59,7 +59,7 @@ fn documented_rates_are_enforced() {
 
 #[test]
 fn observed_bursts_are_enforced() {
-    let (mut aws, backup) = world_with_backup(Throttling::Observed);
+    let (mut aws, backup) = fixture_with_backup(Throttling::Observed);
     assert_eq!(accepted_count(&mut aws, "DescribeBackup", &backup, 20), 13);
     assert_eq!(accepted_count(&mut aws, "ListBackups", &json!({}), 20), 5);
     let create = json!({"TableName": "music", "BackupName": "nightly"});
@@ -72,7 +72,7 @@ fn observed_bursts_are_enforced() {
 
 #[test]
 fn observed_mode_ignores_limits_that_are_only_documented() {
-    let (mut aws, backup) = world_with_backup(Throttling::Observed);
+    let (mut aws, backup) = fixture_with_backup(Throttling::Observed);
     let music = json!({"TableName": "music"});
     assert_eq!(
         accepted_count(&mut aws, "DescribeContinuousBackups", &music, 60),
@@ -90,9 +90,9 @@ fn observed_mode_ignores_limits_that_are_only_documented() {
 #[test]
 fn describe_operations_have_separate_rate_limits() {
     let music = json!({"TableName": "music"});
-    let (mut aws, _) = world_with_backup(Throttling::Observed);
+    let (mut aws, _) = fixture_with_backup(Throttling::Observed);
     assert_eq!(accepted_count(&mut aws, "DescribeTimeToLive", &music, 9), 4);
-    let (mut aws, _) = world_with_backup(Throttling::Documented);
+    let (mut aws, _) = fixture_with_backup(Throttling::Documented);
     assert_eq!(
         accepted_count(&mut aws, "DescribeTimeToLive", &music, 60),
         60
@@ -111,7 +111,7 @@ fn describe_operations_have_separate_rate_limits() {
 /// RATE-005: calls that fail for another reason also count.
 #[test]
 fn each_restore_operation_has_its_own_rate_limit() {
-    let (mut aws, _) = world_with_backup(Throttling::Documented);
+    let (mut aws, _) = fixture_with_backup(Throttling::Documented);
     let mut throttled_count = |operation: &str, input: &serde_json::Value| {
         let codes = (0..15).map(|_| aws.expect_error(operation, input.clone()).code);
         codes.filter(|code| code == "ThrottlingException").count()
@@ -131,7 +131,7 @@ fn each_restore_operation_has_its_own_rate_limit() {
 
 #[test]
 fn the_token_bucket_refills_up_to_its_burst_size() {
-    let (mut aws, _) = world_with_backup(Throttling::Documented);
+    let (mut aws, _) = fixture_with_backup(Throttling::Documented);
     assert_eq!(accepted_count(&mut aws, "ListBackups", &json!({}), 9), 5);
     aws.advance_ms(199);
     assert_eq!(accepted_count(&mut aws, "ListBackups", &json!({}), 9), 0);
@@ -143,7 +143,7 @@ fn the_token_bucket_refills_up_to_its_burst_size() {
 
 #[test]
 fn scan_and_describe_table_are_not_throttled() {
-    let (mut aws, _) = world_with_backup(Throttling::Documented);
+    let (mut aws, _) = fixture_with_backup(Throttling::Documented);
     assert_eq!(
         accepted_count(
             &mut aws,
@@ -161,7 +161,7 @@ fn scan_and_describe_table_are_not_throttled() {
 
 #[test]
 fn rate_limits_are_per_account_and_region() {
-    let (mut aws, _) = world_with_backup(Throttling::Documented);
+    let (mut aws, _) = fixture_with_backup(Throttling::Documented);
     assert_eq!(accepted_count(&mut aws, "ListBackups", &json!({}), 9), 5);
     aws.caller.region = "eu-west-1".to_owned();
     assert_eq!(accepted_count(&mut aws, "ListBackups", &json!({}), 9), 5);
@@ -171,7 +171,7 @@ fn rate_limits_are_per_account_and_region() {
 
 #[test]
 fn a_throttled_call_does_nothing() {
-    let (mut aws, _) = world_with_backup(Throttling::Documented);
+    let (mut aws, _) = fixture_with_backup(Throttling::Documented);
     let create = json!({"TableName": "music", "BackupName": "nightly"});
     let accepted = accepted_count(&mut aws, "CreateBackup", &create, 100);
     aws.advance_s(60);
@@ -181,7 +181,7 @@ fn a_throttled_call_does_nothing() {
 /// RATE-011.
 #[test]
 fn observed_mode_allows_a_burst_of_twenty_export_calls() {
-    let mut aws = World::throttled(Throttling::Observed);
+    let mut aws = TestService::throttled(Throttling::Observed);
     aws.create_table_with_pitr("music");
     for call in 0..20 {
         if call % 2 == 0 {

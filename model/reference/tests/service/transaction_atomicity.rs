@@ -2,14 +2,14 @@
 
 use serde_json::{Value, json};
 
-use crate::world::{SECOND_US, START_US, World, restore_time, timestamp_to_us, wire_item};
+use crate::fixture::{SECOND_US, START_US, TestService, restore_time, timestamp_to_us, wire_item};
 
 const KEYS: usize = 5;
 /// The number of restores that run concurrently.
 const CONCURRENT_RESTORES: usize = 50;
 
 /// Puts version `v` of every key into every table, in one transaction.
-fn transact(aws: &mut World, tables: &[&str], v: i64) {
+fn transact(aws: &mut TestService, tables: &[&str], v: i64) {
     let put = |(table, key): (&&str, usize)| {
         let item = wire_item(&json!({"pk": format!("{key}"), "v": v}));
         json!({"Put": {"TableName": table, "Item": item}})
@@ -23,7 +23,7 @@ fn transact(aws: &mut World, tables: &[&str], v: i64) {
 
 /// Asserts that all items of a table have the same version, and returns it. `None` if the table is empty.
 #[track_caller]
-fn uniform_version(aws: &mut World, table: &str) -> Option<i64> {
+fn uniform_version(aws: &mut TestService, table: &str) -> Option<i64> {
     let items = aws.items(table);
     let mut versions: Vec<i64> = items
         .values()
@@ -40,7 +40,7 @@ fn uniform_version(aws: &mut World, table: &str) -> Option<i64> {
 /// Restores the tables to each instant. Returns, per instant, the reported RestoreDateTime and the item version in each
 /// restored table.
 fn restore_at_each_instant(
-    aws: &mut World,
+    aws: &mut TestService,
     tables: &[&str],
     instants_us: &[i64],
 ) -> Vec<(i64, Vec<Option<i64>>)> {
@@ -81,7 +81,7 @@ fn restore_at_each_instant(
 
 /// Creates two tables and commits version 1 and, about 2 ms later, version 2 of all their items. Neither commit is on a
 /// whole millisecond. Returns the fixture and the two commit times.
-fn world_with_two_commits(mut aws: World) -> (World, [i64; 2]) {
+fn fixture_with_two_commits(mut aws: TestService) -> (TestService, [i64; 2]) {
     aws.create_table_with_pitr("red");
     aws.create_table_with_pitr("green");
     aws.now_us = START_US + 100 * SECOND_US + 3_456;
@@ -97,7 +97,8 @@ fn world_with_two_commits(mut aws: World) -> (World, [i64; 2]) {
 /// Requests a restore to every microsecond, although the service rounds restore times to milliseconds.
 #[test]
 fn a_restore_at_any_microsecond_around_two_commits_splits_no_transaction() {
-    let (mut aws, [first_us, second_us]) = world_with_two_commits(World::exact());
+    let (mut aws, [first_us, second_us]) =
+        fixture_with_two_commits(TestService::with_fixed_delays());
     let instants: Vec<i64> = (first_us - 1_100..=second_us + 1_100).collect();
     let results = restore_at_each_instant(&mut aws, &["red"], &instants);
     assert_eq!(results.len(), instants.len());
@@ -115,14 +116,14 @@ fn a_restore_at_any_microsecond_around_two_commits_splits_no_transaction() {
 /// A transaction over two tables: restores of both to one instant agree.
 #[test]
 fn restores_of_two_tables_to_one_instant_agree_on_a_transaction_over_both() {
-    let worlds = [
-        World::exact(),
-        World::typical(),
-        World::adversarial(1),
-        World::adversarial(2),
+    let fixtures = [
+        TestService::with_fixed_delays(),
+        TestService::with_aws_delays(),
+        TestService::adversarial(1),
+        TestService::adversarial(2),
     ];
-    for world in worlds {
-        let (mut aws, [first_us, second_us]) = world_with_two_commits(world);
+    for fixture in fixtures {
+        let (mut aws, [first_us, second_us]) = fixture_with_two_commits(fixture);
         let instants: Vec<i64> = (first_us - 2_000..second_us + 2_000).step_by(97).collect();
         let mut versions_seen = Vec::new();
         for (restored_us, versions) in
@@ -140,7 +141,7 @@ fn restores_of_two_tables_to_one_instant_agree_on_a_transaction_over_both() {
 /// `corpus/clauses/ambiguities.json`), but never in part.
 #[test]
 fn a_restore_to_the_commit_instant_splits_no_transaction() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.create_table_with_pitr("red");
     let mut instants = Vec::new();
     for v in 0..20 {
@@ -161,7 +162,7 @@ fn a_restore_to_the_commit_instant_splits_no_transaction() {
 
 #[test]
 fn transactions_of_one_instant_are_ordered_and_atomic() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.create_table_with_pitr("red");
     aws.now_us = START_US + 10 * SECOND_US + 500;
     for v in 0..4 {
@@ -178,7 +179,7 @@ fn transactions_of_one_instant_are_ordered_and_atomic() {
 /// Covers the latest restorable time, SYSTEM backups, and on-demand backups in exact mode.
 #[test]
 fn latest_restores_and_backups_split_no_transaction() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.create_table_with_pitr("red");
     for v in 0..30 {
         aws.now_us = START_US + (10 + v) * SECOND_US + 77 * v;
@@ -217,14 +218,14 @@ fn latest_restores_and_backups_split_no_transaction() {
 fn an_adversarial_backup_may_split_a_transaction_only_within_a_minute() {
     let mut split_count = 0;
     for seed in 0..20 {
-        let mut aws = World::adversarial(seed);
-        aws.table("red");
+        let mut aws = TestService::adversarial(seed);
+        aws.create_table("red");
         aws.advance_s(100);
         transact(&mut aws, &["red"], 1);
         let inside = aws.start_backup("red")["BackupArn"].clone();
         aws.advance_us(60 * SECOND_US);
         let outside = aws.start_backup("red")["BackupArn"].clone();
-        aws.settle();
+        aws.wait_for_pending_changes();
         aws.restore(inside.as_str().unwrap(), "inside");
         aws.restore(outside.as_str().unwrap(), "outside");
         split_count += usize::from((1..KEYS).contains(&aws.items("inside").len()));

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::world::{World, capacity, global_index, merged, validation_error};
+use crate::fixture::{TestService, capacity, global_index, merged, validation_error};
 
 fn warm_units(read: i64, write: i64) -> Value {
     json!({"ReadUnitsPerSecond": read, "WriteUnitsPerSecond": write})
@@ -38,21 +38,21 @@ fn provisioned_table_input(read: i64, write: i64) -> Value {
     }))
 }
 
-fn world_with_table(input: Value) -> World {
-    let mut aws = World::exact();
+fn fixture_with_table(input: Value) -> TestService {
+    let mut aws = TestService::with_fixed_delays();
     aws.ok("CreateTable", input);
-    aws.settle();
+    aws.wait_for_pending_changes();
     aws
 }
 
-fn update(aws: &mut World, parameters: Value) -> Value {
+fn update(aws: &mut TestService, parameters: Value) -> Value {
     let input = merged(json!({"TableName": "music"}), parameters);
     aws.ok("UpdateTable", input)["TableDescription"].take()
 }
 
-fn update_and_settle(aws: &mut World, parameters: Value) -> Value {
+fn update_and_wait(aws: &mut TestService, parameters: Value) -> Value {
     update(aws, parameters);
-    aws.settle();
+    aws.wait_for_pending_changes();
     aws.describe("music")
 }
 
@@ -62,7 +62,7 @@ fn index_warm_throughput(table: &Value) -> &Value {
 
 #[test]
 fn a_value_set_by_create_table_is_reported_at_once() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     let input = merged(
         on_demand_table_input(),
         json!({"WarmThroughput": {"ReadUnitsPerSecond": 12_001}}),
@@ -72,7 +72,7 @@ fn a_value_set_by_create_table_is_reported_at_once() {
         created["WarmThroughput"],
         warm_description(12_001, 4_000, "UPDATING")
     );
-    aws.settle();
+    aws.wait_for_pending_changes();
     assert_eq!(
         aws.describe("music")["WarmThroughput"],
         warm_description(12_001, 4_000, "ACTIVE")
@@ -81,7 +81,7 @@ fn a_value_set_by_create_table_is_reported_at_once() {
 
 #[test]
 fn create_table_rejects_a_value_below_the_default() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     let with_warm_units = |table: Value, read: i64, write: i64| {
         merged(table, json!({"WarmThroughput": warm_units(read, write)}))
     };
@@ -106,19 +106,19 @@ fn create_table_rejects_a_value_below_the_default() {
 
 #[test]
 fn warm_throughput_rises_with_capacity_and_never_falls() {
-    let mut aws = world_with_table(provisioned_table_input(1, 1));
-    let table = update_and_settle(&mut aws, json!({"ProvisionedThroughput": capacity(3, 3)}));
+    let mut aws = fixture_with_table(provisioned_table_input(1, 1));
+    let table = update_and_wait(&mut aws, json!({"ProvisionedThroughput": capacity(3, 3)}));
     assert_eq!(table["WarmThroughput"], warm_description(3, 3, "ACTIVE"));
-    let table = update_and_settle(&mut aws, json!({"ProvisionedThroughput": capacity(2, 4)}));
+    let table = update_and_wait(&mut aws, json!({"ProvisionedThroughput": capacity(2, 4)}));
     assert_eq!(table["WarmThroughput"], warm_description(3, 4, "ACTIVE"));
 }
 
 #[test]
 fn a_switch_to_on_demand_raises_warm_throughput_permanently() {
-    let mut aws = world_with_table(provisioned_table_input(2, 2));
+    let mut aws = fixture_with_table(provisioned_table_input(2, 2));
     let table = update(&mut aws, json!({"BillingMode": "PAY_PER_REQUEST"}));
     assert_eq!(table["WarmThroughput"], warm_description(2, 2, "ACTIVE"));
-    aws.settle();
+    aws.wait_for_pending_changes();
     let table = aws.describe("music");
     assert_eq!(
         table["WarmThroughput"],
@@ -130,7 +130,7 @@ fn a_switch_to_on_demand_raises_warm_throughput_permanently() {
         "ProvisionedThroughput": capacity(1, 1),
         "GlobalSecondaryIndexUpdates": [{"Update": index}],
     });
-    let table = update_and_settle(&mut aws, back_to_provisioned);
+    let table = update_and_wait(&mut aws, back_to_provisioned);
     assert_eq!(
         table["WarmThroughput"],
         warm_description(12_000, 4_000, "ACTIVE")
@@ -143,7 +143,7 @@ fn a_switch_to_on_demand_raises_warm_throughput_permanently() {
 
 #[test]
 fn an_increase_takes_effect_after_a_delay() {
-    let mut aws = world_with_table(on_demand_table_input());
+    let mut aws = fixture_with_table(on_demand_table_input());
     let index = json!({"IndexName": "by-genre", "WarmThroughput": {"ReadUnitsPerSecond": 14_000}});
     let increase = json!({
         "WarmThroughput": warm_units(13_000, 5_000),
@@ -158,7 +158,7 @@ fn an_increase_takes_effect_after_a_delay() {
         *index_warm_throughput(&table),
         warm_description(12_000, 4_000, "UPDATING")
     );
-    aws.settle();
+    aws.wait_for_pending_changes();
     let table = aws.describe("music");
     assert_eq!(
         table["WarmThroughput"],
@@ -172,8 +172,8 @@ fn an_increase_takes_effect_after_a_delay() {
 
 #[test]
 fn setting_write_units_keeps_read_units() {
-    let mut aws = world_with_table(on_demand_table_input());
-    let table = update_and_settle(
+    let mut aws = fixture_with_table(on_demand_table_input());
+    let table = update_and_wait(
         &mut aws,
         json!({"WarmThroughput": {"WriteUnitsPerSecond": 6_000}}),
     );
@@ -185,20 +185,20 @@ fn setting_write_units_keeps_read_units() {
 
 #[test]
 fn a_restored_table_derives_warm_throughput_from_its_capacity() {
-    let mut aws = world_with_table(provisioned_table_input(3, 3));
-    update_and_settle(&mut aws, json!({"WarmThroughput": warm_units(50, 50)}));
+    let mut aws = fixture_with_table(provisioned_table_input(3, 3));
+    update_and_wait(&mut aws, json!({"WarmThroughput": warm_units(50, 50)}));
     let backup = aws.ok(
         "CreateBackup",
         json!({"TableName": "music", "BackupName": "before"}),
     );
-    aws.settle();
+    aws.wait_for_pending_changes();
     let input = json!({
         "TargetTableName": "again",
         "BackupArn": backup["BackupDetails"]["BackupArn"],
     });
     let restoring = aws.ok("RestoreTableFromBackup", input)["TableDescription"].take();
     assert_eq!(restoring.get("WarmThroughput"), None);
-    aws.settle();
+    aws.wait_for_pending_changes();
     assert_eq!(
         aws.describe("again")["WarmThroughput"],
         warm_description(3, 3, "ACTIVE")

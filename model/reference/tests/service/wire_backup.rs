@@ -3,7 +3,7 @@
 use insta::assert_snapshot;
 use serde_json::{Value, json};
 
-use crate::world::{Script, World, create_table_with_all_features, table_input, text};
+use crate::fixture::{TestService, Transcript, create_table_with_all_features, table_input, text};
 
 fn arn_of(created: &Value) -> String {
     text(&created["BackupDetails"]["BackupArn"])
@@ -11,8 +11,8 @@ fn arn_of(created: &Value) -> String {
 
 #[test]
 fn the_lifecycle_of_a_backup() {
-    let (mut aws, mut script) = (World::exact(), Script::default());
-    aws.table("music");
+    let (mut aws, mut script) = (TestService::with_fixed_delays(), Transcript::default());
+    aws.create_table("music");
     aws.put("music", json!({"pk": "a", "v": 1}));
     let input = json!({"TableName": "music", "BackupName": "nightly"});
     let arn = arn_of(&script.call(&mut aws, "CreateBackup", input));
@@ -30,19 +30,19 @@ fn the_lifecycle_of_a_backup() {
 /// How a backup describes a table that uses every feature.
 #[test]
 fn a_backup_of_a_table_with_everything() {
-    let (mut aws, mut script) = (World::exact(), Script::default());
+    let (mut aws, mut script) = (TestService::with_fixed_delays(), Transcript::default());
     create_table_with_all_features(&mut aws, "music");
     let input = json!({"TableName": "music", "BackupName": "nightly"});
     let arn = arn_of(&script.call(&mut aws, "CreateBackup", input));
-    aws.settle();
+    aws.wait_for_pending_changes();
     script.call(&mut aws, "DescribeBackup", json!({"BackupArn": arn}));
     assert_snapshot!(script.text());
 }
 
 #[test]
 fn a_backup_after_its_table_was_deleted_and_made_again() {
-    let (mut aws, mut script) = (World::exact(), Script::default());
-    aws.table("music");
+    let (mut aws, mut script) = (TestService::with_fixed_delays(), Transcript::default());
+    aws.create_table("music");
     aws.put("music", json!({"pk": "a", "v": 1}));
     aws.advance_s(6 * 3_600);
     let old_table_backup = aws.backup("music");
@@ -55,7 +55,7 @@ fn a_backup_after_its_table_was_deleted_and_made_again() {
         "ReadCapacityUnits": 1, "WriteCapacityUnits": 2}}),
         ),
     );
-    aws.settle();
+    aws.wait_for_pending_changes();
     aws.backup("music");
     script.call(
         &mut aws,
@@ -69,8 +69,8 @@ fn a_backup_after_its_table_was_deleted_and_made_again() {
 /// ListBackups with a page limit, and for a table that never existed.
 #[test]
 fn pages_of_a_listing() {
-    let (mut aws, mut script) = (World::exact(), Script::default());
-    aws.table("music");
+    let (mut aws, mut script) = (TestService::with_fixed_delays(), Transcript::default());
+    aws.create_table("music");
     for _ in 0..3 {
         aws.backup("music");
     }
@@ -87,7 +87,7 @@ fn pages_of_a_listing() {
 
 #[test]
 fn continuous_backups() {
-    let (mut aws, mut script) = (World::typical(), Script::default());
+    let (mut aws, mut script) = (TestService::with_aws_delays(), Transcript::default());
     aws.ok("CreateTable", table_input("music", json!({})));
     aws.advance_s(3);
     script.note("just ACTIVE");
@@ -97,7 +97,7 @@ fn continuous_backups() {
         json!({"TableName": "music"}),
     );
     script.note("backups can be taken");
-    aws.settle();
+    aws.wait_for_pending_changes();
     script.call(
         &mut aws,
         "DescribeContinuousBackups",

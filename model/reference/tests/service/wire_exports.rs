@@ -5,13 +5,13 @@ use insta::assert_snapshot;
 use lookback_reference::{Choices, Failure};
 use serde_json::{Value, json};
 
-use crate::world::{
-    HOUR_US, SECOND_US, Script, World, export_period, invalid_line_error, merged, source_item,
-    table_arn, table_creation_parameters, text,
+use crate::fixture::{
+    HOUR_US, SECOND_US, TestService, Transcript, export_period, invalid_line_error, merged,
+    source_item, table_arn, table_creation_parameters, text,
 };
 
-fn world_with_one_item() -> World {
-    let mut aws = World::with_buckets(Choices::typical());
+fn fixture_with_one_item() -> TestService {
+    let mut aws = TestService::with_buckets(Choices::typical());
     aws.create_table_with_pitr("music");
     aws.put("music", json!({"pk": "a", "v": 1}));
     aws
@@ -38,7 +38,7 @@ fn import_input(parameters: Value) -> Value {
 
 #[test]
 fn the_lifecycle_of_an_export() {
-    let (mut script, mut aws) = (Script::default(), world_with_one_item());
+    let (mut script, mut aws) = (Transcript::default(), fixture_with_one_item());
     let parameters = json!({"S3Prefix": "nightly", "ClientToken": "token-1"});
     let body = script.call(
         &mut aws,
@@ -58,7 +58,7 @@ fn the_lifecycle_of_an_export() {
 
 #[test]
 fn the_lifecycle_of_an_incremental_export() {
-    let (mut script, mut aws) = (Script::default(), world_with_one_item());
+    let (mut script, mut aws) = (Transcript::default(), fixture_with_one_item());
     // The exported period starts at the next whole second.
     let from_us = aws.now_us - aws.now_us % SECOND_US + SECOND_US;
     aws.now_us = from_us + HOUR_US;
@@ -84,7 +84,7 @@ fn the_lifecycle_of_an_incremental_export() {
 
 #[test]
 fn an_export_that_fails() {
-    let (mut script, mut aws) = (Script::default(), world_with_one_item());
+    let (mut script, mut aws) = (Transcript::default(), fixture_with_one_item());
     let body = script.call(
         &mut aws,
         "ExportTableToPointInTime",
@@ -102,8 +102,8 @@ fn an_export_that_fails() {
 
 #[test]
 fn the_lifecycle_of_an_import() {
-    let mut script = Script::default();
-    let mut aws = World::with_buckets(Choices::typical());
+    let mut script = Transcript::default();
+    let mut aws = TestService::with_buckets(Choices::typical());
     let body = script.call(&mut aws, "ImportTable", import_input(json!({})));
     let arn = text(&body["ImportTableDescription"]["ImportArn"]);
     script.expect_error(&mut aws, "DescribeTable", json!({"TableName": "music"}));
@@ -133,8 +133,8 @@ fn the_lifecycle_of_an_import() {
 
 #[test]
 fn an_import_without_a_bucket() {
-    let mut script = Script::default();
-    let mut aws = World::with_buckets(Choices::typical());
+    let mut script = Transcript::default();
+    let mut aws = TestService::with_buckets(Choices::typical());
     let csv = json!({
         "InputFormat": "CSV",
         "InputFormatOptions": {"Csv": {"Delimiter": ";", "HeaderList": ["pk", "v"]}},
@@ -155,8 +155,8 @@ fn an_import_without_a_bucket() {
 /// The invalid export and import requests whose errors were recorded from AWS.
 #[test]
 fn the_recorded_errors() {
-    let (mut script, mut aws) = (Script::default(), world_with_one_item());
-    aws.table("plain");
+    let (mut script, mut aws) = (Transcript::default(), fixture_with_one_item());
+    aws.create_table("plain");
     let now_us = aws.now_us;
     let specification =
         export_period(now_us - HOUR_US, now_us)["IncrementalExportSpecification"].clone();

@@ -5,7 +5,7 @@ use insta::assert_snapshot;
 use lookback_protocol::time::SECOND_US;
 use serde_json::{Value, json};
 
-use crate::world::{START_US, Script, World, capacity, global_index, key_schema, text};
+use crate::fixture::{START_US, TestService, Transcript, capacity, global_index, key_schema, text};
 
 /// An item with `gpk`, the partition key of the global index.
 fn indexed_item(pk: &str, v: i64, gpk: &str) -> Value {
@@ -16,9 +16,9 @@ fn indexed_item(pk: &str, v: i64, gpk: &str) -> Value {
 /// and capacity. Returns the fixture and a restore point (in microseconds) before those changes.
 ///
 /// The offsets from `START_US`, here and in the tests, follow the recorded scenario. Recovery is enabled at 60.7 s.
-fn set_up_recorded_scenario(script: &mut Script) -> (World, i64) {
-    let mut aws = World::typical();
-    aws.table_with(
+fn set_up_recorded_scenario(script: &mut Transcript) -> (TestService, i64) {
+    let mut aws = TestService::with_aws_delays();
+    aws.create_table_with(
         "music",
         json!({
             "BillingMode": "PROVISIONED",
@@ -64,7 +64,7 @@ fn set_up_recorded_scenario(script: &mut Script) -> (World, i64) {
 }
 
 /// Records a Query that counts the index entries with the key `gpk`.
-fn record_index_count(aws: &mut World, script: &mut Script, table: &str, gpk: &str) {
+fn record_index_count(aws: &mut TestService, script: &mut Transcript, table: &str, gpk: &str) {
     script.call(
         aws,
         "Query",
@@ -82,7 +82,7 @@ fn record_index_count(aws: &mut World, script: &mut Script, table: &str, gpk: &s
 /// recovery setting, and "pinned" means that the latest restorable time still equals the earliest one.
 #[test]
 fn the_recorded_restores_of_one_source_to_two_times() {
-    let mut script = Script::default();
+    let mut script = Transcript::default();
     let (mut aws, restore_point_us) = set_up_recorded_scenario(&mut script);
     let source = json!({"TableName": "music"});
     script.note("296 seconds after the switch: pinned");
@@ -93,7 +93,7 @@ fn the_recorded_restores_of_one_source_to_two_times() {
     script.call(&mut aws, "DescribeContinuousBackups", source);
     aws.now_us = START_US + 386 * SECOND_US;
     let restore_request = |target: &str, time: Value| {
-        crate::world::merged(
+        crate::fixture::merged(
             json!({"SourceTableName": "music", "TargetTableName": target}),
             time,
         )
@@ -138,7 +138,7 @@ fn the_recorded_restores_of_one_source_to_two_times() {
 /// The invalid restore and recovery requests whose errors were recorded from AWS.
 #[test]
 fn the_recorded_errors() {
-    let mut script = Script::default();
+    let mut script = Transcript::default();
     let (mut aws, _) = set_up_recorded_scenario(&mut script);
     aws.now_us = START_US + 387 * SECOND_US + 95_000;
     let now_s = aws.now_us / SECOND_US;
@@ -176,7 +176,7 @@ fn the_recorded_errors() {
 /// Deleting a table with point-in-time recovery leaves a SYSTEM backup, which cannot be deleted.
 #[test]
 fn what_a_deleted_table_leaves_behind() {
-    let mut script = Script::default();
+    let mut script = Transcript::default();
     let (mut aws, _) = set_up_recorded_scenario(&mut script);
     aws.advance_s(100);
     script.call(&mut aws, "DeleteTable", json!({"TableName": "music"}));

@@ -3,18 +3,19 @@
 use insta::assert_snapshot;
 use serde_json::json;
 
-use crate::world::{
-    Script, World, create_table_with_all_features, global_index, merged, restore_input, text,
+use crate::fixture::{
+    TestService, Transcript, create_table_with_all_features, global_index, merged, restore_input,
+    text,
 };
 
 #[test]
 fn a_restore_into_the_original_name() {
-    let (mut aws, mut script) = (World::exact(), Script::default());
-    aws.table("music");
+    let (mut aws, mut script) = (TestService::with_fixed_delays(), Transcript::default());
+    aws.create_table("music");
     aws.put("music", json!({"pk": "a", "v": 1}));
     let arn = aws.backup("music");
     script.call(&mut aws, "DeleteTable", json!({"TableName": "music"}));
-    aws.settle();
+    aws.wait_for_pending_changes();
     script.call(&mut aws, "DescribeTable", json!({"TableName": "music"}));
     let input = restore_input(&arn, "music", json!({}));
     script.call(&mut aws, "RestoreTableFromBackup", input);
@@ -29,7 +30,7 @@ fn a_restore_into_the_original_name() {
 /// Which settings a restore keeps and drops, for a table that uses every feature.
 #[test]
 fn what_is_left_of_a_table_with_everything() {
-    let (mut aws, mut script) = (World::exact(), Script::default());
+    let (mut aws, mut script) = (TestService::with_fixed_delays(), Transcript::default());
     create_table_with_all_features(&mut aws, "music");
     let arn = aws.backup("music");
     script.call(
@@ -37,7 +38,7 @@ fn what_is_left_of_a_table_with_everything() {
         "RestoreTableFromBackup",
         restore_input(&arn, "again", json!({})),
     );
-    aws.settle();
+    aws.wait_for_pending_changes();
     let table = script.call(&mut aws, "DescribeTable", json!({"TableName": "again"}));
     let table_arn = text(&table["Table"]["TableArn"]);
     script.call(
@@ -60,7 +61,7 @@ fn what_is_left_of_a_table_with_everything() {
 
 #[test]
 fn a_restore_with_every_override_to_on_demand() {
-    let (mut aws, mut script) = (World::exact(), Script::default());
+    let (mut aws, mut script) = (TestService::with_fixed_delays(), Transcript::default());
     aws.create_indexed_table("music");
     let arn = aws.backup("music");
     let input = restore_input(
@@ -75,16 +76,16 @@ fn a_restore_with_every_override_to_on_demand() {
         }),
     );
     script.call(&mut aws, "RestoreTableFromBackup", input);
-    aws.settle();
+    aws.wait_for_pending_changes();
     script.call(&mut aws, "DescribeTable", json!({"TableName": "again"}));
     assert_snapshot!(script.text());
 }
 
 #[test]
 fn a_restore_with_every_override_to_provisioned() {
-    let (mut aws, mut script) = (World::exact(), Script::default());
-    let indexed_table_parameters = crate::world::indexed_table_parameters();
-    aws.table_with(
+    let (mut aws, mut script) = (TestService::with_fixed_delays(), Transcript::default());
+    let indexed_table_parameters = crate::fixture::indexed_table_parameters();
+    aws.create_table_with(
         "music",
         merged(
             indexed_table_parameters,
@@ -106,7 +107,7 @@ fn a_restore_with_every_override_to_provisioned() {
         }),
     );
     script.call(&mut aws, "RestoreTableFromBackup", input);
-    aws.settle();
+    aws.wait_for_pending_changes();
     script.call(&mut aws, "DescribeTable", json!({"TableName": "again"}));
     assert_snapshot!(script.text());
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::world::{DAY_US, Items, SECOND_US};
+use crate::fixture::{DAY_US, Items, SECOND_US};
 
 /// A table state that began between `began_us_min` and `began_us_max`. The two differ only for TTL deletions, whose
 /// exact time is unknown because they are observed after they happen.
@@ -209,7 +209,7 @@ impl TableHistory {
 
     /// Whether a restore to `at_us` may return these items. `snapshot_count` is the number of snapshots at the time of
     /// the request. At the exact time of a commit, the states before and after it are both valid.
-    pub fn allows_at(&self, at_us: i64, snapshot_count: usize, observed: &Items) -> bool {
+    pub fn allows_restore_to(&self, at_us: i64, snapshot_count: usize, observed: &Items) -> bool {
         let snapshots = &self.snapshots[..snapshot_count];
         snapshots.iter().enumerate().any(|(number, snapshot)| {
             if snapshot.began_us_min > at_us {
@@ -238,7 +238,7 @@ impl TableHistory {
 
     /// Whether each key had its observed state, present or absent, at some time in the interval. That time may differ from
     /// key to key (CONSISTENCY-001, -005).
-    pub fn allows_between(&self, from_us: i64, to_us: i64, observed: &Items) -> bool {
+    pub fn allows_backup_between(&self, from_us: i64, to_us: i64, observed: &Items) -> bool {
         let ends = self
             .snapshots
             .iter()

@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 
 use super::oracle::{TableHistory, TtlLag};
 use super::tally::Tally;
-use crate::world::{
-    DAY_US, HOUR_US, Items, SECOND_US, World, global_index, merged, table_input, wire_item,
+use crate::fixture::{
+    DAY_US, HOUR_US, Items, SECOND_US, TestService, global_index, merged, table_input, wire_item,
 };
 use backups::Backup;
 use lookback_traffic::recovery::races::{Action, Step, When};
@@ -25,7 +25,7 @@ const TABLES_MAX: usize = 6;
 /// A restore in progress.
 struct PendingRestore {
     target: String,
-    /// The index of the source table in `Run::histories`.
+    /// The index of the source table in `ProgramRunner::histories`.
     source: usize,
     content: ExpectedContent,
 }
@@ -42,8 +42,8 @@ enum ExpectedContent {
 }
 
 /// Executes steps on the model and on the oracle, and asserts that they agree.
-pub struct Run {
-    pub world: World,
+pub struct ProgramRunner {
+    pub aws: TestService,
     /// How often each feature was exercised.
     pub tally: Tally,
     /// How long after its expiry an item is deleted.
@@ -53,9 +53,9 @@ pub struct Run {
     /// The oracle's state of every table that was ever created. A reused name gets a new entry.
     histories: Vec<TableHistory>,
     /// The index in `histories` of the latest table with each name.
-    latest_by_name: BTreeMap<String, usize>,
+    history_index_by_name: BTreeMap<String, usize>,
     /// The names of the deleted tables, with their indexes in `histories`.
-    deleted: Vec<(String, usize)>,
+    deleted_tables: Vec<(String, usize)>,
     backups: Vec<Backup>,
     /// The maximum distance between a backup's request and the time at which it reads an item.
     tolerance_us: i64,
@@ -66,7 +66,7 @@ pub struct Run {
     last_checked_us: i64,
 }
 
-impl Run {
+impl ProgramRunner {
     /// Starts with two tables that have point-in-time recovery enabled, and one unused name.
     pub fn new(settings: Settings, start_us: i64) -> Self {
         let ttl_lag = match settings.choices.mode {
@@ -75,13 +75,13 @@ impl Run {
             Mode::Adversarial => TtlLag::AtMost(2 * DAY_US),
         };
         let mut run = Self {
-            world: World::new(settings, start_us),
+            aws: TestService::new(settings, start_us),
             tally: Tally::default(),
             ttl_lag,
             tables: ["red", "green", "blue"].map(str::to_owned).to_vec(),
             histories: Vec::new(),
-            latest_by_name: BTreeMap::new(),
-            deleted: Vec::new(),
+            history_index_by_name: BTreeMap::new(),
+            deleted_tables: Vec::new(),
             backups: Vec::new(),
             // The TTL lag is variable only in adversarial mode, which is also the only mode with inexact backups.
             tolerance_us: match ttl_lag {
@@ -94,7 +94,7 @@ impl Run {
         };
         run.create_table("red");
         run.create_table("green");
-        run.world.settle();
+        run.aws.wait_for_pending_changes();
         run.set_recovery("red", true, None);
         run.set_recovery("green", true, Some(1));
         run
@@ -103,7 +103,7 @@ impl Run {
     /// Runs all steps, then restores each remaining table to several times in its recovery window.
     pub fn run(mut self, program: &[Step]) -> Self {
         for step in program {
-            self.world.advance_us(step.gap_us);
+            self.aws.advance_us(step.gap_us);
             self.check_background_changes();
             self.run_action(&step.action);
         }
@@ -136,9 +136,9 @@ impl Run {
             self.wait_for_restores();
         }
         self.check_system_backups();
-        for (name, number) in self.latest_by_name.clone() {
-            if self.world.status(&name) == "ACTIVE" {
-                let items = self.world.items(&name);
+        for (name, number) in self.history_index_by_name.clone() {
+            if self.aws.table_status(&name) == "ACTIVE" {
+                let items = self.aws.items(&name);
                 assert_eq!(&items, self.histories[number].items(), "{name}");
             }
         }
@@ -147,9 +147,9 @@ impl Run {
     fn wait_for_restores(&mut self) {
         self.check_background_changes();
         while !self.pending_restores.is_empty() {
-            let due_us = self.world.service.next_due(self.world.now_us);
+            let due_us = self.aws.service.next_due(self.aws.now_us);
             let due_us = due_us.expect("a restore never ended");
-            self.world.now_us = due_us.min(self.world.now_us + 1_000 * SECOND_US);
+            self.aws.now_us = due_us.min(self.aws.now_us + 1_000 * SECOND_US);
             self.check_background_changes();
         }
     }
@@ -158,14 +158,14 @@ impl Run {
 
     /// Checks TTL deletions and completed restores.
     fn check_background_changes(&mut self) {
-        let (before_us, now_us) = (self.last_checked_us, self.world.now_us);
+        let (before_us, now_us) = (self.last_checked_us, self.aws.now_us);
         self.last_checked_us = now_us;
-        for (name, number) in self.latest_by_name.clone() {
+        for (name, number) in self.history_index_by_name.clone() {
             let history = &self.histories[number];
             if history.deleted_us.is_some() || history.ttl_enabled_us.is_none() {
                 continue;
             }
-            let observed = self.world.items(&name);
+            let observed = self.aws.items(&name);
             let history = &mut self.histories[number];
             let expired = match self.ttl_lag {
                 TtlLag::Fixed(lag_us) => history.delete_expired_items(now_us, lag_us),
@@ -181,7 +181,7 @@ impl Run {
             self.tally.expired_items += expired;
         }
         for pending in std::mem::take(&mut self.pending_restores) {
-            match &*self.world.status(&pending.target) {
+            match &*self.aws.table_status(&pending.target) {
                 "CREATING" => self.pending_restores.push(pending),
                 "ACTIVE" => self.check_restored(&pending),
                 status => panic!("{} is {status} after its restore", pending.target),
@@ -190,14 +190,14 @@ impl Run {
     }
 
     fn check_restored(&mut self, pending: &PendingRestore) {
-        let observed = self.world.items(&pending.target);
+        let observed = self.aws.items(&pending.target);
         let source = &self.histories[pending.source];
         match pending.content {
             ExpectedContent::At {
                 at_us,
                 snapshot_count,
             } => {
-                let is_valid = source.allows_at(at_us, snapshot_count, &observed);
+                let is_valid = source.allows_restore_to(at_us, snapshot_count, &observed);
                 let expected = source.snapshot_at(at_us);
                 assert!(
                     is_valid,
@@ -215,7 +215,7 @@ impl Run {
         self.tally.restores += 1;
         let has_index_key = |(_, item): &(String, Value)| item.get("v").is_some();
         let indexed: Items = observed.clone().into_iter().filter(has_index_key).collect();
-        assert_eq!(self.world.scan_index(&pending.target, "by-v"), indexed);
+        assert_eq!(self.aws.scan_index(&pending.target, "by-v"), indexed);
         self.add_history(&pending.target, TableHistory::new(observed));
         if self.tables.contains(&pending.target) {
             return;
@@ -240,7 +240,7 @@ impl Run {
             } => {
                 let mut item = json!({"pk": key_name(*key), "v": value});
                 if let Some(expires_s) = expires_s {
-                    item["ttl"] = json!(self.world.now_us.div_euclid(SECOND_US) + expires_s);
+                    item["ttl"] = json!(self.aws.now_us.div_euclid(SECOND_US) + expires_s);
                 }
                 let name = self.table_name(*table);
                 let input = json!({"TableName": name, "Item": wire_item(&item)});
@@ -278,7 +278,7 @@ impl Run {
             Action::Drop { table } => self.delete_table(&self.table_name(*table)),
             Action::Create { table } => {
                 let name = self.table_name(*table);
-                if self.world.status(&name) == "gone" {
+                if self.aws.table_status(&name) == "gone" {
                     self.create_table(&name);
                 }
             }
@@ -311,24 +311,24 @@ impl Run {
             ],
             "GlobalSecondaryIndexes": [global_index("by-v", "v", "ALL", None)],
         });
-        self.world.ok("CreateTable", table_input(name, indexed));
+        self.aws.ok("CreateTable", table_input(name, indexed));
         self.add_history(name, TableHistory::new(Items::new()));
     }
 
     fn add_history(&mut self, name: &str, history: TableHistory) {
-        self.latest_by_name
+        self.history_index_by_name
             .insert(name.to_owned(), self.histories.len());
         self.histories.push(history);
     }
 
     fn delete_table(&mut self, name: &str) {
-        let status = self.world.status(name);
-        let answer = self.world.call("DeleteTable", json!({"TableName": name}));
+        let status = self.aws.table_status(name);
+        let answer = self.aws.call("DeleteTable", json!({"TableName": name}));
         assert_eq!(answer.is_ok(), status == "ACTIVE", "{name} was {status}");
         if answer.is_ok() {
-            let number = self.latest_by_name[name];
-            self.histories[number].delete(self.world.now_us);
-            self.deleted.push((name.to_owned(), number));
+            let number = self.history_index_by_name[name];
+            self.histories[number].delete(self.aws.now_us);
+            self.deleted_tables.push((name.to_owned(), number));
         }
     }
 }

@@ -2,14 +2,14 @@
 
 use serde_json::json;
 
-use super::{ExpectedContent, PendingRestore, Run};
-use crate::world::{Items, restore_input, text};
+use super::{ExpectedContent, PendingRestore, ProgramRunner};
+use crate::fixture::{Items, restore_input, text};
 
 /// An accepted CreateBackup request.
 pub(super) struct Backup {
     arn: String,
     table: String,
-    /// The index of the source table in `Run::histories`.
+    /// The index of the source table in `ProgramRunner::histories`.
     source: usize,
     requested_us: i64,
     /// The table's items at the time of the request.
@@ -17,28 +17,28 @@ pub(super) struct Backup {
     deleted: bool,
 }
 
-impl Run {
+impl ProgramRunner {
     /// Calls CreateBackup, and records the table's items if the request is accepted.
     pub(super) fn backup(&mut self, name: &str) {
         let input = json!({"TableName": name, "BackupName": "any"});
-        match self.world.call("CreateBackup", input) {
+        match self.aws.call("CreateBackup", input) {
             Ok(body) => {
-                let source = self.latest_by_name[name];
+                let source = self.history_index_by_name[name];
                 self.backups.push(Backup {
                     arn: text(&body["BackupDetails"]["BackupArn"]),
                     table: name.to_owned(),
                     source,
-                    requested_us: self.world.now_us,
+                    requested_us: self.aws.now_us,
                     snapshot: self.histories[source].items().clone(),
                     deleted: false,
                 });
             }
             Err(error) if error.code == "ContinuousBackupsUnavailableException" => {
-                assert_eq!(self.world.status(name), "ACTIVE");
+                assert_eq!(self.aws.table_status(name), "ACTIVE");
             }
             Err(error) => {
                 assert_eq!(error.code, "TableNotFoundException");
-                assert_ne!(self.world.status(name), "ACTIVE");
+                assert_ne!(self.aws.table_status(name), "ACTIVE");
             }
         }
     }
@@ -49,7 +49,7 @@ impl Run {
             return;
         };
         let arn = self.backups[number].arn.clone();
-        match self.world.call("DeleteBackup", json!({"BackupArn": arn})) {
+        match self.aws.call("DeleteBackup", json!({"BackupArn": arn})) {
             Ok(_) => {
                 self.backups[number].deleted = true;
                 self.tally.deleted_backups += 1;
@@ -68,7 +68,7 @@ impl Run {
         assert_eq!(code, "BackupInUseException");
         let restores_backup = |pending: &PendingRestore| matches!(pending.content, ExpectedContent::Backup(n) if n == number);
         let is_being_restored = self.pending_restores.iter().any(restores_backup);
-        assert!(is_being_restored || self.world.backup_status(&backup.arn) == "CREATING");
+        assert!(is_being_restored || self.aws.backup_status(&backup.arn) == "CREATING");
         self.tally.backups_in_use += 1;
     }
 
@@ -82,7 +82,7 @@ impl Run {
             false => self.new_target_name(),
         };
         let input = restore_input(&self.backups[number].arn, &target, json!({}));
-        match self.world.call("RestoreTableFromBackup", input) {
+        match self.aws.call("RestoreTableFromBackup", input) {
             Ok(_) => {
                 self.tally.restores_into_original += usize::from(into_original);
                 self.pending_restores.push(PendingRestore {
@@ -94,7 +94,7 @@ impl Run {
             Err(error) => match &*error.code {
                 // At most 50 restores may run concurrently.
                 "LimitExceededException" => assert!(self.pending_restores.len() >= 50),
-                "TableAlreadyExistsException" => assert_ne!(self.world.status(&target), "gone"),
+                "TableAlreadyExistsException" => assert_ne!(self.aws.table_status(&target), "gone"),
                 "TableInUseException" => {
                     assert!(
                         self.pending_restores
@@ -114,8 +114,8 @@ impl Run {
         };
         let name = self.backups[number].table.clone();
         self.delete_table(&name);
-        if self.world.status(&name) == "DELETING" {
-            self.world.wait_for_status(&name, "gone");
+        if self.aws.table_status(&name) == "DELETING" {
+            self.aws.wait_for_status(&name, "gone");
             self.check_background_changes();
         }
         self.restore_backup(number, true);
@@ -136,7 +136,7 @@ impl Run {
             let from_us = backup.requested_us - self.tolerance_us;
             let to_us = backup.requested_us + self.tolerance_us;
             let source = &self.histories[backup.source];
-            let is_valid = source.allows_between(from_us, to_us, observed);
+            let is_valid = source.allows_backup_between(from_us, to_us, observed);
             assert!(
                 is_valid,
                 "{}: {observed:?}, at the request {:?}",

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use super::{ExpectedContent, PendingRestore, Run};
+use super::{ExpectedContent, PendingRestore, ProgramRunner};
+use crate::fixture::{DAY_US, SECOND_US, merged, restore_input, timestamp_to_us};
 use crate::program::When;
-use crate::world::{DAY_US, SECOND_US, merged, restore_input, timestamp_to_us};
 
 /// The maximum delay between DeleteTable and the listing of its SYSTEM backup.
 const SYSTEM_BACKUP_DELAY_US_MAX: i64 = 10 * SECOND_US;
 
-impl Run {
+impl ProgramRunner {
     /// An unused name for a restored table.
     pub(super) fn new_target_name(&mut self) -> String {
         self.target_count += 1;
@@ -21,9 +21,9 @@ impl Run {
     /// Requests a point-in-time restore and checks the response. The items are checked once the restore finishes.
     pub(super) fn restore(&mut self, table: usize, when: &When) {
         let name = self.table_name(table);
-        let now_us = self.world.now_us;
-        let status = self.world.status(&name);
-        let source = self.latest_by_name.get(&name).copied();
+        let now_us = self.aws.now_us;
+        let status = self.aws.table_status(&name);
+        let source = self.history_index_by_name.get(&name).copied();
         let window = source.and_then(|source| self.histories[source].window);
         let earliest_us = window.map_or(now_us, |window| window.earliest_us(now_us));
         let latest_us = match (&*status, when) {
@@ -67,7 +67,7 @@ impl Run {
             _ => None,
         };
         let answer = self
-            .world
+            .aws
             .call("RestoreTableToPointInTime", merged(input, time));
         let body = match answer {
             Ok(body) => body,
@@ -104,10 +104,8 @@ impl Run {
     /// Lists the SYSTEM backups. Asserts that each table deleted with recovery enabled has one, for 35 days. Returns
     /// the ARN of each backup and the index of its source table in `histories`.
     pub(super) fn check_system_backups(&mut self) -> Vec<(String, usize)> {
-        let now_us = self.world.now_us;
-        let body = self
-            .world
-            .ok("ListBackups", json!({"BackupType": "SYSTEM"}));
+        let now_us = self.aws.now_us;
+        let body = self.aws.ok("ListBackups", json!({"BackupType": "SYSTEM"}));
         let mut listed: BTreeMap<(String, i64), String> = BTreeMap::new();
         for summary in body["BackupSummaries"].as_array().unwrap() {
             let name = summary["TableName"].as_str().unwrap().to_owned();
@@ -118,7 +116,7 @@ impl Run {
             assert_eq!(listed.insert((name, created_us), arn), None);
         }
         let mut found = Vec::new();
-        for (name, number) in &self.deleted {
+        for (name, number) in &self.deleted_tables {
             let history = &self.histories[*number];
             let deleted_us = history.deleted_us.unwrap();
             let created_us = deleted_us - deleted_us.rem_euclid(1_000);
@@ -145,20 +143,23 @@ impl Run {
         };
         let (arn, source) = backups[number].clone();
         let target = if into_original {
-            let deleted = self.deleted.iter().find(|(_, number)| *number == source);
+            let deleted = self
+                .deleted_tables
+                .iter()
+                .find(|(_, number)| *number == source);
             deleted.unwrap().0.clone()
         } else {
             self.new_target_name()
         };
         let input = restore_input(&arn, &target, json!({}));
-        match self.world.call("RestoreTableFromBackup", input) {
+        match self.aws.call("RestoreTableFromBackup", input) {
             Ok(_) => self.pending_restores.push(PendingRestore {
                 target,
                 source,
                 content: ExpectedContent::AtDeletion,
             }),
             Err(error) => match &*error.code {
-                "TableAlreadyExistsException" => assert_ne!(self.world.status(&target), "gone"),
+                "TableAlreadyExistsException" => assert_ne!(self.aws.table_status(&target), "gone"),
                 "TableInUseException" => {
                     assert!(
                         self.pending_restores

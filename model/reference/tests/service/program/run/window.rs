@@ -2,11 +2,11 @@
 
 use serde_json::json;
 
-use super::{Run, TtlLag};
+use super::{ProgramRunner, TtlLag};
+use crate::fixture::{SECOND_US, merged, timestamp_to_us};
 use crate::program::oracle::Window;
-use crate::world::{SECOND_US, merged, timestamp_to_us};
 
-impl Run {
+impl ProgramRunner {
     /// Enables or disables point-in-time recovery in the model and in the oracle.
     pub(super) fn set_recovery(&mut self, name: &str, enabled: bool, days: Option<u8>) {
         let days = days.filter(|_| enabled);
@@ -15,10 +15,10 @@ impl Run {
             json!({}),
         );
         let input = json!({"TableName": name, "PointInTimeRecoverySpecification": specification});
-        match self.world.call("UpdateContinuousBackups", input) {
+        match self.aws.call("UpdateContinuousBackups", input) {
             Ok(_) => {
-                let now_us = self.world.now_us;
-                let history = &mut self.histories[self.latest_by_name[name]];
+                let now_us = self.aws.now_us;
+                let history = &mut self.histories[self.history_index_by_name[name]];
                 match (&mut history.window, enabled) {
                     (Some(window), true) => {
                         let before_us = window.earliest_us(now_us);
@@ -31,23 +31,23 @@ impl Run {
                 self.check_window(name);
             }
             Err(error) if error.code == "ContinuousBackupsUnavailableException" => {
-                assert_eq!(self.world.status(name), "ACTIVE");
+                assert_eq!(self.aws.table_status(name), "ACTIVE");
             }
             Err(error) => {
                 assert_eq!(error.code, "TableNotFoundException");
-                assert_ne!(self.world.status(name), "ACTIVE");
+                assert_ne!(self.aws.table_status(name), "ACTIVE");
             }
         }
     }
 
     /// Asserts that DescribeContinuousBackups reports the oracle's window. Returns the latest restorable time.
     pub(super) fn check_window(&mut self, name: &str) -> i64 {
-        let now_us = self.world.now_us;
+        let now_us = self.aws.now_us;
         let body = self
-            .world
+            .aws
             .ok("DescribeContinuousBackups", json!({"TableName": name}));
         let recovery = &body["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"];
-        let Some(window) = self.histories[self.latest_by_name[name]].window else {
+        let Some(window) = self.histories[self.history_index_by_name[name]].window else {
             assert_eq!(recovery, &json!({"PointInTimeRecoveryStatus": "DISABLED"}));
             return now_us;
         };

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::{Run, key_name};
-use crate::world::{Items, wire_item};
+use super::{ProgramRunner, key_name};
+use crate::fixture::{Items, wire_item};
 
-impl Run {
+impl ProgramRunner {
     /// Sends a write and applies it to the oracle. The write may be rejected only if the table is not ACTIVE.
     /// `expected_writes` maps the current items and the response to the keys written, where `None` deletes.
     pub(super) fn write(
@@ -17,16 +17,16 @@ impl Run {
         input: Value,
         expected_writes: impl Fn(&Items, &Value) -> Vec<(String, Option<Value>)>,
     ) {
-        match self.world.call(operation, input) {
+        match self.aws.call(operation, input) {
             Ok(answer) => {
-                let history = &mut self.histories[self.latest_by_name[name]];
+                let history = &mut self.histories[self.history_index_by_name[name]];
                 let writes = expected_writes(history.items(), &answer);
-                history.write(self.world.now_us, writes);
+                history.write(self.aws.now_us, writes);
                 self.tally.writes += 1;
             }
             Err(error) => {
                 assert_eq!(error.code, "ResourceNotFoundException");
-                assert_ne!(self.world.status(name), "ACTIVE");
+                assert_ne!(self.aws.table_status(name), "ACTIVE");
             }
         }
     }
@@ -80,16 +80,16 @@ impl Run {
             }}));
         }
         let input = json!({"TransactItems": transact_items});
-        match self.world.call("TransactWriteItems", input) {
+        match self.aws.call("TransactWriteItems", input) {
             Ok(_) => {
                 assert!(!fails, "a transaction with a false condition succeeded");
                 for table in tables {
-                    let history = &mut self.histories[self.latest_by_name[table]];
+                    let history = &mut self.histories[self.history_index_by_name[table]];
                     let writes = writes.iter().filter(|((name, _), _)| name == table);
                     let writes = writes
                         .map(|((_, key), value)| (key.clone(), value.map(|v| item(key, v))))
                         .collect();
-                    history.write(self.world.now_us, writes);
+                    history.write(self.aws.now_us, writes);
                 }
                 self.tally.transactions += 1;
             }
@@ -101,7 +101,7 @@ impl Run {
                 assert_eq!(error.code, "ResourceNotFoundException");
                 let statuses: Vec<String> = tables
                     .into_iter()
-                    .map(|table| self.world.status(table))
+                    .map(|table| self.aws.table_status(table))
                     .collect();
                 assert!(
                     statuses.iter().any(|status| status != "ACTIVE"),
@@ -115,9 +115,9 @@ impl Run {
     pub(super) fn set_time_to_live(&mut self, name: &str, enabled: bool) {
         let specification = json!({"Enabled": enabled, "AttributeName": "ttl"});
         let input = json!({"TableName": name, "TimeToLiveSpecification": specification});
-        if self.world.call("UpdateTimeToLive", input).is_ok() {
-            let since_us = enabled.then_some(self.world.now_us);
-            self.histories[self.latest_by_name[name]].ttl_enabled_us = since_us;
+        if self.aws.call("UpdateTimeToLive", input).is_ok() {
+            let since_us = enabled.then_some(self.aws.now_us);
+            self.histories[self.history_index_by_name[name]].ttl_enabled_us = since_us;
         }
     }
 }

@@ -3,8 +3,8 @@
 mod exports;
 mod imports;
 mod recovery;
-mod script;
 mod shapes;
+mod transcript;
 mod value;
 
 use std::collections::BTreeMap;
@@ -16,12 +16,12 @@ pub use exports::{CompletedExport, export_period, export_time, records, table_ar
 pub use imports::{invalid_line_error, source_item, table_creation_parameters};
 pub use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
 pub use recovery::{restore_time, table_not_found, timestamp_to_us};
-pub use script::Script;
 pub use shapes::{
     capacity, create_table_with_all_features, global_index, indexed_table_parameters, key_schema,
     merged, restore_input, table_input, text,
 };
-pub use value::{plain, wire_item};
+pub use transcript::Transcript;
+pub use value::{to_plain_json, wire_item};
 
 pub const ACCOUNT: &str = "111122223333";
 pub const HOME_REGION: &str = "us-east-1";
@@ -52,7 +52,7 @@ pub fn validation_error(message: impl Into<String>) -> ErrorResponse {
 }
 
 /// The test fixture: an in-memory DynamoDB model, a manual clock and a caller, with helpers for common requests.
-pub struct World {
+pub struct TestService {
     pub service: Service,
     pub now_us: i64,
     pub caller: Caller,
@@ -62,7 +62,7 @@ pub struct World {
     calls: usize,
 }
 
-impl World {
+impl TestService {
     pub fn new(settings: Settings, start_us: i64) -> Self {
         Self {
             service: Service::new(settings),
@@ -83,12 +83,12 @@ impl World {
 
     /// A fixture with idealised behaviour: a backup contains precisely the writes before its request and takes 50 ms,
     /// and restores and exports take 1 s.
-    pub fn exact() -> Self {
+    pub fn with_fixed_delays() -> Self {
         Self::with_choices(Choices::exact())
     }
 
     /// A fixture with the delays recorded from real DynamoDB, such as 3 s to create a table and 200 s to restore one.
-    pub fn typical() -> Self {
+    pub fn with_aws_delays() -> Self {
         Self::with_choices(Choices::typical())
     }
 
@@ -98,7 +98,7 @@ impl World {
         Self::with_choices(Choices::adversarial(seed))
     }
 
-    /// Like [`World::exact`], with these rate limits and quotas enforced.
+    /// Like [`TestService::with_fixed_delays`], with these rate limits and quotas enforced.
     pub fn throttled(throttling: Throttling) -> Self {
         let settings = Settings {
             throttling,
@@ -180,7 +180,7 @@ impl World {
     }
 
     /// Advances the clock until every pending status change has happened.
-    pub fn settle(&mut self) {
+    pub fn wait_for_pending_changes(&mut self) {
         while let Some(due_us) = self.service.next_due(self.now_us) {
             self.now_us = due_us;
         }
@@ -199,20 +199,20 @@ impl World {
     // --- tables
 
     /// Creates an on-demand table with the key `pk`, ready for backups.
-    pub fn table(&mut self, name: &str) {
-        self.table_with(name, json!({}));
+    pub fn create_table(&mut self, name: &str) {
+        self.create_table_with(name, json!({}));
     }
 
-    /// Like `table`, with added or replaced request parameters.
-    pub fn table_with(&mut self, name: &str, parameters: Value) {
+    /// Like `create_table`, with added or replaced request parameters.
+    pub fn create_table_with(&mut self, name: &str, parameters: Value) {
         self.ok("CreateTable", table_input(name, parameters));
-        self.settle();
+        self.wait_for_pending_changes();
     }
 
     /// Creates a provisioned table with the keys `pk` and `sk`, a global and a local index. Read/write capacity is 5/6
     /// for the table and 7/8 for the global index.
     pub fn create_indexed_table(&mut self, name: &str) {
-        self.table_with(name, indexed_table_parameters());
+        self.create_table_with(name, indexed_table_parameters());
     }
 
     /// The table's description from DescribeTable.
@@ -222,7 +222,7 @@ impl World {
 
     /// The TableStatus, or `gone` if the table does not exist. Falls back to ListTables because DescribeTable may miss
     /// a new table.
-    pub fn status(&mut self, table: &str) -> String {
+    pub fn table_status(&mut self, table: &str) -> String {
         match self.call("DescribeTable", json!({"TableName": table})) {
             Ok(body) => body["Table"]["TableStatus"].as_str().unwrap().to_owned(),
             Err(_) if self.tables().iter().any(|name| name == table) => "CREATING".to_owned(),
@@ -252,8 +252,8 @@ impl World {
     /// Deletes a table and waits until it is gone.
     pub fn delete_table(&mut self, table: &str) {
         self.start_delete_table(table);
-        self.settle();
-        assert_eq!(self.status(table), "gone");
+        self.wait_for_pending_changes();
+        assert_eq!(self.table_status(table), "gone");
     }
 
     // --- items, as plain JSON without type tags (see the `value` module)
@@ -269,7 +269,7 @@ impl World {
     /// Reads an item consistently, as plain JSON.
     pub fn get(&mut self, table: &str, key: Value) -> Option<Value> {
         let input = json!({"TableName": table, "Key": wire_item(&key), "ConsistentRead": true});
-        self.ok("GetItem", input).get("Item").map(plain)
+        self.ok("GetItem", input).get("Item").map(to_plain_json)
     }
 
     /// Calls DeleteItem with a key in plain JSON.
@@ -302,7 +302,7 @@ impl World {
         loop {
             let page = self.ok("Scan", scan.clone());
             for item in page["Items"].as_array().unwrap() {
-                let item = plain(item);
+                let item = to_plain_json(item);
                 let key: Vec<String> = keys.iter().map(|key| text(&item[key])).collect();
                 assert_eq!(
                     items.insert(key.join("/"), item),
@@ -328,7 +328,7 @@ impl World {
     /// Creates a backup, waits until it is AVAILABLE and returns its ARN.
     pub fn backup(&mut self, table: &str) -> String {
         let details = self.start_backup(table);
-        self.settle();
+        self.wait_for_pending_changes();
         details["BackupArn"].as_str().unwrap().to_owned()
     }
 
@@ -372,10 +372,10 @@ impl World {
         self.restore_with(arn, target, json!({}));
     }
 
-    /// Like [`World::restore`], with override parameters added to the request.
+    /// Like [`TestService::restore`], with override parameters added to the request.
     pub fn restore_with(&mut self, arn: &str, target: &str, overrides: Value) {
         self.start_restore(arn, target, overrides);
-        self.settle();
-        assert_eq!(self.status(target), "ACTIVE");
+        self.wait_for_pending_changes();
+        assert_eq!(self.table_status(target), "ACTIVE");
     }
 }

@@ -2,14 +2,14 @@
 
 use serde_json::{Value, json};
 
-use crate::world::{
-    HOME_REGION, World, capacity, global_index, key_schema, merged, restore_input, table_arn,
+use crate::fixture::{
+    HOME_REGION, TestService, capacity, global_index, key_schema, merged, restore_input, table_arn,
     table_input, text, wire_item,
 };
 
 #[test]
 fn invalid_requests_are_rejected_with_the_expected_message() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.create_indexed_table("music");
     let backup = aws.backup("music");
     let create = |parameters: Value| table_input("new", parameters);
@@ -219,8 +219,8 @@ fn invalid_requests_are_rejected_with_the_expected_message() {
 
 #[test]
 fn transactions_read_four_megabytes_at_most() {
-    let mut aws = World::exact();
-    aws.table("music");
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
     let text = "x".repeat(390 * 1_024);
     for number in 0..11 {
         aws.put("music", json!({"pk": format!("{number}"), "text": text}));
@@ -241,9 +241,9 @@ fn the_arn_partition_depends_on_the_region() {
         ("us-gov-west-1", "aws-us-gov"),
         ("eu-west-1", "aws"),
     ] {
-        let mut aws = World::exact();
+        let mut aws = TestService::with_fixed_delays();
         aws.caller.region = region.to_owned();
-        aws.table("music");
+        aws.create_table("music");
         let arn = text(&aws.describe("music")["TableArn"]);
         assert!(
             arn.starts_with(&format!("arn:{partition}:dynamodb:{region}:")),
@@ -255,7 +255,7 @@ fn the_arn_partition_depends_on_the_region() {
 /// Uses the region name `local`, as DynamoDB Local does.
 #[test]
 fn a_region_of_any_name_can_restore_its_own_tables() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.caller.region = "local".to_owned();
     aws.create_table_with_pitr("music");
     let source = aws.describe("music")["TableArn"].clone();
@@ -271,12 +271,12 @@ fn a_region_of_any_name_can_restore_its_own_tables() {
 
 #[test]
 fn a_table_reports_its_kms_key_until_encryption_is_disabled() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     let id = "1234abcd-12ab-34cd-56ef-1234567890ab";
     let arn = format!("arn:aws:kms:us-east-1:111122223333:key/{id}");
     for (name, key) in [("by-id", id), ("by-arn", &arn)] {
         let encryption = json!({"Enabled": true, "KMSMasterKeyId": key});
-        aws.table_with(name, json!({"SSESpecification": encryption}));
+        aws.create_table_with(name, json!({"SSESpecification": encryption}));
         assert_eq!(
             aws.describe(name)["SSEDescription"]["KMSMasterKeyArn"],
             arn.as_str()
@@ -285,16 +285,16 @@ fn a_table_reports_its_kms_key_until_encryption_is_disabled() {
             "UpdateTable",
             json!({"TableName": name, "SSESpecification": {"Enabled": false}}),
         );
-        aws.settle();
+        aws.wait_for_pending_changes();
         assert_eq!(aws.describe(name).get("SSEDescription"), None);
     }
 }
 
 #[test]
 fn on_demand_read_and_write_limits_can_be_set_separately() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     let reads = |units: i64| json!({"MaxReadRequestUnits": units});
-    aws.table_with("music", json!({"OnDemandThroughput": reads(7)}));
+    aws.create_table_with("music", json!({"OnDemandThroughput": reads(7)}));
     assert_eq!(aws.describe("music")["OnDemandThroughput"], reads(7));
     let backup = aws.backup("music");
     for (name, limits) in [
@@ -308,19 +308,19 @@ fn on_demand_read_and_write_limits_can_be_set_separately() {
         "UpdateTable",
         json!({"TableName": "music", "OnDemandThroughput": reads(-1)}),
     );
-    aws.settle();
+    aws.wait_for_pending_changes();
     assert_eq!(aws.describe("music").get("OnDemandThroughput"), None);
 }
 
 #[test]
 fn a_decrease_does_not_set_the_last_increase_time() {
-    let mut aws = World::exact();
+    let mut aws = TestService::with_fixed_delays();
     aws.create_indexed_table("music");
     aws.ok(
         "UpdateTable",
         json!({"TableName": "music", "ProvisionedThroughput": capacity(1, 6)}),
     );
-    aws.settle();
+    aws.wait_for_pending_changes();
     let reported = aws.describe("music")["ProvisionedThroughput"].take();
     assert!(reported.get("LastDecreaseDateTime").is_some());
     assert_eq!(reported.get("LastIncreaseDateTime"), None);
