@@ -115,6 +115,7 @@ impl BackendState {
             .faults
             .next_fault(operation, &caller, to_system_time(now_us), body);
         let service = &mut self.service;
+        // A fault may have only `Part` of a batch executed, and the rest returned as unprocessed.
         let mut execute = |extent| match extent {
             Extent::Whole => service.answer(now_us, &caller, target_header, body),
             Extent::Part => service.answer_in_part(now_us, &caller, target_header, body),

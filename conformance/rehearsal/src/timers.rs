@@ -2,6 +2,7 @@
 //!
 //! Executors do not report idleness, so the sleep with the earliest deadline detects it by yielding repeatedly. After
 //! [`IDLE_POLLS`] polls without activity, the clock jumps to that deadline. Other threads, sockets and timers are not detected.
+//! The clock stops at [`END_US`], the latest time that the model supports.
 
 use std::collections::BTreeMap;
 use std::future::Future;

@@ -32,6 +32,7 @@ impl Service {
                 .remove(&(import.appears_us, import.arn));
         }
         for export in tenant.exports.take_expired(now_us) {
+            // An export that was never written still protects (pins) its items from garbage collection.
             if export.is_content_pinned() {
                 storage.unpin(export.store, export.content.pin());
             }

@@ -64,6 +64,7 @@ mod tenant;
 
 pub use caller::Caller;
 pub use choices::{ChoiceKind, ChoiceKinds, Choices, Mode};
+// Former names, kept for compatibility.
 pub use compat::*;
 pub use export::{BegunExport, DueExport, ExportProgress, PartialExport};
 pub use failure::Failure;

@@ -97,7 +97,8 @@ impl Storage {
         self.free_if_unreferenced(id);
     }
 
-    /// Records that the store's table ceased to exist at `end`. Pinned data stays readable.
+    /// Records that the store's table ceased to exist at `end`, a position in the order of commits. Pinned data stays
+    /// readable.
     pub fn drop_table(&mut self, id: StoreId, end: Position) {
         self.store_mut(id).mark_table_deleted(end);
         self.free_if_unreferenced(id);

@@ -1,4 +1,6 @@
 //! The scenario: normal business, a corrupting deploy, the recovery, and a check of the result.
+//!
+//! It runs on a [`Rehearsal`], an in-process DynamoDB model with a virtual clock.
 
 use std::time::Duration;
 

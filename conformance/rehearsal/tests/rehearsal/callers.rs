@@ -1,4 +1,4 @@
-//! Clients with different accounts, regions and SDK configurations.
+//! Clients of a `Rehearsal`, the in-process DynamoDB model, with different accounts, regions and SDK configurations.
 
 use aws_sdk_dynamodb::config::{BehaviorVersion, Credentials, Region};
 use aws_sdk_dynamodb::{Client, Config};

@@ -1,4 +1,4 @@
-//! Tokio's clock, the start time and call timestamps.
+//! Time in a `Rehearsal`, the in-process DynamoDB model: tokio's clock, the start time and call timestamps.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -6,6 +6,7 @@ use lookback_rehearsal::{Choices, Clock, Rehearsal};
 
 use crate::notes;
 
+/// `Choices::typical` selects the delays recorded from AWS.
 fn rehearsal_on_tokio_clock() -> Rehearsal {
     Rehearsal::setup()
         .clock(Clock::tokio())

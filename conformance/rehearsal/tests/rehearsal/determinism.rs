@@ -1,4 +1,5 @@
-//! The same program and seed produce the same transcript.
+//! The same program and seed produce the same transcript in a `Rehearsal`, the in-process DynamoDB model.
+//! `Choices::adversarial` derives its delays from the seed.
 
 use std::time::Duration;
 

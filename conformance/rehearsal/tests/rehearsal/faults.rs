@@ -1,4 +1,4 @@
-//! Fault injection.
+//! Fault injection in a `Rehearsal`, the in-process DynamoDB model.
 
 use std::time::Duration;
 

@@ -27,6 +27,7 @@ impl AsyncSleep for SimulatedTime {
     }
 }
 
+/// The model on madsim's clock, with the worst permitted (adversarial) behaviour for this seed.
 fn rehearsal(seed: u64) -> Rehearsal {
     Rehearsal::setup()
         .clock(Clock::of(SimulatedTime, SimulatedTime))

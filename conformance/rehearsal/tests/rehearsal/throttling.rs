@@ -1,4 +1,4 @@
-//! The service's rate limits.
+//! The rate limits of a `Rehearsal`, the in-process DynamoDB model.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The built-in clock with several sleeping tasks.
+//! The virtual clock of a `Rehearsal`, the in-process DynamoDB model, with several sleeping tasks.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

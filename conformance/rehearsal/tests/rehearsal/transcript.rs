@@ -1,4 +1,4 @@
-//! Recording of requests and responses.
+//! Recording of the requests and responses of a `Rehearsal`, the in-process DynamoDB model.
 
 use lookback_rehearsal::{Fault, Outcome, Rehearsal};
 

@@ -20,7 +20,7 @@ pub(crate) enum ExportContent {
 }
 
 impl ExportContent {
-    /// The history that must stay readable until the records are collected.
+    /// The history to protect from garbage collection until the records are collected.
     pub fn pin(&self) -> Pin {
         match *self {
             Self::Full(snapshot) => Pin::Snapshot(snapshot),

@@ -1,5 +1,8 @@
 //! The interface through which the host (the program that embeds the model, such as the reference server) writes
 //! exports to S3.
+//!
+//! The host provides S3 only with [`Buckets::Served`]. With [`Buckets::Imaginary`], exports complete without being
+//! written. Until its records are collected, an export pins its items, which protects them from garbage collection.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,5 +1,7 @@
 //! The interface through which the host (the program that embeds the model, such as the reference server) supplies the
 //! items of an import.
+//!
+//! The host provides S3 only with [`Buckets::Served`]. With [`Buckets::Imaginary`], every source is empty.
 
 use std::sync::Arc;
 

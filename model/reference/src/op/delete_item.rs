@@ -23,6 +23,7 @@ pub(crate) fn delete_item(
         conditional_operator: input.conditional_operator,
         return_values: input.return_values.as_deref(),
     };
+    // `with_error_count` prefixes the message with "1 validation error detected: ".
     let (key_attributes, options) =
         PutOrDeleteOptions::parse(input.key, parameters).map_err(ServiceError::with_error_count)?;
     let condition = options

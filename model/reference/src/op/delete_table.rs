@@ -17,6 +17,7 @@ pub(crate) fn delete_table(
     input: &DeleteTableInput,
 ) -> Result<DeleteTableOutput, ServiceError> {
     let name = table_name(&input.table_name, "tableName", call.caller)?;
+    // `choices` picks the delays, reproducibly for this request's `serial` number.
     let serial = service.next_serial();
     let removed_us = call.now_us + service.choices.table_deletion_us(serial);
     let backups_allowed_until_us =
@@ -67,6 +68,7 @@ pub(crate) fn delete_table(
     tenant
         .pending_system_backups
         .insert((backup_due_us, name.to_owned()));
+    // The pin protects the items of the SYSTEM backup from garbage collection.
     service
         .storage
         .pin(store, Pin::Snapshot(deletion.snapshot()));

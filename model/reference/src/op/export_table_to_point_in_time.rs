@@ -67,6 +67,7 @@ pub(crate) fn export_table_to_point_in_time(
         None => None,
     };
 
+    // `choices` picks the duration and the undocumented behaviour, reproducibly for this request's `serial` number.
     let serial = service.next_serial();
     let request_time_us = truncate_to_milliseconds(call.now_us);
     let (content, export_time_us, started_us) = match (scope, validated_period) {
@@ -101,6 +102,7 @@ pub(crate) fn export_table_to_point_in_time(
     let table_store = service.storage.store(store);
     let totals = table_store.statistics(call.now_us);
     let is_empty = table_store.is_empty();
+    // The pin protects the exported item versions from garbage collection.
     service.storage.pin(store, content.pin());
     let ends_us = call.now_us + service.choices.export_us(serial, is_empty);
     let mut request = input.clone();

@@ -25,6 +25,7 @@ pub(crate) fn put_item(
         conditional_operator: input.conditional_operator,
         return_values: input.return_values.as_deref(),
     };
+    // `with_error_count` prefixes the message with "1 validation error detected: ".
     let (item, options) = PutOrDeleteOptions::parse(input.item, parameters)
         .map_err(ServiceError::with_error_count)?;
     let condition = options

@@ -16,7 +16,8 @@ pub(super) struct QueryRange<'a> {
 }
 
 impl<'a> QueryRange<'a> {
-    /// The keys that fulfil a condition.
+    /// The keys that fulfil a condition: `equal` has the values of the leading key attributes, and `next` the condition
+    /// on the following one.
     pub fn new(
         source: TableOrIndex<'a>,
         condition: &LeadingCondition,

@@ -69,6 +69,7 @@ pub(crate) fn restore_table_to_point_in_time(
         .ok_or_else(|| recovery_disabled_error(&source.name))?;
     let restored_to_us = match requested_us {
         Some(requested_us) => {
+            // The model's clock has no nanoseconds, so `choices` invents them for the error message.
             let nanosecond_digits = |age_us| service.choices.nanosecond_digits(age_us);
             validate_restore_time(
                 &window,

@@ -76,6 +76,7 @@ pub(crate) fn update_item(
         expected: input.expected,
         conditional_operator: input.conditional_operator,
     };
+    // `with_error_count` prefixes the message with "1 validation error detected: ".
     let validated = ValidatedUpdate::parse(texts, names.as_ref(), values, legacy, input.key)
         .map_err(ServiceError::with_error_count)?;
     let (update, condition) = validated

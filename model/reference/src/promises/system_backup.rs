@@ -50,7 +50,7 @@ pub(crate) fn take_due_system_backups(
             schedule.extend(backup.expires_us);
             add_backup(tenant, storage, backup);
         }
-        // DeleteTable pinned this snapshot in case a backup would need it.
+        // DeleteTable pinned this snapshot against garbage collection, in case a backup would need it.
         storage.unpin(store, Pin::Snapshot(deletion.snapshot()));
     }
 }

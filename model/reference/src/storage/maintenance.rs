@@ -1,4 +1,5 @@
-//! Schedules the incremental work of all stores: garbage collection, restores and index backfills.
+//! Schedules the incremental work of all stores (one for each table's item versions): garbage collection, restores and
+//! index backfills.
 
 use std::ops::Bound;
 

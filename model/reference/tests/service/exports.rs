@@ -1,5 +1,8 @@
 //! Export behaviour that the conformance cases in `corpus/cases` cannot test: durations, adversarial mode, and writes
 //! exactly at the bounds of the period that an incremental export covers.
+//!
+//! [`Choices`] selects how the model behaves: idealised (`exact`), as recorded from AWS (`typical`), or as badly as the
+//! documentation permits (`adversarial`). With `with_buckets`, the test plays the part of S3.
 
 use lookback_reference::Choices;
 use serde_json::json;
@@ -144,6 +147,7 @@ fn an_incremental_export_survives_disabling_recovery_and_deleting_the_table() {
     aws.start_delete_table("music");
     aws.wait_for_status("music", "gone");
     let due = aws.wait_for_due_export();
+    // `us` is the time of the last write, and `old` and `new` are the images.
     let expected = [
         json!({
             "keys": {"pk": "a"},

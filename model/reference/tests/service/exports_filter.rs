@@ -46,6 +46,7 @@ fn a_filter_is_validated_like_a_query() {
 
 #[test]
 fn a_filter_limits_what_is_exported() {
+    // The test plays the part of S3, and `exact` selects short, fixed delays.
     let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     for (pk, v) in [("a", 1), ("b", 2), ("c", 3)] {

@@ -1,6 +1,9 @@
 //! Property tests that compare exports with each other and with restores (EXPORT-INCR-024).
 //!
 //! Each function imported from `lookback_formats::laws` makes one such comparison and returns the differences.
+//!
+//! Each property runs with idealised behaviour (`exact`) and with the worst that the documentation permits
+//! (`adversarial`).
 
 use lookback_formats::laws::{
     Changes, ImageChange, check_replay, composed, composed_effect, quiet_backup, restored,
@@ -111,6 +114,7 @@ fn check_replay_equals_later_export(fixture: Fixture) {
         let changes = changes(&exported, view);
         assert_eq!(check_replay(&earlier, &[changes], &later), []);
         for (pk, change) in &exported.changes() {
+            // `us` is the time of the key's last write.
             let us = change["us"].as_i64().unwrap();
             assert!((first_us..second_us).contains(&us), "{pk}: {us}");
         }

@@ -17,6 +17,7 @@ fn failure() -> Failure {
 
 /// A test fixture with an export that is due to be written, and the export's ARN.
 fn fixture_with_due_export() -> (TestService, String) {
+    // The test plays the part of S3, and `exact` selects short, fixed delays.
     let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     aws.put("music", json!({"pk": "a"}));
@@ -107,6 +108,7 @@ fn an_export_collected_in_steps_ignores_concurrent_writes() {
             if let Some(begun) = aws.service.begin_due_export(aws.now_us) {
                 break begun;
             }
+            // `next_due` is the time of the next status change.
             aws.now_us = aws.service.next_due(aws.now_us).unwrap();
         };
         let due = loop {

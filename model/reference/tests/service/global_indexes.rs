@@ -28,7 +28,7 @@ fn an_index_cannot_be_read_before_it_is_filled() {
     assert_eq!(aws.scan_index("music", "by-mood").len(), 1);
 }
 
-/// A table with a global and a local index, in adversarial mode.
+/// A table with a global and a local index, in adversarial mode: with the worst permitted delays.
 fn fixture_with_lagging_index(seed: u64) -> TestService {
     let mut aws = TestService::adversarial(seed);
     aws.create_indexed_table("music");

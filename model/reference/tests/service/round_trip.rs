@@ -74,6 +74,7 @@ fn import_parameters(prefix: &str, format: &str, compression: &str) -> Value {
 /// Creates a table with the given number of items and exports it. Returns the fixture, the bucket, the export's
 /// description and its folder.
 fn export_sample_table(items: usize, format: &str) -> (TestService, Bucket, Value, String) {
+    // The test plays the part of S3, and `exact` selects short, fixed delays.
     let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     for number in 0..items {

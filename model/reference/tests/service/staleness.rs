@@ -1,4 +1,7 @@
 //! How stale descriptions, listings and the settings recorded in backups can be, up to the longest permitted delays.
+//!
+//! Adversarial mode draws each delay from its whole permitted range, by seed. Typical mode has the delays recorded from
+//! AWS, and exact mode short, fixed ones.
 
 use serde_json::{Value, json};
 

@@ -137,7 +137,7 @@ fn an_index_counts_its_entries_and_projected_bytes() {
     );
 }
 
-/// TABLE-019, A-45 in `corpus/clauses/ambiguities.json`.
+/// Adversarial mode draws the refresh times from the seed. TABLE-019, A-45 in `corpus/clauses/ambiguities.json`.
 #[test]
 fn adversarial_statistics_are_at_most_six_hours_old() {
     let (mut current_count, mut stale_count) = (0, 0);

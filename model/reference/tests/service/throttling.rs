@@ -1,4 +1,4 @@
-//! Rate limits in each throttling mode.
+//! Rate limits in each throttling mode: none, those that AWS documents, and those that were observed on AWS.
 
 use lookback_reference::Throttling;
 use serde_json::json;

@@ -113,7 +113,8 @@ fn a_restore_at_any_microsecond_around_two_commits_splits_no_transaction() {
     }
 }
 
-/// A transaction over two tables: restores of both to one instant agree.
+/// A transaction over two tables: restores of both to one instant agree, even with the worst permitted (adversarial)
+/// behaviour.
 #[test]
 fn restores_of_two_tables_to_one_instant_agree_on_a_transaction_over_both() {
     let fixtures = [

@@ -11,6 +11,7 @@ use crate::fixture::{
 };
 
 fn fixture_with_one_item() -> TestService {
+    // The test plays the part of S3, and `typical` selects the delays recorded from AWS.
     let mut aws = TestService::with_buckets(Choices::typical());
     aws.create_table_with_pitr("music");
     aws.put("music", json!({"pk": "a", "v": 1}));

@@ -64,7 +64,8 @@ impl DeletedItems {
             .map(|earliest_unexamined_us| earliest_unexamined_us.min(deleted_at.instant_us));
     }
 
-    /// The deleted items that existed at a snapshot, in key order.
+    /// The deleted items that existed at a snapshot, in key order. A key's cutoff is the first position in the order of
+    /// commits that the snapshot excludes.
     pub fn at(&self, snapshot: &Snapshot) -> Vec<(&Key, &Arc<Item>)> {
         let (earliest, latest) = snapshot.cutoff_range();
         let mut found: Vec<_> = self

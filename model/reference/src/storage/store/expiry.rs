@@ -40,7 +40,7 @@ impl Expiry {
         self.queue.pop_first().is_none()
     }
 
-    /// Queues a new version if it has an expiry time.
+    /// Queues a new version if it has an expiry time. `at` is the time and sequence number of its commit.
     pub fn enqueue(&mut self, key: &Key, at: Position, item: &Item) {
         if let Some(due_us) = self.due_us(key, at, item) {
             self.queue.insert((due_us, key.clone()));

@@ -126,6 +126,7 @@ impl IndexStore {
     }
 
     /// Applies a table write to the index. If the index lags, queues the write and returns when it becomes visible.
+    /// `at` is the time and sequence number of the commit.
     pub(super) fn apply_write(
         &mut self,
         at: Position,

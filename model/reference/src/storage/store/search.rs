@@ -2,6 +2,8 @@
 //!
 //! Cache misses dominate the cost. The binary searches of a batch of keys are therefore interleaved, and the items
 //! found are prefetched, so that the misses overlap.
+//!
+//! A key's cutoff is the [`Position`], in the order of commits, of the first write that the snapshot excludes.
 
 use std::hint::black_box;
 use std::sync::Arc;

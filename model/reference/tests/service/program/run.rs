@@ -69,6 +69,7 @@ pub struct ProgramRunner {
 impl ProgramRunner {
     /// Starts with two tables that have point-in-time recovery enabled, and one unused name.
     pub fn new(settings: Settings, start_us: i64) -> Self {
+        // The modes are idealised behaviour, that recorded from AWS, and the worst permitted.
         let ttl_lag = match settings.choices.mode {
             Mode::Exact => TtlLag::Fixed(600 * SECOND_US),
             Mode::Typical => TtlLag::Fixed(6 * HOUR_US),
@@ -147,6 +148,7 @@ impl ProgramRunner {
     fn wait_for_restores(&mut self) {
         self.check_background_changes();
         while !self.pending_restores.is_empty() {
+            // `next_due` is the time of the next status change.
             let due_us = self.aws.service.next_due(self.aws.now_us);
             let due_us = due_us.expect("a restore never ended");
             self.aws.now_us = due_us.min(self.aws.now_us + 1_000 * SECOND_US);
