@@ -271,11 +271,12 @@ mod tests {
             ..choices
         };
         assert_eq!(instant_restores.restore_us(1, 5_000_000), 0);
-        assert_eq!(choices.read_tolerance_us(), 0);
+        assert_eq!(choices.backup_read_tolerance_us(), 0);
     }
 
     #[test]
     fn an_adversarial_backup_is_creating_until_its_last_item_is_read() {
+        // `BAND_US` is the minute after the request during which a backup may still read items.
         for seed in 0..200 {
             assert!(Choices::adversarial(seed).backup_creation_us(seed) >= BAND_US);
         }

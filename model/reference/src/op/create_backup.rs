@@ -15,6 +15,7 @@ pub(crate) fn create_backup(
     input: &CreateBackupInput,
 ) -> Result<CreateBackupOutput, ServiceError> {
     let name = table_name(&input.table_name, "tableName", call.caller)?;
+    // `choices` picks the delays, reproducibly for this request's `serial` number.
     let serial = service.next_serial();
     let seed = service.choices.seed;
     let snapshot = backup_snapshot(service, call, serial);
@@ -30,7 +31,11 @@ pub(crate) fn create_backup(
     let (tenant, storage) = service.tenant_and_storage(call.caller);
     let statistics = storage.store(store_id).statistics(call.now_us);
     let table = tenant.table_in_any_state(name)?;
-    let source = SourceTable::capture(table, table.definition_at(metadata_as_of_us), statistics);
+    let source = SourceTable::capture(
+        table,
+        table.definition_with_on_demand_limits_at(metadata_as_of_us),
+        statistics,
+    );
     // The creation time is truncated to milliseconds.
     let created_us = call.now_us - call.now_us.rem_euclid(1_000);
     let backup = Backup {
@@ -49,7 +54,7 @@ pub(crate) fn create_backup(
     // The response always reports CREATING (BACKUP-CREATE-003).
     let details = backup.details(backup.arn(), "CREATING");
     survival::add_backup(tenant, storage, backup);
-    service.schedule(available_us);
+    service.schedule_status_change(available_us);
     Ok(CreateBackupOutput {
         backup_details: Some(details),
     })

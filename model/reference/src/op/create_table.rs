@@ -41,6 +41,7 @@ pub(crate) fn create_table(
     }
     let indexed = definition.indexes().next().is_some();
     check_table_quotas(service, call, TableOperation::Create { indexed })?;
+    // `choices` picks how long the creation takes, reproducibly for this request's `serial` number.
     let serial = service.next_serial();
     let table = NewTable {
         name: name.clone(),
@@ -48,7 +49,7 @@ pub(crate) fn create_table(
         creation_us: service.choices.table_creation_us(serial),
         restored: None,
         definition,
-        store: Store::new(call.now_us, service.choices.read_tolerance_us()),
+        store: Store::new(call.now_us, service.choices.backup_read_tolerance_us()),
         tags: Tags::new(tags),
     };
     service.add_table(call, table);

@@ -48,7 +48,7 @@ pub(crate) fn restore_table_to_point_in_time(
             index.index_name
         )));
     }
-    service.catch_up(&source.owner);
+    service.apply_due_changes(&source.owner);
     // Avoids `Service::tenant`, so that naming an unused region allocates nothing.
     let table = service
         .tenants
@@ -69,6 +69,7 @@ pub(crate) fn restore_table_to_point_in_time(
         .ok_or_else(|| recovery_disabled_error(&source.name))?;
     let restored_to_us = match requested_us {
         Some(requested_us) => {
+            // The model's clock has no nanoseconds, so `choices` invents them for the error message.
             let nanosecond_digits = |age_us| service.choices.nanosecond_digits(age_us);
             validate_restore_time(
                 &window,
@@ -95,7 +96,7 @@ pub(crate) fn restore_table_to_point_in_time(
         definition: restored_definition(&table.definition, &overrides, call.caller)?,
         source: table.store,
         snapshot: Snapshot::At {
-            instant_us: window.snapshot_us(restored_to_us),
+            instant_us: window.clamp_to_enabling_time_us(restored_to_us),
         },
         origin: RestoreOrigin {
             source_backup_arn: None,

@@ -12,7 +12,7 @@ use lookback_protocol::wire::item::{UpdateItemInput, UpdateItemOutput};
 use lookback_protocol::wire::{AnswerItem, WireItem, item_from_wire};
 
 use super::item_call::{
-    RequestedMetrics, Target, condition, reject_unused_placeholders, return_values,
+    RequestedMetrics, TargetTable, condition, reject_unused_placeholders, return_values,
     validate_write_values,
 };
 use crate::service::{Call, Service};
@@ -76,6 +76,7 @@ pub(crate) fn update_item(
         expected: input.expected,
         conditional_operator: input.conditional_operator,
     };
+    // `with_error_count` prefixes the message with "1 validation error detected: ".
     let validated = ValidatedUpdate::parse(texts, names.as_ref(), values, legacy, input.key)
         .map_err(ServiceError::with_error_count)?;
     let (update, condition) = validated
@@ -87,7 +88,7 @@ pub(crate) fn update_item(
         input.return_consumed_capacity.as_deref(),
         input.return_item_collection_metrics.as_deref(),
     );
-    let target = Target::find(service, call, &input.table_name)?;
+    let target = TargetTable::find(service, call, &input.table_name)?;
     // `admit` validates the request against the table's schema and returns the encoded key.
     let key = update::admit(&target.rules, &validated.key, &update)?;
     let existing = target.get(service, &key);

@@ -43,6 +43,7 @@ pub(crate) fn update_table(
         .unwrap_or_default();
     check_one_action_per_index(updates)?;
     check_single_online_change(updates)?;
+    // `choices` picks the delays, reproducibly for this request's `serial` number.
     let serial = service.next_serial();
     let updated_us = call.now_us + service.choices.table_update_us(serial);
     let index_active_us = call.now_us + service.choices.index_creation_us(serial);
@@ -50,7 +51,7 @@ pub(crate) fn update_table(
     let warm_times = WarmThroughputTimes {
         now_us: call.now_us,
         updated_us,
-        warm_us: call.now_us + service.choices.warming_us(serial),
+        warm_us: call.now_us + service.choices.warm_throughput_change_us(serial),
     };
     let throttling = service.throttling();
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
@@ -101,7 +102,7 @@ pub(crate) fn update_table(
             .as_ref()
             .is_none_or(|name| !removed_indexes.contains(name))
     });
-    table.redefine(definition);
+    table.set_definition(definition);
     table.warm = warm_throughput;
     table.updating_until_us = if updates.is_empty() {
         updated_us
@@ -109,9 +110,9 @@ pub(crate) fn update_table(
         index_active_us.max(updated_us)
     };
     let due_us = table.updating_until_us;
-    service.schedule(due_us);
+    service.schedule_status_change(due_us);
     if input.warm_throughput.is_some() {
-        service.schedule(warm_times.warm_us);
+        service.schedule_status_change(warm_times.warm_us);
     }
     let store = service.storage.store_mut(store);
     for index in added_indexes {
