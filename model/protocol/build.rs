@@ -28,6 +28,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         let output = row.output.as_deref().unwrap_or("NoMembers");
         let signature = format!("{name}({input}) -> {output}");
         writeln!(operations, "operation_input!({signature});")?;
+        // Only some operations are variants of the `Operation`, `Request` and `Response` enums.
         if row.in_enums {
             writeln!(variants, "    {signature};")?;
         }

@@ -280,13 +280,14 @@ impl Number {
     }
 
     fn cmp_magnitude(&self, other: &Self) -> Ordering {
-        self.magnitude()
-            .cmp(&other.magnitude())
-            .then_with(|| self.left_aligned().cmp(&other.left_aligned()))
+        self.magnitude().cmp(&other.magnitude()).then_with(|| {
+            self.left_aligned_coefficient()
+                .cmp(&other.left_aligned_coefficient())
+        })
     }
 
     /// The coefficient, padded on the right with zeros to 38 digits.
-    fn left_aligned(&self) -> u128 {
+    fn left_aligned_coefficient(&self) -> u128 {
         self.coefficient()
             .saturating_mul(10u128.pow(SIGNIFICANT_DIGITS_MAX.saturating_sub(self.digit_count())))
     }

@@ -140,6 +140,7 @@ impl Iterator for AdminOperations {
             return None;
         }
         if let Some(operation) = self.initial_operations.pop() {
+            // `Deed` is the step that runs an admin operation.
             return Some(Step::Deed(operation));
         }
         self.last_step_was_pause = !self.last_step_was_pause;

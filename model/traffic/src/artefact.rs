@@ -25,6 +25,7 @@ use serde_json::value::RawValue;
 
 pub use incremental::{apply_incremental_export, has_duplicate_key, items_implied_by_old_images};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Told, changed, look_back};
 

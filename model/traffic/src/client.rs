@@ -154,6 +154,7 @@ impl Client {
 
     fn next_pause(&mut self) -> Pause {
         let pace = self.profile.pace;
+        // An occasional long pause.
         if self.rng.chance(pace.quiet_per_mille) {
             let us = self.rng.between(pace.quiet_us_max / 2, pace.quiet_us_max);
             return Pause::For { us };
@@ -161,6 +162,8 @@ impl Client {
         if self.rng.chance(pace.burst_per_mille) {
             self.burst_calls_left = self.rng.between(2, u64::from(pace.burst_calls_max));
             let before_us = self.rng.below(BURST_LEAD_US_MAX);
+            // Wait until just before a whole second (`SecondEdge`), or the end of the interval in which a backup may
+            // read its items (`BandEdge`).
             return if self.rng.chance(500) {
                 Pause::SecondEdge { before_us }
             } else {

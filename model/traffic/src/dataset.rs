@@ -140,7 +140,7 @@ impl Dataset {
     }
 
     /// The same dataset with random keys and indexes from this seed.
-    pub(crate) fn with_layout(self, layout: u64) -> Self {
+    pub(crate) fn with_random_schema(self, layout: u64) -> Self {
         Self {
             layout: Some(layout),
             ..self
@@ -148,14 +148,14 @@ impl Dataset {
     }
 
     /// The same dataset, whose first round writes only items that CSV can represent ("flat" items).
-    pub(crate) fn flattened(self) -> Self {
+    pub(crate) fn restricted_to_csv(self) -> Self {
         Self { flat: true, ..self }
     }
 
     /// Candidates for shrinking: datasets with fewer items or a simpler schema, the smallest first.
     pub(crate) fn simplifications(&self) -> Vec<Self> {
         let smallest = if self.flat {
-            Self::new(Kind::Many, 0).with_count(1).flattened()
+            Self::new(Kind::Many, 0).with_count(1).restricted_to_csv()
         } else {
             Self::new(Kind::Mixed, 0).with_count(0)
         };

@@ -49,6 +49,7 @@ use std::sync::Arc;
 use key_values::KeyValues;
 use lookback_protocol::wire::Request;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Deed, DeedKind, Deeds};
 

@@ -24,6 +24,7 @@ mod value;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Sapling;
 pub use shrink::ProgramValueTree;

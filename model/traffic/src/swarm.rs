@@ -67,6 +67,7 @@ fn random_table(rng: &mut SeededRng) -> TableShape {
         keys: rng.pick(12, &[4, 24, 40]),
         hash,
         range,
+        // The number of items that share a partition key.
         per_hash: range.map_or(1, |_| rng.pick(4, &[1, 12]) as u32),
         local_index: rng.pick(None, &projections).filter(|_| range.is_some()),
         global_index: rng.pick(None, &projections),
@@ -104,6 +105,7 @@ fn random_pace(rng: &mut SeededRng) -> Pace {
         pause_us: rng.pick((1_000, 400_000), &[(0, 50_000), (100_000, 1_500_000)]),
         burst_per_mille: rng.pick(30, &[0, 150]),
         burst_calls_max: rng.pick(12, &[4, 30]),
+        // The chance of a long pause, and its maximum length.
         quiet_per_mille: rng.pick(5, &[0, 30]),
         quiet_us_max: rng.pick(3_000_000, &[500_000, 15_000_000]),
     }

@@ -1,4 +1,7 @@
 //! Properties that hold for every seed.
+//!
+//! `Traffic` generates requests from a seed and a `Profile`, the parameters of a load. `Profile::drawn` is a random
+//! profile and `Profile::steady` a fixed one. Its `mix` gives a weight to each `Family` (kind) of request.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -63,6 +66,7 @@ proptest! {
         let traffic = traffic(seed);
         let mut all = traffic.tables();
         all.extend(requests(&traffic, 3, 300));
+        // "Hard" keys have edge-case values.
         all.extend(requests(&traffic.with_hard_keys(), 3, 50));
         for request in all {
             let body = body(&request);

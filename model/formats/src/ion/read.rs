@@ -237,6 +237,7 @@ fn ion_type_name(value: &WireValue) -> &'static str {
         WireValue::B(_) => "blob",
         WireValue::M(_) => "struct",
         WireValue::Bool(_) => "bool",
+        // The Ion parser never produces a value with no type (`Empty`) or more than one (`Several`).
         WireValue::Null(_) | WireValue::Empty | WireValue::Several => "null",
         WireValue::L(_) | WireValue::Ss(_) | WireValue::Ns(_) | WireValue::Bs(_) => "list",
     }

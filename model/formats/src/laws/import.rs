@@ -37,8 +37,8 @@ pub fn imported<K: Ord + Clone, V: Clone + PartialEq>(
     imported_table: &Table<K, V>,
     counts: ImportCounts,
 ) -> Vec<ImportMismatch<K, V>> {
-    let items = same_items(exported, imported_table);
-    let mut mismatches: Vec<_> = items.into_iter().map(ImportMismatch::Item).collect();
+    let differences = same_items(exported, imported_table);
+    let mut mismatches: Vec<_> = differences.into_iter().map(ImportMismatch::Item).collect();
     let imported_or_failed = counts.imported.saturating_add(counts.errors);
     for (count_names, expected, found) in [
         (

@@ -21,11 +21,13 @@ pub fn check_replay_for_key<'c, V: Clone + PartialEq + 'c>(
             mismatches.push(Mismatch::OldImage {
                 change: export_index,
                 expected: state.cloned(),
+                // The old image that the export recorded.
                 told: change.old.clone(),
             });
         }
         state = change.new.as_ref();
     }
+    // `same_key` compares the expected and the actual item, and returns their mismatch, if any.
     mismatches.extend(same_key(state, later));
     mismatches
 }

@@ -28,7 +28,7 @@ impl Digest {
     /// The digest of an item with these attributes, in any order.
     pub fn of_attributes(attributes: impl IntoIterator<Item = Self>) -> Self {
         Self(combine_unordered(
-            Kind::Map,
+            HashSeed::Map,
             attributes.into_iter().map(|digest| digest.0),
         ))
     }
@@ -36,7 +36,7 @@ impl Digest {
 
 /// A hash seed per type, so that equal bytes of different types get different digests.
 #[derive(Clone, Copy)]
-enum Kind {
+enum HashSeed {
     String = 1,
     Number,
     Binary,
@@ -50,34 +50,34 @@ enum Kind {
     Null,
     Attribute,
     /// Combines the digest of a list's earlier elements with that of the next.
-    Pair,
+    ListElement,
 }
 
 /// Hashes bytes with the seed of their type.
-fn hash_bytes(kind: Kind, bytes: &[u8]) -> u128 {
-    XxHash3_128::oneshot_with_seed(kind as u64, bytes)
+fn hash_bytes(seed: HashSeed, bytes: &[u8]) -> u128 {
+    XxHash3_128::oneshot_with_seed(seed as u64, bytes)
 }
 
 /// Combines two digests in order.
-fn combine_ordered(kind: Kind, first: u128, second: u128) -> u128 {
+fn combine_ordered(seed: HashSeed, first: u128, second: u128) -> u128 {
     let both = [first.to_le_bytes(), second.to_le_bytes()];
-    hash_bytes(kind, both.as_flattened())
+    hash_bytes(seed, both.as_flattened())
 }
 
 /// Combines digests regardless of their order.
-fn combine_unordered(kind: Kind, members: impl Iterator<Item = u128>) -> u128 {
+fn combine_unordered(seed: HashSeed, members: impl Iterator<Item = u128>) -> u128 {
     let mut count = 0_u128;
     let sum = members.fold(0_u128, |sum, member| {
         count += 1;
         sum.wrapping_add(member)
     });
-    combine_ordered(kind, sum, count)
+    combine_ordered(seed, sum, count)
 }
 
 /// The digest of a map or an item.
 fn hash_attributes(item: &Attributes) -> u128 {
     combine_unordered(
-        Kind::Map,
+        HashSeed::Map,
         item.iter().map(|(name, value)| hash_attribute(name, value)),
     )
 }
@@ -89,8 +89,8 @@ fn hash_attribute(name: &str, value: &AttributeValue) -> u128 {
 /// Combines an attribute's name with the digest of its value.
 fn hash_with_name(name: &str, value: u128) -> u128 {
     combine_ordered(
-        Kind::Attribute,
-        hash_bytes(Kind::Attribute, name.as_bytes()),
+        HashSeed::Attribute,
+        hash_bytes(HashSeed::Attribute, name.as_bytes()),
         value,
     )
 }
@@ -98,35 +98,39 @@ fn hash_with_name(name: &str, value: u128) -> u128 {
 fn hash_number(number: &Number) -> u128 {
     let (negative, coefficient, exponent) = number.parts();
     let exponent_and_sign = (u128::from(exponent.cast_unsigned()) << 1) | u128::from(negative);
-    combine_ordered(Kind::Number, coefficient, exponent_and_sign)
+    combine_ordered(HashSeed::Number, coefficient, exponent_and_sign)
 }
 
 /// The digest of an attribute value.
 fn hash_value(value: &AttributeValue) -> u128 {
     match value {
-        AttributeValue::S(text) => hash_bytes(Kind::String, text.as_bytes()),
+        AttributeValue::S(text) => hash_bytes(HashSeed::String, text.as_bytes()),
         AttributeValue::N(number) => hash_number(number),
-        AttributeValue::B(bytes) => hash_bytes(Kind::Binary, bytes),
+        AttributeValue::B(bytes) => hash_bytes(HashSeed::Binary, bytes),
         AttributeValue::Ss(set) => {
             let members = set
                 .iter()
-                .map(|text| hash_bytes(Kind::String, text.as_bytes()));
-            combine_unordered(Kind::StringSet, members)
+                .map(|text| hash_bytes(HashSeed::String, text.as_bytes()));
+            combine_unordered(HashSeed::StringSet, members)
         }
-        AttributeValue::Ns(set) => combine_unordered(Kind::NumberSet, set.iter().map(hash_number)),
+        AttributeValue::Ns(set) => {
+            combine_unordered(HashSeed::NumberSet, set.iter().map(hash_number))
+        }
         AttributeValue::Bs(set) => {
-            let members = set.iter().map(|bytes| hash_bytes(Kind::Binary, bytes));
-            combine_unordered(Kind::BinarySet, members)
+            let members = set.iter().map(|bytes| hash_bytes(HashSeed::Binary, bytes));
+            combine_unordered(HashSeed::BinarySet, members)
         }
         AttributeValue::M(map) => hash_attributes(map),
         AttributeValue::L(list) => {
-            let start = hash_bytes(Kind::List, &[]);
-            let append = |digest, element| combine_ordered(Kind::Pair, digest, hash_value(element));
+            let start = hash_bytes(HashSeed::List, &[]);
+            let append = |digest, element| {
+                combine_ordered(HashSeed::ListElement, digest, hash_value(element))
+            };
             list.iter().fold(start, append)
         }
-        AttributeValue::Bool(true) => hash_bytes(Kind::True, &[]),
-        AttributeValue::Bool(false) => hash_bytes(Kind::False, &[]),
-        AttributeValue::Null => hash_bytes(Kind::Null, &[]),
+        AttributeValue::Bool(true) => hash_bytes(HashSeed::True, &[]),
+        AttributeValue::Bool(false) => hash_bytes(HashSeed::False, &[]),
+        AttributeValue::Null => hash_bytes(HashSeed::Null, &[]),
     }
 }
 

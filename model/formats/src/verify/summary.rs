@@ -61,12 +61,12 @@ pub fn summary_faults(summary: &Summary) -> Vec<String> {
             summary.end_time, summary.start_time
         )
     });
+    let exported_time = kind.ends();
     let latest_start_us = summary.start_time.0.saturating_add(START_UNCERTAINTY_US);
-    expect(kind.ends().0 <= latest_start_us, &|| {
+    expect(exported_time.0 <= latest_start_us, &|| {
         format!(
             "startTime {} is before the exported time {}",
-            summary.start_time,
-            kind.ends()
+            summary.start_time, exported_time
         )
     });
     expect(Format::from_name(&summary.output_format).is_some(), &|| {

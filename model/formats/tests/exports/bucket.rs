@@ -73,7 +73,7 @@ pub fn change(at_us: i64, pk: &str, old: Option<Value>, new: Option<Value>) -> E
 }
 
 /// A key schema with the partition key `pk`.
-pub fn key() -> KeySchema {
+pub fn key_schema() -> KeySchema {
     KeySchema {
         hash: KeyAttribute {
             name: "pk".to_owned(),
@@ -165,7 +165,7 @@ pub fn order_changes() -> Vec<ExportRecord> {
 
 /// Writes all objects of an export to a new bucket.
 pub fn export_to_bucket(description: &ExportDescription, records: &[ExportRecord]) -> Bucket {
-    let plan = ExportPlan::new(description, &key()).unwrap();
+    let plan = ExportPlan::new(description, &key_schema()).unwrap();
     let mut bucket = Bucket::default();
     write_export(&plan, records, &mut bucket).unwrap();
     bucket

@@ -13,5 +13,5 @@ mod ion;
 mod ion_oracle;
 mod round_trip;
 mod small;
-mod soundness;
+mod validation;
 mod vectors;

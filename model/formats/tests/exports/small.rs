@@ -7,8 +7,8 @@ use lookback_formats::{DATA_FILES, ExportPlan, Md5, part_etag, write_export};
 use serde_json::json;
 
 use crate::bucket::{
-    Bucket, export_to_bucket, full_export_description, in_ion, incremental_export_description, key,
-    order_changes, orders, record, unzipped,
+    Bucket, export_to_bucket, full_export_description, in_ion, incremental_export_description,
+    key_schema, order_changes, orders, record, unzipped,
 };
 
 /// Renders each object's key, size and decompressed content, in write order.
@@ -90,6 +90,7 @@ fn the_manifest_has_each_files_checksum_and_count() {
         let md5 = Md5::of(bytes);
         assert_eq!(entry.data_file_s3_key, *key);
         assert_eq!(entry.md5_checksum, md5.to_base64());
+        // The ETag is that of a multipart upload with one part.
         assert_eq!(entry.etag, part_etag(md5));
         let lines = unzipped(bytes).lines().count();
         assert_eq!(entry.item_count, lines as u64);
@@ -163,7 +164,7 @@ fn items_are_spread_over_the_data_files_by_partition_key() {
 /// An incomplete export must not have a manifest.
 #[test]
 fn no_manifest_is_written_if_the_record_count_is_wrong() {
-    let plan = ExportPlan::new(&full_export_description(3), &key()).unwrap();
+    let plan = ExportPlan::new(&full_export_description(3), &key_schema()).unwrap();
     let mut bucket = Bucket::default();
     let records = orders();
     let error = write_export(&plan, records.as_slice(), &mut bucket).unwrap_err();
@@ -178,7 +179,7 @@ fn no_manifest_is_written_if_the_record_count_is_wrong() {
 fn planning_an_unfinished_export_fails() {
     let mut description = full_export_description(0);
     description.end_time = None;
-    let error = ExportPlan::new(&description, &key()).unwrap_err();
+    let error = ExportPlan::new(&description, &key_schema()).unwrap_err();
     assert_eq!(
         error.to_string(),
         "the export has no EndTime: it is not completed"

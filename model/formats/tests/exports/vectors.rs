@@ -86,6 +86,7 @@ fn a_recorded_data_file_is_read_and_its_checksums_agree() {
     let entry = &FileEntry::read_all(FILES_MANIFEST.as_bytes()).unwrap()[0];
     let md5 = Md5::of(&compressed);
     assert_eq!(md5.to_base64(), entry.md5_checksum);
+    // The ETag is that of a multipart upload with one part.
     assert_eq!(part_etag(md5), entry.etag);
     let reader = RecordReader::new(BufReader::new(&*compressed), Format::DynamoDbJson);
     let records: Vec<ExportRecord> = reader.map(Result::unwrap).collect();

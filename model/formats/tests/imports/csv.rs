@@ -30,7 +30,7 @@ fn non_key_columns_are_imported_as_strings() {
     let parsed = read(csv(json!({"Delimiter": ";"})), object.as_bytes());
     let first = json!({"pk": {"S": "o-1"}, "qty": {"S": "3"}, "note": {"S": "first"}});
     assert_eq!(parsed.items[0], Some(first));
-    assert_eq!(parsed.counts(), (2, 0));
+    assert_eq!(parsed.accepted_and_rejected(), (2, 0));
     assert_eq!(parsed.bytes, object.len() as u64);
 }
 
@@ -49,7 +49,7 @@ fn key_attributes_have_their_declared_types() {
 #[test]
 fn an_invalid_numeric_key_skips_its_row() {
     let parsed = read(csv(json!({})), b"pk,sk\na,x\nb,1\n");
-    assert_eq!(parsed.counts(), (1, 1));
+    assert_eq!(parsed.accepted_and_rejected(), (1, 1));
 }
 
 #[test]
@@ -82,11 +82,11 @@ fn an_unescaped_quote_stops_the_parsing_of_its_object() {
     for row in [r#"x,"a \"b\" c""#, "x,\"open", "12\" pipe,x", "\"a\"b,x"] {
         let object = format!("pk,v\na,1\n{row}\nb,2\n");
         let parsed = read(csv(json!({})), object.as_bytes());
-        assert_eq!(parsed.counts(), (1, 1), "{row}");
+        assert_eq!(parsed.accepted_and_rejected(), (1, 1), "{row}");
         assert!(parsed.errors[0].contains("line 3"), "{:?}", parsed.errors);
     }
     let quote_at_eof = read(csv(json!({})), b"pk,v\na,\"1\"");
-    assert_eq!(quote_at_eof.counts(), (1, 0));
+    assert_eq!(quote_at_eof.accepted_and_rejected(), (1, 0));
 }
 
 /// Undocumented: a row with the wrong number of columns stops the parsing of its object.
@@ -117,13 +117,16 @@ fn a_byte_order_mark_may_precede_a_quoted_cell() {
 fn csv_may_be_compressed_too() {
     let mut members = csv(json!({}));
     members["InputCompressionType"] = json!("GZIP");
-    assert_eq!(read(members, &gzip("pk\na\nb\n")).counts(), (2, 0));
+    assert_eq!(
+        read(members, &gzip("pk\na\nb\n")).accepted_and_rejected(),
+        (2, 0)
+    );
 }
 
 #[test]
 fn a_line_of_spaces_is_skipped() {
     let parsed = read(csv(json!({})), b"pk,v\na,1\n   \nb,2\n \n");
-    assert_eq!(parsed.counts(), (2, 0));
+    assert_eq!(parsed.accepted_and_rejected(), (2, 0));
 }
 
 #[test]

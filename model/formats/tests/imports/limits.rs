@@ -22,7 +22,7 @@ fn an_oversized_item_is_rejected_and_earlier_items_are_kept() {
     ] {
         let object = BufReader::new(start.as_bytes().chain(io::repeat(filler).take(1 << 26)));
         let parsed = read_from(json!({"InputFormat": format}), object);
-        assert_eq!(parsed.counts(), (1, 1), "{format}");
+        assert_eq!(parsed.accepted_and_rejected(), (1, 1), "{format}");
         assert!(
             parsed.errors[0].contains("longer than"),
             "{:?}",

@@ -2,13 +2,13 @@
 
 use serde_json::json;
 
-use crate::source::{lines, read};
+use crate::source::{json_lines, read};
 
 #[test]
 fn each_line_is_an_item() {
-    let object = lines(3);
+    let object = json_lines(3);
     let parsed = read(json!({}), object.as_bytes());
-    assert_eq!(parsed.counts(), (3, 0));
+    assert_eq!(parsed.accepted_and_rejected(), (3, 0));
     assert_eq!(parsed.items[2], Some(json!({"pk": {"S": "k2"}})));
     assert_eq!(parsed.bytes, object.len() as u64);
 }
@@ -16,19 +16,28 @@ fn each_line_is_an_item() {
 /// Observed on AWS: record 5.5 in `corpus/records`.
 #[test]
 fn several_items_may_share_a_line() {
-    let object = lines(5).replace('\n', "");
-    assert_eq!(read(json!({}), object.as_bytes()).counts(), (5, 0));
+    let object = json_lines(5).replace('\n', "");
+    assert_eq!(
+        read(json!({}), object.as_bytes()).accepted_and_rejected(),
+        (5, 0)
+    );
 }
 
 #[test]
 fn blank_lines_are_skipped() {
     for object in ["", "\n", "  \n\t\n"] {
         let ion = json!({"InputFormat": "ION"});
-        assert_eq!(read(json!({}), object.as_bytes()).counts(), (0, 0));
-        assert_eq!(read(ion, object.as_bytes()).counts(), (0, 0));
+        assert_eq!(
+            read(json!({}), object.as_bytes()).accepted_and_rejected(),
+            (0, 0)
+        );
+        assert_eq!(read(ion, object.as_bytes()).accepted_and_rejected(), (0, 0));
     }
-    let object = format!("\n{}\n \n{}", lines(1), lines(2));
-    assert_eq!(read(json!({}), object.as_bytes()).counts(), (3, 0));
+    let object = format!("\n{}\n \n{}", json_lines(1), json_lines(2));
+    assert_eq!(
+        read(json!({}), object.as_bytes()).accepted_and_rejected(),
+        (3, 0)
+    );
 }
 
 #[test]
@@ -43,8 +52,12 @@ fn a_malformed_item_stops_the_parsing_of_its_object() {
         "[{\"pk\":{\"S\":\"a\"}}]",
         "{\"Item\":{\"pk\":{\"S\":5}}}",
     ] {
-        let object = format!("{}{bad}\n{}", lines(2), lines(4));
-        assert_eq!(read(json!({}), object.as_bytes()).counts(), (2, 1), "{bad}");
+        let object = format!("{}{bad}\n{}", json_lines(2), json_lines(4));
+        assert_eq!(
+            read(json!({}), object.as_bytes()).accepted_and_rejected(),
+            (2, 1),
+            "{bad}"
+        );
     }
 }
 
@@ -56,8 +69,16 @@ fn an_invalid_value_skips_only_its_item() {
         "{\"SS\":[]}",
         "{\"S\":\"a\",\"N\":\"1\"}",
     ] {
-        let object = format!("{}{{\"Item\":{{\"pk\":{bad}}}}}\n{}", lines(2), lines(4));
-        assert_eq!(read(json!({}), object.as_bytes()).counts(), (6, 1), "{bad}");
+        let object = format!(
+            "{}{{\"Item\":{{\"pk\":{bad}}}}}\n{}",
+            json_lines(2),
+            json_lines(4)
+        );
+        assert_eq!(
+            read(json!({}), object.as_bytes()).accepted_and_rejected(),
+            (6, 1),
+            "{bad}"
+        );
     }
 }
 
@@ -66,7 +87,10 @@ fn an_invalid_value_skips_only_its_item() {
 fn an_incremental_export_record_is_rejected() {
     let line =
         "{\"Metadata\":{\"WriteTimestampMicros\":{\"N\":\"1\"}},\"Keys\":{\"pk\":{\"S\":\"a\"}}}\n";
-    assert_eq!(read(json!({}), line.as_bytes()).counts(), (0, 1));
+    assert_eq!(
+        read(json!({}), line.as_bytes()).accepted_and_rejected(),
+        (0, 1)
+    );
 }
 
 #[test]
@@ -85,7 +109,7 @@ fn ion_is_read_line_by_line() {
         let object =
             format!("$ion_1_0 {{Item:{{pk:\"a\"}}}}\n{bad}\n$ion_1_0 {{Item:{{pk:\"c\"}}}}\n");
         assert_eq!(
-            read(ion.clone(), object.as_bytes()).counts(),
+            read(ion.clone(), object.as_bytes()).accepted_and_rejected(),
             counts,
             "{bad}"
         );
@@ -126,7 +150,7 @@ fn ion_integers_are_rejected() {
     for (value, counts) in [("1.", (1, 0)), ("1", (0, 1)), ("[{a:1}]", (0, 1))] {
         let object = format!("$ion_1_0 {{Item:{{pk:\"a\",v:{value}}}}}\n");
         assert_eq!(
-            read(ion.clone(), object.as_bytes()).counts(),
+            read(ion.clone(), object.as_bytes()).accepted_and_rejected(),
             counts,
             "{value}"
         );
@@ -136,7 +160,7 @@ fn ion_integers_are_rejected() {
 #[test]
 fn utf16_is_diagnosed() {
     for (format, text) in [
-        ("DYNAMODB_JSON", lines(3)),
+        ("DYNAMODB_JSON", json_lines(3)),
         ("ION", "$ion_1_0 {Item:{pk:\"a\"}}\n".to_owned()),
         ("CSV", "pk,v\na,1\nb,2\n".to_owned()),
     ] {

@@ -20,7 +20,7 @@ pub struct ParsedObject {
 
 impl ParsedObject {
     /// The number of accepted items, and the number of errors.
-    pub fn counts(&self) -> (usize, usize) {
+    pub fn accepted_and_rejected(&self) -> (usize, usize) {
         let items = self.items.iter().flatten().count();
         (items, self.items.len() - items)
     }
@@ -68,7 +68,7 @@ pub fn gzip(text: &str) -> Vec<u8> {
 }
 
 /// `count` lines of DynamoDB JSON, one item each, with the keys `k0`, `k1` and so on.
-pub fn lines(count: usize) -> String {
+pub fn json_lines(count: usize) -> String {
     let line = |number| format!("{{\"Item\":{{\"pk\":{{\"S\":\"k{number}\"}}}}}}\n");
     (0..count).map(line).collect()
 }

@@ -22,7 +22,7 @@ impl Number {
         // Magnitudes span -130..=125, so the difference fits in a byte.
         let magnitude = u8::try_from(self.magnitude() - MAGNITUDE_MIN).unwrap_or_default();
         out.push(magnitude ^ mask);
-        let mut rest = self.left_aligned();
+        let mut rest = self.left_aligned_coefficient();
         let mut unit = 10u128.pow(SIGNIFICANT_DIGITS_MAX - 2);
         while rest > 0 && unit > 0 {
             let pair = u8::try_from(rest / unit).unwrap_or_default();

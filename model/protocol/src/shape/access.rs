@@ -7,7 +7,7 @@ use serde::de::{
     DeserializeSeed, Deserializer, IgnoredAny, IntoDeserializer, MapAccess, SeqAccess, Visitor,
 };
 
-use super::check::{Context, Seed};
+use super::check::{CheckedSeed, Context};
 use super::constraint::{self, Constraint};
 use super::model::{Member, Shape};
 use super::report::Path;
@@ -56,7 +56,7 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, A> {
             }
             Self::Unconstrained(inner, context) => (inner, *context),
         };
-        inner.next_value_seed(Seed { seed, context })
+        inner.next_value_seed(CheckedSeed { seed, context })
     }
 }
 
@@ -187,7 +187,9 @@ impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Elements<'_, A> {
             required: true,
             log: self.context.log,
         };
-        let element = self.inner.next_element_seed(Seed { seed, context })?;
+        let element = self
+            .inner
+            .next_element_seed(CheckedSeed { seed, context })?;
         *self.count += usize::from(element.is_some());
         Ok(element)
     }

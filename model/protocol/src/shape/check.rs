@@ -48,6 +48,7 @@ impl Context<'_> {
             Kind::Timestamp => Expected::Scalar("Date"),
             Kind::Boolean => Expected::Boolean,
             Kind::List { .. } => Expected::List,
+            // The error message differs between a member of a structure and an entry of a list or map.
             Kind::Structure(_) | Kind::Map { .. } | Kind::AttributeValue => match self.path {
                 Path::Root | Path::Member(..) => Expected::Field,
                 Path::Element(..) | Path::Entry(..) => Expected::Entry,
@@ -105,12 +106,12 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Checked<'_, D> {
 }
 
 /// Wraps a seed so that its value is validated.
-pub(super) struct Seed<'c, S> {
+pub(super) struct CheckedSeed<'c, S> {
     pub(super) seed: S,
     pub(super) context: Context<'c>,
 }
 
-impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Seed<'_, S> {
+impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for CheckedSeed<'_, S> {
     type Value = S::Value;
 
     fn deserialize<D: Deserializer<'de>>(self, inner: D) -> Result<S::Value, D::Error> {

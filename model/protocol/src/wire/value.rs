@@ -265,6 +265,7 @@ impl<'de> Content<'de> for Vec<WireValue> {
 }
 
 impl<'de> Content<'de> for BTreeMap<String, WireValue> {
+    // An object as a member of a structure. `Expected::Entry` is one inside a list or map.
     const EXPECTED: Expected = Expected::Field;
 
     fn from_map<A: MapAccess<'de>>(mut map: A) -> Result<Self, A::Error> {

@@ -53,7 +53,7 @@ pub fn map(entries: &[(&str, AttributeValue)]) -> AttributeValue {
 }
 
 /// The item that most tests use.
-pub fn sample() -> Item {
+pub fn sample_item() -> Item {
     item(&[
         ("pk", s("p")),
         ("num", n("10")),

@@ -28,7 +28,7 @@ fn schema(hash: (&str, KeyType), range: Option<(&str, KeyType)>) -> KeySchema {
 }
 
 /// A table with the key `pk`, and an index `by-genre` with the key (`genre`, `since`).
-pub fn rules() -> ItemRules {
+pub fn table_schema() -> ItemRules {
     ItemRules {
         key: schema(("pk", KeyType::S), None),
         indexes: vec![IndexKey {
@@ -63,8 +63,8 @@ pub fn apply_update(existing: Option<&Item>, text: &str) -> Result<Option<Item>,
     let values = values();
     let update = Update::parse(text, &mut Placeholders::new(None, Some(&values)).unwrap())?;
     let key = item(&[("pk", s("p"))]);
-    update::admit(&rules(), &key, &update)?;
-    update::apply(&rules(), existing, &key, &update, Guard::default())
+    update::admit(&table_schema(), &key, &update)?;
+    update::apply(&table_schema(), existing, &key, &update, Guard::default())
 }
 
 /// Calls `run` with a `Guard` for the condition `text`. With `item_on_failure`, the error for a failed condition

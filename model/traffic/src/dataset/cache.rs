@@ -68,7 +68,7 @@ mod tests {
         let small = Dataset::new(Kind::Mixed, 1).with_count(6);
         let mut datasets = vec![
             small.with_next_seed(),
-            small.clone().with_layout(3),
+            small.clone().with_random_schema(3),
             small.clone().with_count(7),
             small,
             Dataset::new(Kind::Numbers, 1),
@@ -76,6 +76,7 @@ mod tests {
         let (mut cache, mut rng) = (ContentsCache::default(), SeededRng::new(7, 0));
         for _ in 0..60 {
             let parent = &datasets[rng.below(datasets.len() as u64) as usize];
+            // One more round of writes, in which a random one of the first three item changes has an unexpected result.
             let child = parent.after(Activity::Write, [rng.below(3) as usize].into());
             for dataset in [parent, &child] {
                 assert!(

@@ -33,7 +33,8 @@ impl Contents {
                     .map(move |effect| (should_be_accepted, effect))
             });
             for (position, (should_be_accepted, effect)) in effects.enumerate() {
-                // The write took effect if it was accepted as expected, or accepted unexpectedly.
+                // `deviations` lists the effects of writes with an unexpected result. A write took effect if it was
+                // accepted as expected, or accepted unexpectedly.
                 if should_be_accepted != round.deviations.contains(&position) {
                     observe(number, &effect);
                     self.entries.insert(effect.0, (number, effect.1));

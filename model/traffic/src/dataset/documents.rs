@@ -5,7 +5,7 @@ use lookback_protocol::value::AttributeValue::{self, B, Bool, Bs, L, M, Ns, Null
 use lookback_protocol::value::{Item, NESTING_LEVELS_MAX};
 
 use super::items::{attributes, number, text};
-use super::schema::{GROUP, RANK, VALUE};
+use super::schema::{GROUP_INDEX_KEY, RANK_INDEX_KEY, VALUE};
 use super::{Key, Scalar, Schema, values};
 use crate::rng::SeededRng;
 
@@ -78,10 +78,10 @@ pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(
         .map(|(position, (key, mut item))| {
             // A third of the items get index keys.
             if position % 3 == 1 {
-                item.insert(GROUP.to_owned(), text("documents"));
+                item.insert(GROUP_INDEX_KEY.to_owned(), text("documents"));
                 item.insert(
-                    RANK.to_owned(),
-                    schema.ordinary_value(RANK, position % 5).value(),
+                    RANK_INDEX_KEY.to_owned(),
+                    schema.ordinary_value(RANK_INDEX_KEY, position % 5).value(),
                 );
             }
             ((Scalar::S(key), None), item)

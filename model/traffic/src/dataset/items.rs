@@ -7,7 +7,7 @@ use lookback_protocol::number::Number;
 use lookback_protocol::value::AttributeValue::{self, B, Bs, L, M, N, Ns, S, Ss};
 use lookback_protocol::value::{ITEM_SIZE_BYTES_MAX, Item, item_size_bytes};
 
-use super::schema::{GROUP, RANK, VALUE};
+use super::schema::{GROUP_INDEX_KEY, RANK_INDEX_KEY, VALUE};
 use super::{Dataset, Key, Kind, Scalar, Schema, documents, values};
 use crate::rng::SeededRng;
 
@@ -86,6 +86,7 @@ pub(super) fn initial_items(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
     }
     let items_with_keys = items.into_iter().filter_map(|(key, item)| {
         let item = schema.with_key(&key, item);
+        // A flat dataset holds only what CSV can represent.
         let item = if dataset.flat {
             flatten(schema, item)?
         } else {
@@ -122,8 +123,8 @@ fn items_for_scalars(schema: &Schema, values: impl Iterator<Item = Scalar>) -> V
     // `mirrored` is the value at the same position from the other end, so the index sorts opposite to the table.
     for (value, mirrored) in values.iter().zip(values.iter().rev()) {
         let indexed = attributes([
-            (GROUP, ordinary_value(0).value()),
-            (RANK, mirrored.value()),
+            (GROUP_INDEX_KEY, ordinary_value(0).value()),
+            (RANK_INDEX_KEY, mirrored.value()),
             (VALUE, value.value()),
         ]);
         items.push(((ordinary_value(0), Some(value.clone())), indexed));
@@ -238,8 +239,8 @@ fn large_items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, 
     let items = values.into_iter().enumerate().map(|(position, value)| {
         let mut item = attributes([(VALUE, value)]);
         if position < 3 {
-            item.insert(GROUP.to_owned(), text("large"));
-            item.insert(RANK.to_owned(), S(position.to_string()));
+            item.insert(GROUP_INDEX_KEY.to_owned(), text("large"));
+            item.insert(RANK_INDEX_KEY.to_owned(), S(position.to_string()));
         }
         (key(position), item)
     });
@@ -264,7 +265,7 @@ fn many_items(rng: &mut SeededRng, count: usize) -> Vec<(Key, Item)> {
         );
         (
             key,
-            attributes([(VALUE, S(value)), (RANK, number(position % 7))]),
+            attributes([(VALUE, S(value)), (RANK_INDEX_KEY, number(position % 7))]),
         )
     });
     items.collect()

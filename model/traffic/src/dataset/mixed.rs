@@ -1,4 +1,6 @@
 //! Random writes on a few keys, in a table with random key attributes and indexes.
+//!
+//! An `Effect` is a key with its new item, or with `None` for a deletion.
 
 mod update;
 
@@ -10,12 +12,22 @@ use lookback_protocol::value::Item;
 use serde_json::json;
 
 use super::operations::{put_effect, with_condition};
-use super::schema::{GROUP, RANK, VALUE};
+use super::schema::{GROUP_INDEX_KEY, RANK_INDEX_KEY, VALUE};
 use super::{Contents, Dataset, Effect, Expected, Key, Schema, Write, values};
 use crate::rng::SeededRng;
 
 /// The attributes that are written. Some are index keys or projected, and some look like paths or like each other.
-const ATTRIBUTE_NAMES: [&str; 9] = [GROUP, RANK, "n", "m", "l", "tags", "m.x", "Value", "é #"];
+const ATTRIBUTE_NAMES: [&str; 9] = [
+    GROUP_INDEX_KEY,
+    RANK_INDEX_KEY,
+    "n",
+    "m",
+    "l",
+    "tags",
+    "m.x",
+    "Value",
+    "é #",
+];
 /// The first key number of the items that are written only once.
 const WRITE_ONCE_KEYS_START: usize = 1_000;
 
@@ -159,11 +171,11 @@ impl Generator<'_> {
     /// A value for a top-level attribute.
     fn random_attribute_value(&mut self, name: &str) -> AttributeValue {
         match name {
-            GROUP => self
+            GROUP_INDEX_KEY => self
                 .schema
                 .ordinary_value(name, self.rng.below(2) as usize)
                 .value(),
-            RANK => values::scalar(self.schema.type_of(name), &mut self.rng).value(),
+            RANK_INDEX_KEY => values::scalar(self.schema.type_of(name), &mut self.rng).value(),
             _ => self.random_value(2),
         }
     }
@@ -198,6 +210,6 @@ impl Generator<'_> {
 
     fn random_map_key(&mut self) -> &'static str {
         self.rng
-            .pick("x", &["0", "S", "a.b", RANK, self.schema.hash])
+            .pick("x", &["0", "S", "a.b", RANK_INDEX_KEY, self.schema.hash])
     }
 }

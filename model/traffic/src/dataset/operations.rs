@@ -8,7 +8,7 @@ use lookback_protocol::wire::AnswerItem;
 use serde_json::{Value, json};
 
 use super::items::{attributes, number, text};
-use super::schema::{GROUP, RANK, VALUE};
+use super::schema::{GROUP_INDEX_KEY, RANK_INDEX_KEY, VALUE};
 use super::{Key, Schema};
 
 /// The outcome of a write for one key: the key, and its new item or `None` if the item is deleted.
@@ -150,8 +150,14 @@ pub(super) const STARTING_ITEM_COUNT: usize = 36;
 /// The state of an item before one of the [`Operations`] changes it. It has a suitable attribute for each update action.
 pub(super) fn starting_item(schema: &Schema, key: &Key) -> Item {
     let body = attributes([
-        (GROUP, schema.ordinary_value(GROUP, 1).value()),
-        (RANK, schema.ordinary_value(RANK, 1).value()),
+        (
+            GROUP_INDEX_KEY,
+            schema.ordinary_value(GROUP_INDEX_KEY, 1).value(),
+        ),
+        (
+            RANK_INDEX_KEY,
+            schema.ordinary_value(RANK_INDEX_KEY, 1).value(),
+        ),
         (VALUE, text("old")),
         ("n", number(1)),
         ("tags", tags(&["a", "b"])),
@@ -190,7 +196,7 @@ impl<'a> Operations<'a> {
         let accepted_once = |write: Write, condition| {
             with_condition(write, condition).expecting(Expected::AcceptedOnce)
         };
-        let new_rank = self.schema.ordinary_value(RANK, 2).value();
+        let new_rank = self.schema.ordinary_value(RANK_INDEX_KEY, 2).value();
         let list_of_one = || L(vec![number(1)]);
         let legacy_update =
             json!({ "AttributeUpdates": { "n": { "Action": "PUT", "Value": number(7) } } });
@@ -208,10 +214,10 @@ impl<'a> Operations<'a> {
             self.delete(),
             self.set(VALUE, edge_case_value),
             self.set("added", edge_case_value),
-            self.set(RANK, &new_rank),
+            self.set(RANK_INDEX_KEY, &new_rank),
             self.upsert(edge_case_value),
             self.update("REMOVE #a", VALUE, None, None),
-            self.update("REMOVE #a", RANK, None, None),
+            self.update("REMOVE #a", RANK_INDEX_KEY, None, None),
             self.update(
                 "SET #a.x = :v",
                 "m",
@@ -303,8 +309,8 @@ impl<'a> Operations<'a> {
         let writes = [
             self.replace(&oversized),
             self.set(VALUE, &oversized),
-            Write::single(self.effect_of_setting(RANK, Some(Bool(true)))),
-            self.set(RANK, &Bool(true)),
+            Write::single(self.effect_of_setting(RANK_INDEX_KEY, Some(Bool(true)))),
+            self.set(RANK_INDEX_KEY, &Bool(true)),
             Write::batch([repeated_put.clone(), repeated_put].concat()),
         ];
         writes

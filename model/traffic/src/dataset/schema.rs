@@ -10,9 +10,9 @@ use super::Kind;
 use crate::rng::SeededRng;
 
 /// Index key with few distinct values.
-pub(super) const GROUP: &str = "group";
+pub(super) const GROUP_INDEX_KEY: &str = "group";
 /// Index key with many distinct values.
-pub(super) const RANK: &str = "rank";
+pub(super) const RANK_INDEX_KEY: &str = "rank";
 /// The attribute that carries most edge-case values.
 pub(super) const VALUE: &str = "value";
 
@@ -101,11 +101,21 @@ impl Schema {
             is_local: index_hash == hash,
             projected,
         };
-        let by_group = index("by-group", GROUP, Some(RANK), None);
-        let by_rank = index("by-rank", RANK, None, Some(&[][..]));
-        let local = index("local", hash, Some(RANK), Some(&["n", VALUE, "tags"][..]));
-        let local_full = index("local-full", hash, Some(GROUP), None);
-        let including = index("including", RANK, Some(hash), Some(&["n", VALUE, "m"][..]));
+        let by_group = index("by-group", GROUP_INDEX_KEY, Some(RANK_INDEX_KEY), None);
+        let by_rank = index("by-rank", RANK_INDEX_KEY, None, Some(&[][..]));
+        let local = index(
+            "local",
+            hash,
+            Some(RANK_INDEX_KEY),
+            Some(&["n", VALUE, "tags"][..]),
+        );
+        let local_full = index("local-full", hash, Some(GROUP_INDEX_KEY), None);
+        let including = index(
+            "including",
+            RANK_INDEX_KEY,
+            Some(hash),
+            Some(&["n", VALUE, "m"][..]),
+        );
         let inverted = index("inverted", "sk", Some(hash), Some(&[VALUE, "l"][..]));
         let indexes = match kind {
             Kind::Numbers => vec![by_group, inverted, local],
@@ -131,17 +141,17 @@ impl Schema {
         let hash = rng.pick("pk", &["PK", "name", "user.id"]);
         let range = rng.pick(None, &[Some("sk"), Some("Order"), Some("créé le")]);
         let mut index_keys = vec![
-            ("by-group", GROUP, Some(RANK)),
-            ("by-rank", RANK, None),
-            ("by-group.key", GROUP, Some(range.unwrap_or(hash))),
-            ("same-partition", hash, Some(GROUP)),
+            ("by-group", GROUP_INDEX_KEY, Some(RANK_INDEX_KEY)),
+            ("by-rank", RANK_INDEX_KEY, None),
+            ("by-group.key", GROUP_INDEX_KEY, Some(range.unwrap_or(hash))),
+            ("same-partition", hash, Some(GROUP_INDEX_KEY)),
         ];
         if let Some(range) = range {
             index_keys.extend([
                 ("inverted", range, Some(hash)),
                 ("by-sort-key", range, None),
-                ("local", hash, Some(RANK)),
-                ("local-group", hash, Some(GROUP)),
+                ("local", hash, Some(RANK_INDEX_KEY)),
+                ("local-group", hash, Some(GROUP_INDEX_KEY)),
             ]);
         }
         index_keys.retain(|_| rng.chance(500));

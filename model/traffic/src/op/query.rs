@@ -32,6 +32,7 @@ fn consistent_read(client: &mut Client, index: Option<&str>) -> Option<bool> {
 pub(super) fn query(client: &mut Client, table: TableRef<'_>) -> Request {
     let index = index(client, table);
     let (attribute, value) = if index == Some(GLOBAL_INDEX) {
+        // The global index's partition key, and a random value of it.
         (GROUP, item::group(&mut client.rng, table))
     } else {
         let key = client.random_key_number(table.shape);

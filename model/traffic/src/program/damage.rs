@@ -8,7 +8,8 @@ use super::{Body, ProgramStep, Reading};
 impl Generator<'_> {
     /// Applies one random corruption to the request.
     pub fn corrupt(&mut self, mut step: ProgramStep) -> ProgramStep {
-        // Do not follow the pages of a corrupted request: compare only whether it is accepted.
+        // `reading` selects what is compared between services. Do not follow the pages of a corrupted request: compare
+        // only whether it is accepted.
         if step.reading == Reading::Pages {
             step.reading = Reading::Outcome;
         }

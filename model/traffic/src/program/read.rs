@@ -1,4 +1,7 @@
 //! Query and Scan.
+//!
+//! A step's `Reading` says what is compared between two services: the `Whole` response, the combined results of all
+//! `Pages`, or only the `Outcome` (whether the request is accepted).
 
 use serde_json::{Value, json};
 

@@ -189,6 +189,7 @@ fn final_scans(table: &TablePlan) -> Vec<ProgramStep> {
     }
     let scans = scans.into_iter();
     scans
+        // Compare the combined results of all pages.
         .map(|body| ProgramStep::new("Scan", body).with_reading(Reading::Pages))
         .collect()
 }

@@ -33,7 +33,7 @@ impl Definition {
 
     /// The definition that a backup or restore of the table inherits. Unless `are_indexes_known`, its indexes are
     /// unspecified.
-    pub fn copied(&self, are_indexes_known: bool) -> Self {
+    pub fn inherited(&self, are_indexes_known: bool) -> Self {
         Self {
             indexes: self.indexes.clone().filter(|_| are_indexes_known),
             ..self.clone()
@@ -52,7 +52,7 @@ impl Definition {
         });
         Self {
             is_provisioned: self.is_provisioned || overrides == Overrides::Provisioned,
-            ..kept.copied(self.indexes.is_some())
+            ..kept.inherited(self.indexes.is_some())
         }
     }
 }

@@ -165,9 +165,10 @@ impl Generator {
     fn dataset(&mut self) -> Dataset {
         let data = Dataset::new(self.dataset_kind, self.rng.below(1_000_000));
         match self.dataset_kind {
+            // Random writes. The count is the number of writes in each round.
             Kind::Mixed => data
                 .with_count(self.rng.pick(3, &[6, 12, 24]))
-                .with_layout(self.rng.below(1_000)),
+                .with_random_schema(self.rng.below(1_000)),
             // Only the fixed large items: the count would add further items of nearly 400 KB each.
             Kind::Large => data.with_count(0),
             _ => data,
@@ -183,6 +184,7 @@ impl Generator {
     }
 
     fn can_wait(&self, duration_s: u64) -> bool {
+        // `s_min` is the elapsed time if all steps are instant. `s_max` assumes that all are as slow as allowed.
         self.state.now.s_min + duration_s <= self.wait_s_max
     }
 
@@ -245,7 +247,7 @@ impl Generator {
     }
 
     /// Waits until a little before or after `limit_s` have passed since an instant.
-    fn wait_near(&mut self, since: Time, limit_s: u64) -> Option<()> {
+    fn wait_near(&mut self, since: TimeBounds, limit_s: u64) -> Option<()> {
         let age = self.state.now.since(since);
         let margin_s = age.s_max - age.s_min + CHANGE_S_MAX + BACKUP_TOLERANCE_S;
         let age_s = match self.rng.below(if limit_s < DAY_S { 2 } else { 7 }) {
@@ -260,6 +262,7 @@ impl Generator {
 
     fn create_table(&mut self) -> Id {
         let (target, data) = (self.new_table(), self.dataset());
+        // A `History` dataset includes writes that are invalid only if the table has an index.
         let has_indexes = self.rng.chance(750) || self.dataset_kind == Kind::History;
         self.push(Step::CreateTable {
             target,

@@ -8,6 +8,7 @@ impl Feature {
     /// A minimal program that shows whether a service has the feature.
     pub fn probe(self) -> Program {
         let (table, target, overrides) = (0, NewTable { id: 1, name: 1 }, Overrides::None);
+        // One small item.
         let data = Dataset::new(Kind::Many, 0).with_count(1);
         let enable = Step::SetRecovery {
             table,
@@ -20,7 +21,7 @@ impl Feature {
             scope,
         };
         let import = |format| Step::ImportFiles {
-            data: data.clone().flattened(),
+            data: data.clone().restricted_to_csv(),
             format,
             compression: None,
             objects: 1,

@@ -1,4 +1,7 @@
 //! The state machine: which steps are possible, and how each changes the tables, backups and exports.
+//!
+//! Steps take an unknown time, so a time in seconds has a lower bound `s_min` and an upper bound `s_max`. A *version*
+//! is a table's items after one round of writes. A table's `timeline` lists its versions.
 
 mod prediction;
 
@@ -14,7 +17,7 @@ pub use prediction::{Prediction, Reason};
 /// The point-in-time recovery settings of a table.
 #[derive(Clone, Copy, Debug)]
 pub struct Recovery {
-    pub enabled_at: Time,
+    pub enabled_at: TimeBounds,
     pub period_s: u64,
     /// The shortest period since recovery was enabled. Extending the period does not bring history back (PITR-CFG-018).
     pub period_s_min: u64,
@@ -27,13 +30,13 @@ pub struct Table {
     pub definition: Definition,
     pub timeline: Timeline,
     pub recovery: Option<Recovery>,
-    pub deleted_at: Option<Time>,
+    pub deleted_at: Option<TimeBounds>,
     pub has_stream: bool,
     pub has_ttl: bool,
     /// How many backups were created by bursts of calls that exceed the rate limit.
     pub burst_backups: usize,
-    ttl_changed_at: Option<Time>,
-    indexes_changed_at: Option<Time>,
+    ttl_changed_at: Option<TimeBounds>,
+    indexes_changed_at: Option<TimeBounds>,
 }
 
 impl Table {
@@ -48,8 +51,8 @@ impl Table {
 pub struct Backup {
     pub table: Id,
     pub is_system: bool,
-    pub created_at: Time,
-    pub deleted_at: Option<Time>,
+    pub created_at: TimeBounds,
+    pub deleted_at: Option<TimeBounds>,
     definition: Definition,
 }
 
@@ -64,12 +67,12 @@ pub struct Export {
 
 #[derive(Clone, Debug, Default)]
 pub struct State {
-    pub now: Time,
+    pub now: TimeBounds,
     pub tables: BTreeMap<Id, Table>,
     pub backups: BTreeMap<Id, Backup>,
     pub exports: BTreeMap<Id, Export>,
     /// The times that [`Step::Mark`] recorded, for later restores and exports to refer to.
-    pub saved_times: BTreeMap<Id, Time>,
+    pub saved_times: BTreeMap<Id, TimeBounds>,
     step_count: usize,
 }
 
@@ -219,7 +222,9 @@ impl State {
                     enabled_s.min(RESTORABLE_LAG_S_MAX)
                 };
                 let versions = table.timeline.versions_around(at, PITR_TOLERANCE_S + lag_s);
-                let definition = table.definition.copied(table.indexes_changed_at.is_none());
+                let definition = table
+                    .definition
+                    .inherited(table.indexes_changed_at.is_none());
                 self.create_table(target, definition.with_overrides(overrides), versions)?;
             }
             Step::Export {
@@ -260,6 +265,7 @@ impl State {
                 target,
                 ..
             } => {
+                // The dataset must be valid and, for a CSV import, representable as CSV ("flat").
                 require(data.problem().is_none() && (format != Format::Csv || data.is_flat()))?;
                 self.create_table(
                     target,
@@ -329,7 +335,9 @@ impl State {
             .indexes_changed_at
             .is_none_or(|at| created_at.since(at).s_min >= BACKUP_TOLERANCE_S);
         // Which indexes a SYSTEM backup keeps is not known (SYSTEM-BACKUP-011).
-        let definition = source.definition.copied(are_indexes_settled && !is_system);
+        let definition = source
+            .definition
+            .inherited(are_indexes_settled && !is_system);
         self.backups.insert(
             backup,
             Backup {

@@ -1,3 +1,8 @@
+//! Tests of recovery programs: random sequences of writes, backups, restores, exports and imports.
+//!
+//! A feature's *probe* is the minimal program that uses it. A program's *script* is the test case generated from it,
+//! whose *origins* say for each step where it comes from and what it checks.
+
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;

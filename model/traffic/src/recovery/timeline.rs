@@ -27,12 +27,12 @@ pub const CHANGE_S_MAX: u64 = 300;
 /// Bounds on the seconds since the start of a program: `s_min` if all steps are instant, `s_max` if all are as slow as
 /// allowed.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Time {
+pub struct TimeBounds {
     pub s_min: u64,
     pub s_max: u64,
 }
 
-impl Time {
+impl TimeBounds {
     /// The bounds on the time that has passed since `earlier`.
     pub fn since(self, earlier: Self) -> Self {
         Self {
@@ -79,7 +79,7 @@ impl VersionRange {
 #[derive(Clone, Debug)]
 pub struct Timeline {
     initial: VersionRange,
-    /// For each later version: the earliest time of its writes ([`Time::s_min`]), and the version.
+    /// For each later version: the earliest time of its writes ([`TimeBounds::s_min`]), and the version.
     changes: Vec<(u64, Version)>,
 }
 
@@ -91,7 +91,7 @@ impl Timeline {
         }
     }
 
-    pub fn push(&mut self, at: Time, version: Version) {
+    pub fn push(&mut self, at: TimeBounds, version: Version) {
         self.changes.push((at.s_min, version));
     }
 
@@ -104,7 +104,7 @@ impl Timeline {
 
     /// The versions within `tolerance_s` of an instant. Lower bounds on the times suffice, because slower steps only move
     /// writes further away from the instant.
-    pub fn versions_around(&self, at: Time, tolerance_s: u64) -> VersionRange {
+    pub fn versions_around(&self, at: TimeBounds, tolerance_s: u64) -> VersionRange {
         let mut versions = self.initial;
         for &(written_s, version) in &self.changes {
             if written_s + tolerance_s <= at.s_min {

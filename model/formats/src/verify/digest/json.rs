@@ -13,7 +13,7 @@ use serde_json::{Map, Value};
 
 use super::tokens::Tokens;
 use super::{
-    Digest, Kind, combine_ordered, combine_unordered, hash_bytes, hash_number, hash_value,
+    Digest, HashSeed, combine_ordered, combine_unordered, hash_bytes, hash_number, hash_value,
 };
 use crate::laws::KeyNames;
 use crate::verify::KeyKinds;
@@ -226,7 +226,7 @@ impl<'t> Tokens<'t> {
     fn string_value(&mut self) -> Option<(u128, KeyShape)> {
         let text = self.unescaped_string()?;
         let key_shape = (!text.is_empty()).then_some((KeyType::S, text.len()));
-        Some((hash_bytes(Kind::String, text.as_bytes()), key_shape))
+        Some((hash_bytes(HashSeed::String, text.as_bytes()), key_shape))
     }
 
     fn hash_map_in_place(&mut self, depth: usize) -> Option<u128> {
@@ -238,14 +238,19 @@ impl<'t> Tokens<'t> {
         })?;
         members.sort_unstable_by_key(|(name, ..)| *name);
         let are_distinct = members.is_sorted_by(|previous, next| previous.0 < next.0);
-        are_distinct.then(|| combine_unordered(Kind::Map, members.iter().map(|member| member.1)))
+        are_distinct
+            .then(|| combine_unordered(HashSeed::Map, members.iter().map(|member| member.1)))
     }
 
     fn hash_list_in_place(&mut self, depth: usize) -> Option<u128> {
-        let mut digest = hash_bytes(Kind::List, &[]);
+        let mut digest = hash_bytes(HashSeed::List, &[]);
         self.expect(b'[')?;
         self.members(b']', |reader| {
-            digest = combine_ordered(Kind::Pair, digest, reader.hash_value_in_place(depth)?.0);
+            digest = combine_ordered(
+                HashSeed::ListElement,
+                digest,
+                reader.hash_value_in_place(depth)?.0,
+            );
             Some(())
         })?;
         Some(digest)

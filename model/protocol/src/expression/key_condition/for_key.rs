@@ -16,6 +16,7 @@ impl KeyTerms<'_> {
     /// # Errors
     /// As [`KeyTerms::for_key`].
     pub fn for_schema(self, schema: &KeySchema) -> Result<KeyCondition, ServiceError> {
+        // `equal` holds the values of the leading key attributes, and `next` the condition on the following one.
         let LeadingCondition { equal, next } = self.for_key(schema.as_attributes())?;
         let hash = equal.into_iter().next();
         Ok(KeyCondition {
@@ -48,7 +49,8 @@ impl KeyTerms<'_> {
             .iter()
             .map(|attribute| self.take(&attribute.name))
             .collect();
-        if key.is_wide() {
+        let is_multi_attribute_key = key.is_wide();
+        if is_multi_attribute_key {
             check_equalities(key, &hash, &range)?;
         }
         let mut equal = Vec::with_capacity(condition_count);

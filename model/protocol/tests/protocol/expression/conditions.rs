@@ -2,7 +2,7 @@
 
 use lookback_protocol::expression::{Condition, ExpressionKind};
 
-use super::{Request, item, n, request, s, sample};
+use super::{Request, item, n, request, s, sample_item};
 
 /// Whether the condition expression is true for the sample item.
 fn holds(text: &str) -> bool {
@@ -10,7 +10,7 @@ fn holds(text: &str) -> bool {
     let condition = Condition::parse(ExpressionKind::Condition, text, &mut request.placeholders());
     condition
         .unwrap_or_else(|error| panic!("{text}: {error}"))
-        .holds(Some(&sample()))
+        .holds(Some(&sample_item()))
 }
 
 #[track_caller]

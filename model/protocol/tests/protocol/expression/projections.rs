@@ -3,13 +3,13 @@
 use lookback_protocol::expression::Projection;
 use lookback_protocol::value::Item;
 
-use super::{error_message, item, list, map, n, request, s, sample};
+use super::{error_message, item, list, map, n, request, s, sample_item};
 
 fn project(text: &str) -> Item {
     let request = request();
     Projection::parse(text, &mut request.placeholders())
         .unwrap()
-        .project(&sample())
+        .project(&sample_item())
 }
 
 #[test]

@@ -4,7 +4,7 @@ use lookback_protocol::expression::{Condition, ExpressionKind, KeyCondition, Pro
 use lookback_protocol::key::{KeyAttribute, KeySchema, KeyType};
 use proptest::prelude::*;
 
-use super::{Request, n, request, sample};
+use super::{Request, n, request, sample_item};
 
 /// Random sequences of tokens.
 fn tokens() -> impl Strategy<Value = String> {
@@ -90,14 +90,14 @@ proptest! {
             range: Some(KeyAttribute { name: "num".to_owned(), kind: KeyType::N }),
         };
         if let Ok(condition) = Condition::parse(ExpressionKind::Filter, &text, &mut request.placeholders()) {
-            prop_assert_ne!(Condition::Not(Box::new(condition.clone())).holds(Some(&sample())), condition.holds(Some(&sample())));
+            prop_assert_ne!(Condition::Not(Box::new(condition.clone())).holds(Some(&sample_item())), condition.holds(Some(&sample_item())));
         }
         if let Ok(update) = Update::parse(&text, &mut request.placeholders()) {
-            prop_assert!(update.apply(sample()).map_or(true, |applied| applied.item.contains_key("pk")));
+            prop_assert!(update.apply(sample_item()).map_or(true, |applied| applied.item.contains_key("pk")));
         }
         if let Ok(projection) = Projection::parse(&text, &mut request.placeholders()) {
-            let projected = projection.project(&sample());
-            prop_assert!(projected.keys().all(|name| sample().contains_key(name)));
+            let projected = projection.project(&sample_item());
+            prop_assert!(projected.keys().all(|name| sample_item().contains_key(name)));
         }
         if let Ok(condition) = KeyCondition::parse(&text, &mut request.placeholders(), &schema) {
             prop_assert!(schema.key_range(&condition.hash, condition.range.as_ref()).is_ok());

@@ -3,7 +3,7 @@
 use lookback_protocol::expression::Update;
 use lookback_protocol::value::{AttributeValue, Item};
 
-use super::{error_message, item, list, map, n, request, s, sample, ss};
+use super::{error_message, item, list, map, n, request, s, sample_item, ss};
 
 fn update(item: Item, text: &str) -> Result<Item, lookback_protocol::error::ServiceError> {
     let request = request();
@@ -17,14 +17,14 @@ fn update(item: Item, text: &str) -> Result<Item, lookback_protocol::error::Serv
 /// The value of a top-level attribute of the sample item after the update.
 #[track_caller]
 fn value_after_update(text: &str, attribute: &str) -> Option<AttributeValue> {
-    update(sample(), text)
+    update(sample_item(), text)
         .unwrap_or_else(|error| panic!("{text}: {error}"))
         .get(attribute)
         .cloned()
 }
 
 fn update_error(text: &str) -> String {
-    error_message(update(sample(), text))
+    error_message(update(sample_item(), text))
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn set_adds_and_subtracts_numbers() {
 #[test]
 fn operands_read_the_item_before_the_update() {
     let item = update(
-        sample(),
+        sample_item(),
         "SET num = word, word = num, twin = flag REMOVE flag",
     )
     .unwrap();
@@ -179,7 +179,7 @@ fn delete_shrinks_sets_and_drops_empty_ones() {
 #[test]
 fn set_remove_add_and_delete_clauses_combine_in_any_order() {
     let item = update(
-        sample(),
+        sample_item(),
         "REMOVE flag add num :one DELETE tags :set SET fresh = :one",
     )
     .unwrap();

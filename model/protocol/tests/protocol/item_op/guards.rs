@@ -5,7 +5,7 @@ use lookback_protocol::error::ErrorCode;
 use lookback_protocol::expression::Update;
 use lookback_protocol::item_op::{delete, put, update};
 
-use super::{item, n, rules, s, with_condition};
+use super::{item, n, s, table_schema, with_condition};
 
 #[test]
 fn a_condition_that_holds_lets_the_write_pass() {
@@ -31,7 +31,7 @@ fn a_failed_condition_gives_conditional_check_failed() {
         .unwrap_err(),
         with_condition("a = :one", false, |guard| delete::apply(Some(&old), guard)).unwrap_err(),
         with_condition("a = :one", false, |guard| {
-            update::apply(&rules(), Some(&old), &old, &Update::default(), guard)
+            update::apply(&table_schema(), Some(&old), &old, &Update::default(), guard)
         })
         .unwrap_err(),
     ];
@@ -66,7 +66,7 @@ fn the_condition_is_checked_before_the_update_is_applied() {
         lookback_protocol::expression::Placeholders::new(None, Some(&values)).unwrap();
     let broken = Update::parse("SET a = nowhere + :one", &mut placeholders).unwrap();
     let failure = with_condition("a = :one", false, |guard| {
-        update::apply(&rules(), Some(&old), &old, &broken, guard)
+        update::apply(&table_schema(), Some(&old), &old, &broken, guard)
     });
     assert_eq!(
         failure.unwrap_err().code,

@@ -2,20 +2,26 @@
 
 use lookback_protocol::item_op::put;
 
-use super::{error_message, item, n, rules, s, update};
+use super::{error_message, item, n, s, table_schema, update};
 
 #[test]
 fn a_put_needs_index_keys_of_the_right_type() {
-    insta::assert_snapshot!(error_message(put::admit(&rules(), &item(&[("pk", s("p")), ("genre", n(1))]))),
+    insta::assert_snapshot!(error_message(put::admit(&table_schema(), &item(&[("pk", s("p")), ("genre", n(1))]))),
         @"One or more parameter values were invalid: Type mismatch for Index Key genre Expected: S Actual: N IndexName: by-genre");
-    insta::assert_snapshot!(error_message(put::admit(&rules(), &item(&[("pk", s("p")), ("since", s("x"))]))),
+    insta::assert_snapshot!(error_message(put::admit(&table_schema(), &item(&[("pk", s("p")), ("since", s("x"))]))),
         @"One or more parameter values were invalid: Type mismatch for Index Key since Expected: N Actual: S IndexName: by-genre");
-    assert!(put::admit(&rules(), &item(&[("pk", s("p")), ("genre", s("jazz"))])).is_ok());
+    assert!(
+        put::admit(
+            &table_schema(),
+            &item(&[("pk", s("p")), ("genre", s("jazz"))])
+        )
+        .is_ok()
+    );
 }
 
 #[test]
 fn a_put_needs_index_keys_that_are_not_empty() {
-    insta::assert_snapshot!(error_message(put::admit(&rules(), &item(&[("pk", s("p")), ("genre", s(""))]))),
+    insta::assert_snapshot!(error_message(put::admit(&table_schema(), &item(&[("pk", s("p")), ("genre", s(""))]))),
         @"One or more parameter values are not valid. A value specified for a secondary index key is not supported. The AttributeValue for a key attribute cannot contain an empty string value. IndexName: by-genre, IndexKey: genre");
 }
 

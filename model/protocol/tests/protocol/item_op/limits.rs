@@ -6,7 +6,7 @@ use lookback_protocol::expression::{Placeholders, Update};
 use lookback_protocol::item_op::put;
 use lookback_protocol::value::AttributeValue;
 
-use super::{error_message, item, n, rules, s, update};
+use super::{error_message, item, n, s, table_schema, update};
 
 /// A document of this many levels.
 fn nested(levels: usize) -> AttributeValue {
@@ -20,9 +20,9 @@ fn nested(levels: usize) -> AttributeValue {
 fn an_item_has_at_most_400_kilobytes() {
     // Names and values count: "pk" + "p" + "a" are 4 bytes.
     let sized = |bytes: usize| item(&[("pk", s("p")), ("a", s(&"x".repeat(bytes - 4)))]);
-    assert!(put::admit(&rules(), &sized(400 * 1024)).is_ok());
+    assert!(put::admit(&table_schema(), &sized(400 * 1024)).is_ok());
     assert_eq!(
-        error_message(put::admit(&rules(), &sized(400 * 1024 + 1))),
+        error_message(put::admit(&table_schema(), &sized(400 * 1024 + 1))),
         "Item size has exceeded the maximum allowed size"
     );
 }
@@ -51,7 +51,7 @@ fn an_update_expression_has_its_own_size_limit() {
             ),
         ]);
         let update = Update::parse(text, &mut Placeholders::new(None, Some(&values)).unwrap());
-        update::admit(&rules(), &item(&[("pk", s("p"))]), &update.unwrap()).is_err()
+        update::admit(&table_schema(), &item(&[("pk", s("p"))]), &update.unwrap()).is_err()
     };
     for (extra_actions, extra_bytes) in [
         ("", 0),
@@ -75,9 +75,9 @@ fn an_update_expression_has_its_own_size_limit() {
 #[test]
 fn documents_have_at_most_32_levels() {
     let deep = |levels| item(&[("pk", s("p")), ("a", nested(levels))]);
-    assert!(put::admit(&rules(), &deep(32)).is_ok());
+    assert!(put::admit(&table_schema(), &deep(32)).is_ok());
     assert_eq!(
-        error_message(put::admit(&rules(), &deep(33))),
+        error_message(put::admit(&table_schema(), &deep(33))),
         "Nesting Levels have exceeded supported limits: Attributes in the item have nested levels beyond supported limit"
     );
 }

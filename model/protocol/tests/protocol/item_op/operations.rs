@@ -3,14 +3,14 @@
 use lookback_protocol::expression::{Placeholders, Projection, Update};
 use lookback_protocol::item_op::{Guard, delete, get, put, update as update_item};
 
-use super::{apply_update, error_message, item, n, rules, s, update};
+use super::{apply_update, error_message, item, n, s, table_schema, update};
 
 #[test]
 fn put_replaces_the_whole_item() {
     let old = item(&[("pk", s("p")), ("a", n(1))]);
     let new = item(&[("pk", s("p")), ("b", n(2))]);
-    let key = put::admit(&rules(), &new).unwrap();
-    assert_eq!(key, put::admit(&rules(), &old).unwrap());
+    let key = put::admit(&table_schema(), &new).unwrap();
+    assert_eq!(key, put::admit(&table_schema(), &old).unwrap());
     assert_eq!(
         put::apply(Some(&old), new.clone(), Guard::default()).unwrap(),
         new
@@ -20,7 +20,7 @@ fn put_replaces_the_whole_item() {
 #[test]
 fn put_needs_the_key() {
     assert_eq!(
-        error_message(put::admit(&rules(), &item(&[("a", n(1))]))),
+        error_message(put::admit(&table_schema(), &item(&[("a", n(1))]))),
         "One or more parameter values were invalid: Missing the key pk in the item"
     );
 }
@@ -32,8 +32,13 @@ fn update_creates_an_absent_item_from_its_key() {
         item(&[("a", n(1)), ("pk", s("p"))])
     );
     let key = item(&[("pk", s("p"))]);
-    let after_empty_update =
-        update_item::apply(&rules(), None, &key, &Update::default(), Guard::default());
+    let after_empty_update = update_item::apply(
+        &table_schema(),
+        None,
+        &key,
+        &Update::default(),
+        Guard::default(),
+    );
     assert_eq!(after_empty_update.unwrap(), Some(key));
 }
 
@@ -88,9 +93,13 @@ fn updating_a_key_attribute_is_rejected() {
 fn update_delete_and_get_take_exactly_the_key() {
     let wrong = item(&[("pk", s("p")), ("a", n(1))]);
     let texts = [
-        error_message(update_item::admit(&rules(), &wrong, &Update::default())),
-        error_message(delete::admit(&rules(), &wrong)),
-        error_message(get::admit(&rules(), &wrong)),
+        error_message(update_item::admit(
+            &table_schema(),
+            &wrong,
+            &Update::default(),
+        )),
+        error_message(delete::admit(&table_schema(), &wrong)),
+        error_message(get::admit(&table_schema(), &wrong)),
     ];
     assert_eq!(
         texts,

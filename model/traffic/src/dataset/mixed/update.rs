@@ -6,7 +6,7 @@ use lookback_protocol::value::AttributeValue::{self, Bs, L, M, N, Ns, Ss};
 use lookback_protocol::value::Item;
 use serde_json::{Map, Value, json};
 
-use super::{ATTRIBUTE_NAMES, GROUP, Generator, RANK, VALUE};
+use super::{ATTRIBUTE_NAMES, GROUP_INDEX_KEY, Generator, RANK_INDEX_KEY, VALUE};
 use crate::dataset::items::number;
 use crate::dataset::operations::put_effect;
 use crate::dataset::{Expected, Key, Write, values};
@@ -118,7 +118,7 @@ impl Generator<'_> {
                 expression.name_placeholder(name),
                 self.random_attribute_value(name),
             );
-            let is_index_key = name == GROUP || name == RANK;
+            let is_index_key = name == GROUP_INDEX_KEY || name == RANK_INDEX_KEY;
             let source = self.rng.pick(VALUE, &ATTRIBUTE_NAMES);
             let value = match before.get(source) {
                 Some(copied)

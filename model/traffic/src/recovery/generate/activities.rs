@@ -162,7 +162,7 @@ impl Generator {
                     self.rng.pick(Format::Json, &[Format::Ion, Format::Csv]),
                 );
                 let data = if format == Format::Csv {
-                    data.flattened()
+                    data.restricted_to_csv()
                 } else {
                     data
                 };

@@ -1,4 +1,7 @@
 //! Writes the test case steps for exports and imports (format: docs/cases.md).
+//!
+//! A step's *origin* labels it in reports: what it checks, and the id of the requirement (*clause*) behind it. A
+//! *version* is a table's items after one round of writes.
 
 use serde_json::{Value, json};
 
@@ -178,6 +181,7 @@ impl Writer<'_> {
             format!("in{table}/"),
         );
         self.push(
+            // The dataset after its first round of writes, none of which had an unexpected result.
             json!({ "let": { version_name(version): data.after(Activity::Write, [].into()) } }),
         );
         let lines = json!([{ "$data": dataset_variable(version), "format": format.name(), "objects": objects }]);

@@ -1,4 +1,7 @@
 //! Predicts whether the contract (`corpus/clauses`) requires a restore or an export to succeed or to be rejected.
+//!
+//! Steps take an unknown time, so a time in seconds has a lower bound `s_min` and an upper bound `s_max`. A *version*
+//! is a table's items after one round of writes.
 
 use super::{State, StepResult, require};
 use crate::recovery::step::{Id, NewTable, Overrides, Scope};
@@ -80,7 +83,7 @@ impl State {
         &mut self,
         table: Id,
         saved_time_id: Option<Id>,
-    ) -> StepResult<Time> {
+    ) -> StepResult<TimeBounds> {
         let at = saved_time_id
             .map(|saved_time_id| self.saved_times.get(&saved_time_id).copied().ok_or(None))
             .transpose()?;
