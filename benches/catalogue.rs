@@ -18,8 +18,8 @@ use lookback_reference::Settings;
 use tokio::runtime::Runtime;
 
 fn catalogue(criterion: &mut Criterion) {
-    let source = Source::find(None).expect("there is a corpus");
-    let corpus = Corpus::load(&source).expect("the corpus is valid");
+    let corpus_location = Source::find(None).expect("there is a corpus");
+    let corpus = Corpus::load(&corpus_location).expect("the corpus is valid");
     let cases: Vec<&Case> = corpus.cases.iter().collect();
     let runtime = Runtime::new().expect("tokio starts");
     let mut group = criterion.benchmark_group("catalogue");

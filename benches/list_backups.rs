@@ -42,7 +42,7 @@ impl Fixture {
         for table in [OTHER_TABLE, "Gone"] {
             let created = model.apply(create_table(table));
             created.expect("there is another table");
-            model.wait();
+            model.advance_one_minute();
         }
         // Deleting a table with point-in-time recovery creates the SYSTEM backup.
         let recovery_enabled = model.apply(set_recovery_of("Gone", Some(1)));
@@ -62,7 +62,7 @@ impl Fixture {
             let arn = backup_arn(&created.expect("a backup")).expect("it has an ARN");
             created_backups.push((arn, model.now_us()));
         }
-        model.wait();
+        model.advance_one_minute();
         Self {
             model,
             created_backups,

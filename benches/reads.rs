@@ -28,7 +28,7 @@ fn reads(criterion: &mut Criterion<CpuTime>) {
     for items in ITEMS {
         let mut model = Model::with_empty_table().expect("an empty table");
         model.apply(create_collection_table()).expect("a table");
-        model.wait();
+        model.advance_one_minute();
         for number in 0..items {
             model.apply(put_in_collection(number)).expect("an item");
         }

@@ -11,7 +11,7 @@ use recorder::Recorder;
 
 /// The mix of operations in a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum WorkloadKind {
     /// Writes of unique values alternate with reads: the checker's fast path.
     Plain,
     /// Counters, deletions, conditions, transactions, scans and lost responses, which make the checker search for a
@@ -19,7 +19,7 @@ pub enum Kind {
     Mixed,
 }
 
-impl Kind {
+impl WorkloadKind {
     /// Every kind.
     pub const ALL: [Self; 2] = [Self::Plain, Self::Mixed];
 
@@ -31,7 +31,7 @@ impl Kind {
         }
     }
 
-    /// The inverse of [`Kind::name`].
+    /// The inverse of [`WorkloadKind::name`].
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.name() == name)
     }
@@ -41,7 +41,7 @@ impl Kind {
 #[derive(Clone, Copy, Debug)]
 pub struct HistorySpec {
     /// The mix of operations.
-    pub kind: Kind,
+    pub kind: WorkloadKind,
     /// How many calls.
     pub calls: u64,
     /// The number of items, at least 2.
@@ -67,8 +67,8 @@ impl HistorySpec {
         let mut recorder = Recorder::new(emit)?;
         let mut rng = Rand64::new(7);
         match self.kind {
-            Kind::Plain => plain::record(self, &mut rng, &mut recorder)?,
-            Kind::Mixed => mixed::record(self, &mut rng, &mut recorder)?,
+            WorkloadKind::Plain => plain::record(self, &mut rng, &mut recorder)?,
+            WorkloadKind::Mixed => mixed::record(self, &mut rng, &mut recorder)?,
         }
         recorder.finish();
         Ok(())
@@ -89,7 +89,7 @@ mod tests {
     use lookback_checker::trace::Builder;
     use lookback_checker::verdict::Rule;
 
-    fn applied_rule_counts(kind: Kind) -> Vec<(Rule, u64)> {
+    fn applied_rule_counts(kind: WorkloadKind) -> Vec<(Rule, u64)> {
         let contract = Contract::dynamodb();
         let mut builder = Builder::new(HistorySpec::header(), contract.in_place_kinds());
         let spec = HistorySpec {
@@ -109,12 +109,15 @@ mod tests {
 
     #[test]
     fn a_plain_history_passes() {
-        assert_eq!(applied_rule_counts(Kind::Plain), [(Rule::ItemOrder, 50)]);
+        assert_eq!(
+            applied_rule_counts(WorkloadKind::Plain),
+            [(Rule::ItemOrder, 50)]
+        );
     }
 
     #[test]
     fn a_mixed_history_passes_and_exercises_multi_item_rules() {
-        let rules = applied_rule_counts(Kind::Mixed);
+        let rules = applied_rule_counts(WorkloadKind::Mixed);
         let transaction_rule = rules
             .iter()
             .find(|(rule, _)| *rule == Rule::TransactionInstant);

@@ -36,7 +36,7 @@ impl Model {
             now_us: BEGIN_US,
         };
         model.apply(create_table(TABLE))?;
-        model.wait();
+        model.advance_one_minute();
         Ok(model)
     }
 
@@ -79,7 +79,7 @@ impl Model {
     }
 
     /// Advances the clock by a minute, which completes pending operations.
-    pub fn wait(&mut self) {
+    pub fn advance_one_minute(&mut self) {
         self.advance(60 * SECOND_US);
     }
 
@@ -99,7 +99,7 @@ impl Model {
     /// The model rejected a request.
     pub fn backup(&mut self) -> Result<String, ServiceError> {
         let response = self.apply(create_backup())?;
-        self.wait();
+        self.advance_one_minute();
         backup_arn(&response)
     }
 
@@ -108,7 +108,7 @@ impl Model {
     /// # Errors
     /// The model rejected a request.
     pub fn delete_backup(&mut self, arn: &str) -> Result<(), ServiceError> {
-        self.wait();
+        self.advance_one_minute();
         self.apply(delete_backup(arn)).map(drop)
     }
 
@@ -140,9 +140,9 @@ impl Model {
     /// # Errors
     /// The model rejected a request.
     pub fn remove_table(&mut self, table: &str, items: u32) -> Result<(), ServiceError> {
-        self.wait();
+        self.advance_one_minute();
         self.apply(delete_table(table))?;
-        self.wait();
+        self.advance_one_minute();
         for _ in 0..=items / KEYS_FREED_PER_CALL {
             self.apply(get_item(0))?;
         }

@@ -29,7 +29,8 @@ use crate::message::GroupId;
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Snapshot {
     /// The number of the last record included.
-    pub last: u64,
+    #[serde(rename = "last")]
+    pub last_record: u64,
     /// No item changed later than this.
     #[serde(rename = "stamp_us")]
     pub timestamp_us: i64,

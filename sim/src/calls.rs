@@ -6,7 +6,7 @@ use crate::bugs::Bug;
 use crate::control::{ControlRead, TableMap};
 use crate::host::Host;
 use crate::machine::Command;
-use crate::message::{Answer, CONTROL, GroupId, NodeId, Outcome, Rpc};
+use crate::message::{Answer, CONTROL_PLANE_GROUP, GroupId, NodeId, Outcome, Rpc};
 use crate::runtime;
 use crate::world::World;
 
@@ -100,7 +100,12 @@ impl GroupClient {
     /// Sends a read to the leader of the control plane, which holds the catalogue of tables, backups and exports.
     pub async fn read_control(&self, read: ControlRead) -> Option<Outcome> {
         let nodes = self.host.world.control_nodes();
-        self.call(CONTROL, &nodes, Rpc::Control(Rc::new(read)), true)
-            .await
+        self.call(
+            CONTROL_PLANE_GROUP,
+            &nodes,
+            Rpc::Control(Rc::new(read)),
+            true,
+        )
+        .await
     }
 }

@@ -26,7 +26,7 @@ pub use active::ActiveFaults;
 pub use during_operation::Moment;
 use serde::{Deserialize, Serialize};
 
-use crate::message::{CONTROL, GroupId, NodeId};
+use crate::message::{CONTROL_PLANE_GROUP, GroupId, NodeId};
 use crate::plan::Profile;
 use crate::rng::{SeededRng, Stream};
 use crate::world::World;
@@ -126,7 +126,7 @@ impl fmt::Display for Fault {
             Self::ControlOutage => write!(f, "all nodes of the control plane crash"),
             Self::Storm(node, times) => write!(f, "node {node} crashes {times} times in a row"),
             Self::LossAt(moment, group) => {
-                let who = if *group == CONTROL {
+                let who = if *group == CONTROL_PLANE_GROUP {
                     "the control plane"
                 } else {
                     "a group"

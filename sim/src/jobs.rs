@@ -25,7 +25,7 @@ use crate::bugs::Bug;
 use crate::calls::GroupClient;
 use crate::control::{Control, ControlCommand, Source, Table, Work, covers_each_hash_once};
 use crate::machine::{Command, StateMachine};
-use crate::message::{Answer, CONTROL, Lock, Outcome, Rpc};
+use crate::message::{Answer, CONTROL_PLANE_GROUP, Lock, Outcome, Rpc};
 use crate::partition::{PartitionCommand, PartitionMeta};
 use crate::runtime;
 use crate::sometimes::{Activity, Sometimes};
@@ -63,7 +63,7 @@ pub fn start_pending(storage: &Rc<Storage>) {
 
 /// Calls `inspect` on the control plane's state. `None` unless this node is its leader.
 fn inspect_control_plane<T>(storage: &Storage, inspect: impl FnOnce(&Control) -> T) -> Option<T> {
-    let result = storage.inspect(CONTROL, |replica| match &replica.machine {
+    let result = storage.inspect(CONTROL_PLANE_GROUP, |replica| match &replica.machine {
         StateMachine::Control(control) if replica.is_leader() => Some(inspect(control)),
         _ => None,
     });
@@ -121,7 +121,9 @@ impl Job {
 
     /// Records the job's result in the control plane.
     async fn record_done(&self, command: ControlCommand) -> Option<()> {
-        let answer = self.storage.propose(CONTROL, Command::Control(command));
+        let answer = self
+            .storage
+            .propose(CONTROL_PLANE_GROUP, Command::Control(command));
         Storage::outcome(answer.await).map(|_| ())
     }
 
@@ -157,19 +159,19 @@ impl Job {
         at_us: i64,
     ) -> Option<BTreeMap<String, AnswerItem>> {
         let mut items = BTreeMap::new();
-        let sources = table.sources(at_us);
+        let partitions = table.partitions_at(at_us);
         debug_assert!(
             self.storage.host.world.plan.bug.is_some()
-                || covers_each_hash_once(sources.iter().map(|source| &source.meta)),
-            "{sources:?}"
+                || covers_each_hash_once(partitions.iter().map(|partition| &partition.meta)),
+            "{partitions:?}"
         );
-        for source in sources {
-            let parent = source.ancestors.last();
-            let is_right_child = parent.is_some_and(|parent| parent.low < source.meta.low);
+        for partition in partitions {
+            let parent = partition.ancestors.last();
+            let is_right_child = parent.is_some_and(|parent| parent.low < partition.meta.low);
             if is_right_child && self.storage.host.world.plan.has(Bug::RestoreMissesAChild) {
                 continue;
             }
-            items.extend(self.items_of_partition(&source, at_us.into()).await?);
+            items.extend(self.items_of_partition(&partition, at_us.into()).await?);
         }
         self.confirm_leadership().await?;
         Some(items)
@@ -177,27 +179,27 @@ impl Job {
 
     /// Confirms that this node still leads the control plane, so no other leader can have garbage-collected the data just read.
     async fn confirm_leadership(&self) -> Option<()> {
-        let barrier = self.storage.read_barrier(CONTROL).await;
+        let barrier = self.storage.read_barrier(CONTROL_PLANE_GROUP).await;
         matches!(barrier, Answer::Applied(_)).then_some(())
     }
 
     /// One partition's items at a point in time. First makes sure that its log is final and archived up to that time.
     async fn items_of_partition(
         &self,
-        source: &Source,
+        partition: &Source,
         point: RestorePoint,
     ) -> Option<BTreeMap<String, AnswerItem>> {
-        let (meta, at_us) = (&source.meta, point.at_us);
-        if source.replicas_removed {
-            return self.items_in_archive(source, point, u64::MAX).await;
+        let (meta, at_us) = (&partition.meta, point.at_us);
+        if partition.replicas_removed {
+            return self.items_in_archive(partition, point, u64::MAX).await;
         }
-        for ancestor in &source.ancestors {
+        for ancestor in &partition.ancestors {
             self.archive_log(ancestor, u64::MAX).await?;
         }
         let world = &self.storage.host.world;
         let plan = &world.plan;
         let _reading = world.coverage.begin_activity(Activity::Reading(meta.group));
-        let (was_split_later, has_ancestors) = (source.split, !source.ancestors.is_empty());
+        let (was_split_later, has_ancestors) = (partition.split, !partition.ancestors.is_empty());
         world
             .coverage
             .count_if(was_split_later, Sometimes::RestoreBeforeASplit);
@@ -205,12 +207,12 @@ impl Job {
             .coverage
             .count_if(has_ancestors, Sometimes::RestoreAcrossASplit);
         if at_us == i64::MAX && plan.has(Bug::SystemBackupWithoutTheLastWrites) {
-            return self.items_in_archive(source, point, u64::MAX).await;
+            return self.items_in_archive(partition, point, u64::MAX).await;
         }
-        let through_record = if source.split || at_us == i64::MAX {
+        let through_record = if partition.split || at_us == i64::MAX {
             u64::MAX
         } else if plan.has(Bug::BackupOfAnUnsealedLog) {
-            return self.items_in_archive(source, point, u64::MAX).await;
+            return self.items_in_archive(partition, point, u64::MAX).await;
         } else {
             let rpc = Rpc::Seal(meta.group, at_us);
             let sealed = self
@@ -226,17 +228,18 @@ impl Job {
             }
         };
         self.archive_log(meta, through_record).await?;
-        self.items_in_archive(source, point, through_record).await
+        self.items_in_archive(partition, point, through_record)
+            .await
     }
 
     async fn items_in_archive(
         &self,
-        source: &Source,
+        partition: &Source,
         point: RestorePoint,
         through_record: u64,
     ) -> Option<BTreeMap<String, AnswerItem>> {
         let world = &self.storage.host.world;
-        items_at(world, source, point, through_record).await.ok()
+        items_at(world, partition, point, through_record).await.ok()
     }
 
     /// Has a partition's leader archive its log up to `through_record` (`u64::MAX` for all of it).

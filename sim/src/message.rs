@@ -16,7 +16,7 @@ pub type NodeId = u32;
 pub type GroupId = u64;
 
 /// The group of the control plane.
-pub const CONTROL: GroupId = 0;
+pub const CONTROL_PLANE_GROUP: GroupId = 0;
 
 /// A message in transit.
 #[derive(Clone, Debug)]

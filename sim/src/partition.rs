@@ -86,17 +86,21 @@ pub struct Partition {
     /// The latest time of a record or of a [`PartitionCommand::Seal`].
     pub timestamp_us: i64,
     /// The number of the last record.
-    pub last: u64,
+    #[serde(rename = "last")]
+    pub last_record: u64,
     /// The number of the last record of the partition that it was split from; 0 if there is none.
-    pub parent_last: u64,
+    #[serde(rename = "parent_last")]
+    pub parent_last_record: u64,
     /// The items by storage key.
     pub items: BTreeMap<String, Slot>,
     /// The records that are not in the archive yet.
     pub records: Vec<Record>,
     /// The number of the last archived record.
-    pub archived: u64,
+    #[serde(rename = "archived")]
+    pub last_archived_record: u64,
     /// The last record that a snapshot in the archive holds.
-    pub snapshotted: u64,
+    #[serde(rename = "snapshotted")]
+    pub last_snapshot_record: u64,
     /// The id of the locking transaction, by storage key.
     pub locks: BTreeMap<String, String>,
     /// The prepared transactions by id.
@@ -141,12 +145,12 @@ impl Partition {
             meta,
             status: PartitionStatus::Open,
             timestamp_us,
-            last: 0,
-            parent_last: 0,
+            last_record: 0,
+            parent_last_record: 0,
             items: BTreeMap::new(),
             records: Vec::new(),
-            archived: 0,
-            snapshotted: 0,
+            last_archived_record: 0,
+            last_snapshot_record: 0,
             locks: BTreeMap::new(),
             prepared: BTreeMap::new(),
             decisions: BTreeMap::new(),
@@ -171,21 +175,21 @@ impl Partition {
                     return Outcome::Locked(lock).into();
                 }
                 self.timestamp_us = self.timestamp_us.max(*until_us);
-                Outcome::Sealed(self.last).into()
+                Outcome::Sealed(self.last_record).into()
             }
             PartitionCommand::Close => match self.any_lock() {
                 Some(lock) => Outcome::Locked(lock).into(),
                 None => {
                     self.status = PartitionStatus::Closed;
                     self.next_timestamp(at_us);
-                    Outcome::Sealed(self.last).into()
+                    Outcome::Sealed(self.last_record).into()
                 }
             },
             PartitionCommand::Split(left, right) => self.split(at_us, *left, *right, bug),
             PartitionCommand::Archived(through_record, snapshot) => {
-                self.archived = self.archived.max(*through_record);
-                self.snapshotted = self.snapshotted.max(snapshot.unwrap_or(0));
-                let archived = self.archived;
+                self.last_archived_record = self.last_archived_record.max(*through_record);
+                self.last_snapshot_record = self.last_snapshot_record.max(snapshot.unwrap_or(0));
+                let archived = self.last_archived_record;
                 self.records.retain(|record| record.number > archived);
                 Outcome::Done.into()
             }
@@ -213,12 +217,12 @@ impl Partition {
     /// Asserts, in constant or logarithmic time, the invariants that hold after every command.
     pub fn assert_invariants(&self) {
         debug_assert!(
-            self.snapshotted <= self.archived,
+            self.last_snapshot_record <= self.last_archived_record,
             "a snapshot is ahead of the archived log"
         );
         debug_assert_eq!(
-            self.archived + self.records.len() as u64,
-            self.last,
+            self.last_archived_record + self.records.len() as u64,
+            self.last_record,
             "every record must be either archived or pending"
         );
         debug_assert!(
@@ -255,7 +259,7 @@ impl Partition {
             _ if matches!(command, PartitionCommand::Seal(_) | PartitionCommand::Close) => {
                 Some(match self.status {
                     PartitionStatus::Split(..) => Outcome::Moved,
-                    _ => Outcome::Sealed(self.last),
+                    _ => Outcome::Sealed(self.last_record),
                 })
             }
             PartitionStatus::Closed => Some(Outcome::Gone),
@@ -271,16 +275,16 @@ impl Partition {
 
     /// Applies changes and appends them to the change log.
     fn record(&mut self, at_us: i64, changes: Vec<(String, Option<AnswerItem>)>) {
-        self.last += 1;
+        self.last_record += 1;
         for (storage_key, item) in &changes {
             let slot = Slot {
                 item: item.clone(),
-                version: self.last,
+                version: self.last_record,
             };
             self.items.insert(storage_key.clone(), slot);
         }
         self.records.push(Record {
-            number: self.last,
+            number: self.last_record,
             at_us,
             changes,
         });
@@ -340,10 +344,10 @@ impl Partition {
             if bug == Some(Bug::ChildLogBeginsAnew) {
                 return child;
             }
-            child.last = self.last;
-            child.archived = self.last;
-            child.parent_last = self.last;
-            child.snapshotted = self.last;
+            child.last_record = self.last_record;
+            child.last_archived_record = self.last_record;
+            child.parent_last_record = self.last_record;
+            child.last_snapshot_record = self.last_record;
             child.decisions.clone_from(&self.decisions);
             child.tokens.clone_from(&self.tokens);
             child

@@ -155,7 +155,7 @@ pub fn run_on(system: &dyn System, plan: &Plan, options: RunOptions) -> Result<R
         }
         run_safety_phase(&context, &store, &workload).await;
         unfinished.extend(run_liveness_phase(&context, &store, &workload).await);
-        workload.report_methods_that_always_failed();
+        workload.report_operations_that_always_failed();
         WorkloadResult {
             unfinished,
             admin_stats: workload.admin_stats(),

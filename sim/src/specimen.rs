@@ -44,7 +44,7 @@ impl System for Specimen {
         let delivery = runtime::spawn(async move {
             let world = Rc::clone(&bus_world);
             bus_world
-                .bus
+                .network
                 .deliver_forever(move |envelope| world.deliver(envelope))
                 .await;
         });
@@ -115,11 +115,11 @@ impl Store for Cluster {
     }
 
     fn object(self: Rc<Self>, name: String) -> LocalBoxFuture<'static, Option<Rc<[u8]>>> {
-        Box::pin(async move { self.world.objects.get(&name).await.ok()? })
+        Box::pin(async move { self.world.object_store.get(&name).await.ok()? })
     }
 
     fn settle(&self) {
-        self.world.bus.change(|links| links.loss_per_mille = 0);
+        self.world.network.change(|links| links.loss_per_mille = 0);
     }
 
     fn stop(&self) {
@@ -130,7 +130,7 @@ impl Store for Cluster {
 
     fn figures(&self) -> StoreStats {
         StoreStats {
-            messages: self.world.bus.sent(),
+            messages: self.world.network.sent(),
             groups: self.world.groups_with_leader_count(),
             sometimes: self.world.coverage_counts(),
         }

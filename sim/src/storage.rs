@@ -32,7 +32,7 @@ use crate::control::Work;
 use crate::disk::{Disk, Piece};
 use crate::host::{Host, Role};
 use crate::machine::{Command, Entry, EntryPayload, StateMachine};
-use crate::message::{Answer, CONTROL, GroupId, NodeId, RaftMessage, Rpc};
+use crate::message::{Answer, CONTROL_PLANE_GROUP, GroupId, NodeId, RaftMessage, Rpc};
 use crate::partition::Partition;
 use crate::runtime;
 use crate::sometimes::Sometimes;
@@ -127,9 +127,9 @@ impl Storage {
 
     /// Creates the control plane's replica unless it was recovered from disk.
     pub fn bootstrap_control(&self, voters: &[NodeId], machine: StateMachine) {
-        if !self.replicas.borrow().contains_key(&CONTROL) {
+        if !self.replicas.borrow().contains_key(&CONTROL_PLANE_GROUP) {
             self.add_replica(
-                Replica::new(CONTROL, self.host.id, voters, machine),
+                Replica::new(CONTROL_PLANE_GROUP, self.host.id, voters, machine),
                 Some(true),
             );
         }
@@ -150,7 +150,7 @@ impl Storage {
         let may_have_lost_data = self
             .disk
             .may_be_incomplete(&Replica::file_name(replica.group));
-        replica.untrusted = may_have_lost_data && !ignores_data_loss;
+        replica.may_have_lost_data = may_have_lost_data && !ignores_data_loss;
         self.update_timer(&replica);
         self.mark_dirty(replica.group);
         self.replicas.borrow_mut().insert(replica.group, replica);

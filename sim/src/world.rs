@@ -13,7 +13,7 @@ use crate::event_log::EventLog;
 use crate::fault::ActiveFaults;
 use crate::host::Host;
 use crate::machine::StateMachine;
-use crate::message::{CONTROL, Envelope, GroupId, NodeId};
+use crate::message::{CONTROL_PLANE_GROUP, Envelope, GroupId, NodeId};
 use crate::object_store::ObjectStore;
 use crate::plan::Plan;
 use crate::recorder::Recorder;
@@ -41,9 +41,9 @@ pub struct World {
     /// Coverage counts of rare situations.
     pub coverage: Coverage,
     /// The object store.
-    pub objects: ObjectStore,
+    pub object_store: ObjectStore,
     /// The network.
-    pub bus: Bus,
+    pub network: Bus,
     /// The faults that are in effect.
     pub faults: ActiveFaults,
     /// Random numbers for the disks.
@@ -104,12 +104,12 @@ impl World {
             log: Rc::clone(&context.log),
             recorder: Rc::clone(&context.recorder),
             coverage: Coverage::default(),
-            objects: ObjectStore::new(
+            object_store: ObjectStore::new(
                 new_rng(Stream::Objects),
                 profile.object_us,
                 !context.plan.has(Bug::TornUploadAccepted),
             ),
-            bus: Bus::new(new_rng(Stream::Network), links),
+            network: Bus::new(new_rng(Stream::Network), links),
             faults: ActiveFaults::default(),
             disk_rng: new_rng(Stream::Disk),
             election_rng: new_rng(Stream::Elections),
@@ -248,7 +248,7 @@ impl World {
     /// Sends a message.
     pub fn send(&self, envelope: Envelope) {
         let (from, to, label) = (envelope.from, envelope.to, envelope.body.label());
-        let result = self.bus.send(envelope);
+        let result = self.network.send(envelope);
         if !self.log.is_tracing() {
             return;
         }
@@ -347,7 +347,7 @@ impl World {
 
     /// How often each rare situation happened, by name.
     pub fn coverage_counts(&self) -> BTreeMap<&'static str, u64> {
-        let retried_uploads = self.objects.retried_uploads();
+        let retried_uploads = self.object_store.retried_uploads();
         let mut counts = self.coverage.counts();
         counts.insert(Sometimes::TornUploadSentAgain.name(), retried_uploads);
         counts
@@ -375,7 +375,7 @@ pub fn node_name(id: NodeId) -> String {
     } else if id >= FIRST_ROUTER {
         format!("r{}", id - FIRST_ROUTER)
     } else if id == 0 {
-        format!("g{CONTROL}")
+        format!("g{CONTROL_PLANE_GROUP}")
     } else {
         format!("n{id}")
     }

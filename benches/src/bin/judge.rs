@@ -11,7 +11,7 @@ use std::process::Command;
 use std::time::Instant;
 
 use criterion::measurement::Measurement;
-use lookback_benches::{CpuTime, HistorySpec, Kind, peak_resident_bytes, resident_bytes};
+use lookback_benches::{CpuTime, HistorySpec, WorkloadKind, peak_resident_bytes, resident_bytes};
 use lookback_checker::history::Entry;
 use lookback_checker::judge::judge_trace;
 use lookback_checker::trace::{Builder, Trace};
@@ -24,13 +24,13 @@ const MEASURE: &str = "measure";
 const BATCH: usize = 4_096;
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let mut kinds: Vec<Kind> = Vec::new();
+    let mut kinds: Vec<WorkloadKind> = Vec::new();
     let mut sizes: Vec<u64> = Vec::new();
     let mut is_child = false;
     for argument in env::args().skip(1) {
         if argument == MEASURE {
             is_child = true;
-        } else if let Some(kind) = Kind::from_name(&argument) {
+        } else if let Some(kind) = WorkloadKind::from_name(&argument) {
             kinds.push(kind);
         } else {
             let size = argument.replace('_', "").parse();
@@ -41,7 +41,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         return measure(*kind, *calls);
     }
     if kinds.is_empty() {
-        kinds = Kind::ALL.to_vec();
+        kinds = WorkloadKind::ALL.to_vec();
     }
     if sizes.is_empty() {
         sizes = vec![10_000, 100_000, 1_000_000];
@@ -60,7 +60,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-fn measure(kind: Kind, calls: u64) -> Result<(), Box<dyn Error>> {
+fn measure(kind: WorkloadKind, calls: u64) -> Result<(), Box<dyn Error>> {
     let contract = Contract::dynamodb();
     let spec = HistorySpec {
         kind,

@@ -124,7 +124,7 @@ fn measure(mut model: Model, trigger: Request) -> Result<Row, Box<dyn Error>> {
         };
         if calls == 1 {
             // Let the deletion complete, or the recovery window advance.
-            model.wait();
+            model.advance_one_minute();
         }
     }
     Ok(Row {
@@ -149,14 +149,14 @@ fn delete_filled_table() -> Setup {
 fn backed_up_table_and_delete_backup_request() -> Setup {
     let mut model = filled(Model::with_empty_table()?)?;
     let arn = backup_arn(&model.apply(create_backup())?)?;
-    model.wait();
+    model.advance_one_minute();
     Ok((model, delete_backup(&arn)))
 }
 
 fn delete_backup_of_deleted_table() -> Setup {
     let (mut model, trigger) = backed_up_table_and_delete_backup_request()?;
     model.apply(delete_table(TABLE))?;
-    model.wait();
+    model.advance_one_minute();
     // Let the model free the table first, so that only the backup is measured.
     for _ in 0..ITEMS {
         model.apply(list_tables())?;

@@ -46,14 +46,14 @@ fn median_restore_ns(versions: u32) -> Result<u64, Box<dyn Error>> {
     for number in 0..ITEMS {
         model.apply(put_small(number, 0))?;
     }
-    model.wait();
+    model.advance_one_minute();
     let begin_us = model.now_us();
     let mut item_numbers = RandomItemNumbers::below(ITEMS);
     for version in ITEMS..versions {
         model.advance(INTERVAL_US);
         model.apply(put_small(item_numbers.next_number(), version))?;
     }
-    model.wait();
+    model.advance_one_minute();
     let length_us = model.now_us() - begin_us;
     assert!(length_us < 34 * DAY_US, "the window holds every version");
     let mut samples_ns = Vec::new();

@@ -25,7 +25,7 @@ use std::num::NonZeroUsize;
 use std::process::ExitCode;
 use std::thread::available_parallelism;
 
-use lookback_sim::campaign::Kind;
+use lookback_sim::campaign::Kind as CampaignConfig;
 use lookback_sim::recovery;
 
 use args::{EXAMPLES, LONG_HELP_EXAMPLES, ReportArgs, ReportCommand, SimulateArgs};
@@ -132,7 +132,7 @@ fn report(args: &ReportArgs) -> Result<u8, CommandError> {
 }
 
 /// The campaign configuration that the options select.
-fn campaign_config(args: &SimulateArgs) -> Result<Kind, CommandError> {
+fn campaign_config(args: &SimulateArgs) -> Result<CampaignConfig, CommandError> {
     let system = args.system.or(args.mutant.map(AnyBug::system));
     let is_reference = system == Some(SystemName::Reference);
     if is_reference && args.profile.is_some() {
@@ -149,7 +149,7 @@ fn campaign_config(args: &SimulateArgs) -> Result<Kind, CommandError> {
             )));
         }
         Some(bug) => bug.campaign_config(),
-        None => Kind {
+        None => CampaignConfig {
             profile: if is_reference {
                 recovery::PROFILE
             } else {
@@ -166,7 +166,7 @@ fn campaign_config(args: &SimulateArgs) -> Result<Kind, CommandError> {
 }
 
 /// The plan for one seed of a campaign.
-fn plan(config: &Kind, seed: u64) -> Result<AnyPlan, CommandError> {
+fn plan(config: &CampaignConfig, seed: u64) -> Result<AnyPlan, CommandError> {
     let plan = AnyPlan::new(config, seed);
     plan.ok_or_else(|| CommandError(format!("there is no profile {}", config.profile)))
 }

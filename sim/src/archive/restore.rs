@@ -55,13 +55,13 @@ impl From<ObjectError> for ReadError {
 /// The object store failed, or the archive is still incomplete.
 pub async fn items_at(
     world: &World,
-    source: &Source,
+    partition: &Source,
     point: RestorePoint,
     through_record: u64,
 ) -> Result<Items, ReadError> {
     let (mut items, mut last_record) = (Items::new(), 0);
     // A partition starts with its parent's final items.
-    for ancestor in &source.ancestors {
+    for ancestor in &partition.ancestors {
         let reader = PartitionReader {
             world,
             meta: ancestor,
@@ -78,7 +78,7 @@ pub async fn items_at(
     }
     let reader = PartitionReader {
         world,
-        meta: &source.meta,
+        meta: &partition.meta,
         point,
         through_record,
     };
@@ -124,7 +124,7 @@ impl PartitionReader<'_> {
         let (plan, coverage) = (&self.world.plan, &self.world.coverage);
         let mut from_snapshot = false;
         if let Some(snapshot) = self.load_snapshot().await? {
-            (items, last_record) = (snapshot.items, snapshot.last);
+            (items, last_record) = (snapshot.items, snapshot.last_record);
             from_snapshot = true;
             if plan.has(Bug::RestoreWithoutTheLog) {
                 return Ok((items, last_record));
@@ -132,7 +132,11 @@ impl PartitionReader<'_> {
         }
         let start_record = last_record;
         let mut nearby = NearbyRecords::default();
-        let mut names = self.world.objects.list(&segment_prefix(meta.group)).await?;
+        let mut names = self
+            .world
+            .object_store
+            .list(&segment_prefix(meta.group))
+            .await?;
         if plan.has(Bug::LastSegmentNotRead) && names.len() > 1 {
             names.pop();
         }
@@ -141,7 +145,7 @@ impl PartitionReader<'_> {
             if from_snapshot && last_record_number(&name).is_some_and(|end| end <= start_record) {
                 continue;
             }
-            let Some(bytes) = self.world.objects.get(&name).await? else {
+            let Some(bytes) = self.world.object_store.get(&name).await? else {
                 continue;
             };
             // A truncated, unacknowledged upload. Its records were uploaded again under another name.
@@ -202,12 +206,12 @@ impl PartitionReader<'_> {
     async fn load_snapshot(&self) -> Result<Option<Snapshot>, ReadError> {
         let names = self
             .world
-            .objects
+            .object_store
             .list(&snapshot_prefix(self.meta.group))
             .await?;
         let takes_newest = self.world.plan.has(Bug::NewestSnapshotTaken);
         for name in names.iter().rev() {
-            let Some(bytes) = self.world.objects.get(name).await? else {
+            let Some(bytes) = self.world.object_store.get(name).await? else {
                 continue;
             };
             let Ok(snapshot) = serde_json::from_slice::<Snapshot>(&bytes) else {

@@ -8,7 +8,7 @@ use lookback_protocol::wire::AnswerItem;
 use super::{Snapshot, segment_name, snapshot_name};
 use crate::bugs::Bug;
 use crate::machine::Command;
-use crate::message::{Answer, CONTROL, GroupId};
+use crate::message::{Answer, CONTROL_PLANE_GROUP, GroupId};
 use crate::partition::{Partition, PartitionCommand, PartitionStatus, Record};
 use crate::runtime;
 use crate::storage::{Replica, Storage};
@@ -53,7 +53,8 @@ impl Storage {
         loop {
             // A split partition gets no more records, so any replica that has applied the split has them all.
             let done = self.inspect_partition(group, |it| {
-                matches!(it.status, PartitionStatus::Split(..)) && it.archived >= it.last
+                matches!(it.status, PartitionStatus::Split(..))
+                    && it.last_archived_record >= it.last_record
             });
             if done == Some(true) {
                 return Answer::Done;
@@ -67,8 +68,9 @@ impl Storage {
                     barrier
                 };
             }
-            let is_archived =
-                self.inspect_partition(group, |it| it.archived >= through_record.min(it.last));
+            let is_archived = self.inspect_partition(group, |it| {
+                it.last_archived_record >= through_record.min(it.last_record)
+            });
             match is_archived {
                 None => return Answer::NoGroup,
                 Some(true) => return Answer::Done,
@@ -130,25 +132,27 @@ impl Storage {
             "archive",
             format_args!("group {group} records {first}..={through_record}"),
         );
-        if world.objects.put(&name, bytes).await.is_err() {
+        if world.object_store.put(&name, bytes).await.is_err() {
             return Some(true);
         }
         let mut snapshotted = None;
         if let Some(mut snapshot) = batch.snapshot {
             if world.plan.has(Bug::SnapshotOlderThanItsName) {
                 runtime::sleep_us(3 * BATCH_DELAY_US).await;
-                snapshot.last = self.inspect_partition(group, |it| it.last)?;
+                snapshot.last_record = self.inspect_partition(group, |it| it.last_record)?;
             }
             if world.plan.has(Bug::SnapshotOfAStaleLeader) {
-                snapshot.last = self.last_record_of_next_leader(group, snapshot.last).await;
+                snapshot.last_record = self
+                    .last_record_of_next_leader(group, snapshot.last_record)
+                    .await;
             }
             let bytes = serde_json::to_vec(&snapshot).unwrap_or_default();
-            let name = snapshot_name(group, snapshot.last);
-            if world.objects.put(&name, bytes).await.is_ok() {
-                snapshotted = Some(snapshot.last);
+            let name = snapshot_name(group, snapshot.last_record);
+            if world.object_store.put(&name, bytes).await.is_ok() {
+                snapshotted = Some(snapshot.last_record);
             }
             if snapshotted.is_some() && world.plan.has(Bug::SegmentsCollectedTooEarly) {
-                crate::jobs::delete_segments(world, group, snapshot.last).await;
+                crate::jobs::delete_segments(world, group, snapshot.last_record).await;
             }
         }
         if let Some(table) = batch.table_to_split {
@@ -156,7 +160,7 @@ impl Storage {
             let nodes = world.storage_nodes();
             let group_client = crate::calls::GroupClient::new(&self.host);
             let _outcome = group_client
-                .propose(CONTROL, &nodes, Command::Control(command))
+                .propose(CONTROL_PLANE_GROUP, &nodes, Command::Control(command))
                 .await;
         }
         let command = PartitionCommand::Archived(through_record, snapshotted);
@@ -168,7 +172,7 @@ impl Storage {
     /// `own_last_record` if no new leader appears.
     async fn last_record_of_next_leader(&self, group: GroupId, own_last_record: u64) -> u64 {
         for _ in 0..LEADER_CHANGE_POLLS_MAX {
-            let last = self.inspect_partition(group, |it| it.last);
+            let last = self.inspect_partition(group, |it| it.last_record);
             let is_follower = self.inspect(group, Replica::is_leader) == Some(false);
             if let Some(last) =
                 last.filter(|last| is_follower && *last > own_last_record + SUCCESSOR_RECORDS)
@@ -200,20 +204,26 @@ fn next_batch(
     only_changes: bool,
 ) -> Batch {
     let is_open = matches!(partition.status, PartitionStatus::Open);
-    let snapshot_due = partition.last.saturating_sub(partition.snapshotted) >= snapshot_every;
+    let snapshot_due = partition
+        .last_record
+        .saturating_sub(partition.last_snapshot_record)
+        >= snapshot_every;
     let snapshot = (snapshot_due && is_open).then(|| Snapshot {
-        last: partition.last,
+        last_record: partition.last_record,
         timestamp_us: partition.timestamp_us,
         items: items_changed_after(
             partition,
             if only_changes {
-                partition.snapshotted
+                partition.last_snapshot_record
             } else {
                 0
             },
         ),
     });
-    let is_oversized = partition.last.saturating_sub(partition.parent_last) >= split_after;
+    let is_oversized = partition
+        .last_record
+        .saturating_sub(partition.parent_last_record)
+        >= split_after;
     Batch {
         records: partition.records.clone(),
         snapshot,

@@ -19,7 +19,7 @@ pub struct Source {
 
 impl Table {
     /// The partitions that held the items at this time.
-    pub fn sources(&self, at_us: i64) -> Vec<Source> {
+    pub fn partitions_at(&self, at_us: i64) -> Vec<Source> {
         let holders = self.partitions.iter().filter(|partition| {
             let created_us = partition.parent.and_then(|parent| self.split_us(parent));
             let split_us = self.split_us(partition.meta.group);

@@ -15,7 +15,7 @@ pub(super) async fn delay(world: &Rc<World>, node: NodeId, factor: i64, lasts_us
         &format!("{} {factor} times", node_name(node)),
     );
     let set_factor = |factor| {
-        world.bus.change(|it| {
+        world.network.change(|it| {
             it.slow.insert(node, factor);
         });
     };

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 
 use super::crash;
-use crate::message::{CONTROL, GroupId};
+use crate::message::{CONTROL_PLANE_GROUP, GroupId};
 use crate::runtime;
 use crate::world::World;
 
@@ -40,8 +40,8 @@ pub(super) async fn crash_leader_during(
 ) {
     for _ in 0..POLLS_MAX {
         if world.coverage.is_in_progress(moment) {
-            match (selector, world.leader_of(CONTROL)) {
-                (CONTROL, Some(leader)) => crash::crash(world, leader, lasts_us).await,
+            match (selector, world.leader_of(CONTROL_PLANE_GROUP)) {
+                (CONTROL_PLANE_GROUP, Some(leader)) => crash::crash(world, leader, lasts_us).await,
                 _ => crash::leader_loss(world, selector, lasts_us).await,
             }
             return;

@@ -37,12 +37,12 @@ pub(super) async fn isolate_node(
         world.faults.begin(Effect::FailedLink(from, to));
     }
     world
-        .bus
+        .network
         .change(|it| it.failed.extend(links.iter().copied()));
     runtime::sleep_us(lasts_us).await;
     for (from, to) in links {
         if world.faults.end(Effect::FailedLink(from, to)) {
-            world.bus.change(|it| {
+            world.network.change(|it| {
                 it.failed.remove(&(from, to));
             });
         }

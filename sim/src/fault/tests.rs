@@ -60,7 +60,7 @@ fn nested(first: Fault, second: Fault) -> [(i64, i64, Fault); 2] {
 
 fn links(world: &World) -> crate::bus::Links {
     let mut links = None;
-    world.bus.change(|it| links = Some(it.clone()));
+    world.network.change(|it| links = Some(it.clone()));
     links.unwrap()
 }
 
@@ -139,7 +139,7 @@ fn a_disk_lies_until_its_last_fault_ends() {
 #[test]
 fn a_milder_fault_does_not_end_one_of_the_object_store() {
     let put_succeeds = async |world: &World| {
-        let put = world.objects.put("object", b"content".to_vec());
+        let put = world.object_store.put("object", b"content".to_vec());
         runtime::within_us(100_000, put).await == Some(Ok(()))
     };
     for faults in [

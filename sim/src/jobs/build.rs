@@ -32,7 +32,7 @@ impl Job {
         self.storage
             .host
             .world
-            .objects
+            .object_store
             .put(&name, bytes)
             .await
             .ok()?;

@@ -32,19 +32,19 @@ impl Job {
         for partition in &table.partitions {
             let group = partition.meta.group;
             let mut obsolete = world
-                .objects
+                .object_store
                 .list(&archive::segment_prefix(group))
                 .await
                 .ok()?;
             obsolete.extend(
                 world
-                    .objects
+                    .object_store
                     .list(&archive::snapshot_prefix(group))
                     .await
                     .ok()?,
             );
             if !obsolete.is_empty() {
-                world.objects.delete(&obsolete).await.ok()?;
+                world.object_store.delete(&obsolete).await.ok()?;
                 world.coverage.count(Sometimes::ArchiveForgotten);
             }
         }
@@ -54,7 +54,7 @@ impl Job {
     /// Deletes a partition's segments and snapshots that no restore to `oldest_us` or later needs.
     async fn collect_partition_garbage(&self, group: GroupId, oldest_us: i64) -> Option<()> {
         let world = &self.storage.host.world;
-        let objects = &world.objects;
+        let objects = &world.object_store;
         let snapshots = objects.list(&archive::snapshot_prefix(group)).await.ok()?;
         let mut oldest_kept_snapshot = None;
         for name in snapshots.iter().rev() {
@@ -63,7 +63,7 @@ impl Job {
                 continue;
             };
             if snapshot.timestamp_us <= oldest_us {
-                oldest_kept_snapshot = Some((name.clone(), snapshot.last));
+                oldest_kept_snapshot = Some((name.clone(), snapshot.last_record));
                 break;
             }
         }
@@ -92,7 +92,7 @@ impl Job {
 /// The segments that end at or before record `last`.
 async fn segments_through(world: &World, group: GroupId, last: u64) -> Option<Vec<String>> {
     let mut names = world
-        .objects
+        .object_store
         .list(&archive::segment_prefix(group))
         .await
         .ok()?;
@@ -103,6 +103,6 @@ async fn segments_through(world: &World, group: GroupId, last: u64) -> Option<Ve
 /// Planted bug: deletes the segments that end at or before record `last`.
 pub async fn delete_segments(world: &World, group: GroupId, last: u64) {
     if let Some(obsolete) = segments_through(world, group, last).await {
-        let _deleted = world.objects.delete(&obsolete).await;
+        let _deleted = world.object_store.delete(&obsolete).await;
     }
 }

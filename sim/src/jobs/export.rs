@@ -25,15 +25,15 @@ impl Job {
             Span::Changes(_, to_us) => to_us - 1,
         };
         let mut files = Vec::new();
-        for source in table.sources(last_us) {
-            let lines = self.data_file_content(&table, &export, &source).await?;
-            let name = data_file(export.table, arn, source.meta.group);
+        for partition in table.partitions_at(last_us) {
+            let lines = self.data_file_content(&table, &export, &partition).await?;
+            let name = data_file(export.table, arn, partition.meta.group);
             files.push(DataFile {
                 name: name.clone(),
                 item_count: lines.iter().filter(|byte| **byte == b'\n').count(),
                 checksum: checksum(&lines),
             });
-            world.objects.put(&name, lines).await.ok()?;
+            world.object_store.put(&name, lines).await.ok()?;
             if world.plan.has(Bug::ExportMissesFiles) {
                 break;
             }
@@ -41,7 +41,7 @@ impl Job {
         // Serializing to memory cannot fail.
         let bytes = serde_json::to_vec(&Manifest { files }).unwrap_or_default();
         let name = manifest(export.table, arn);
-        world.objects.put(&name, bytes).await.ok()?;
+        world.object_store.put(&name, bytes).await.ok()?;
         self.record_done(ControlCommand::Exported(arn.to_owned()))
             .await
     }
@@ -51,7 +51,7 @@ impl Job {
         &self,
         table: &Table,
         export: &Export,
-        source: &Source,
+        partition: &Source,
     ) -> Option<Vec<u8>> {
         let bug = self.storage.host.world.plan.bug;
         let mut lines = Vec::new();
@@ -61,7 +61,7 @@ impl Job {
                     Some(Bug::ExportOfTheBuildTime) => i64::MAX,
                     _ => at_us,
                 };
-                let items = self.items_of_partition(source, at_us.into()).await?;
+                let items = self.items_of_partition(partition, at_us.into()).await?;
                 for item in items.into_values() {
                     let item = Some(item);
                     let line = Change {
@@ -90,7 +90,7 @@ impl Job {
                     _ => vec![(from_us, to_us)],
                 };
                 for (from_us, to_us) in periods {
-                    for change in self.changes(table, source, from_us, to_us).await? {
+                    for change in self.changes(table, partition, from_us, to_us).await? {
                         append_json_line(&mut lines, &change);
                     }
                 }
@@ -104,20 +104,20 @@ impl Job {
     async fn changes(
         &self,
         table: &Table,
-        source: &Source,
+        partition: &Source,
         from_us: i64,
         to_us: i64,
     ) -> Option<Vec<Change>> {
         let world = &self.storage.host.world;
-        let mut old = self.items_before(table, source, from_us).await?;
+        let mut old = self.items_before(table, partition, from_us).await?;
         let point = RestorePoint {
             at_us: to_us - 1,
             keeps_deleted: world.plan.has(Bug::ChangesKeepWhatWasDeleted),
         };
-        let new = self.items_of_partition(source, point).await?;
+        let new = self.items_of_partition(partition, point).await?;
         let too_late_old_images = if world.plan.has(Bug::ChangesWithALaterOldImage) {
             let later_us = from_us + SECOND_US;
-            Some(self.items_before(table, source, later_us).await?)
+            Some(self.items_before(table, partition, later_us).await?)
         } else {
             None
         };
@@ -159,18 +159,18 @@ impl Job {
     async fn items_before(
         &self,
         table: &Table,
-        source: &Source,
+        partition: &Source,
         before_us: i64,
     ) -> Option<BTreeMap<String, AnswerItem>> {
         let mut items = BTreeMap::new();
-        for earlier_source in table.sources(before_us - 1) {
-            let (low, high) = (source.meta.low, source.meta.high);
-            if earlier_source.meta.low <= high && low <= earlier_source.meta.high {
+        for earlier_partition in table.partitions_at(before_us - 1) {
+            let (low, high) = (partition.meta.low, partition.meta.high);
+            if earlier_partition.meta.low <= high && low <= earlier_partition.meta.high {
                 let point = (before_us - 1).into();
-                items.extend(self.items_of_partition(&earlier_source, point).await?);
+                items.extend(self.items_of_partition(&earlier_partition, point).await?);
             }
         }
-        items.retain(|storage_key, _| source.meta.holds(storage_key));
+        items.retain(|storage_key, _| partition.meta.holds(storage_key));
         Some(items)
     }
 }

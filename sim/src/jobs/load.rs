@@ -72,7 +72,14 @@ impl Job {
                         .await;
                 }
                 let name = archive::backup_name(backup.table, arn);
-                let bytes = self.storage.host.world.objects.get(&name).await.ok()??;
+                let bytes = self
+                    .storage
+                    .host
+                    .world
+                    .object_store
+                    .get(&name)
+                    .await
+                    .ok()??;
                 serde_json::from_slice(&bytes).ok()
             }
         }

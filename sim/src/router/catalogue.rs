@@ -8,7 +8,7 @@ use super::{ApiResult, Router, unknown_outcome};
 use crate::bugs::Bug;
 use crate::control::{ControlCommand, ControlRead};
 use crate::machine::Command;
-use crate::message::{CONTROL, Outcome, Rpc};
+use crate::message::{CONTROL_PLANE_GROUP, Outcome, Rpc};
 use crate::runtime;
 
 /// Poll interval while waiting for a table's deletion.
@@ -35,9 +35,11 @@ impl Router {
             let operation = request.operation().name().to_owned();
             let command = Command::Control(ControlCommand::Api(operation, body));
             let nodes = self.host.world.control_nodes();
-            let rpc = Rpc::Propose(CONTROL, Rc::new(command));
+            let rpc = Rpc::Propose(CONTROL_PLANE_GROUP, Rc::new(command));
             // `false`: the command is not idempotent.
-            self.group_client.call(CONTROL, &nodes, rpc, false).await
+            self.group_client
+                .call(CONTROL_PLANE_GROUP, &nodes, rpc, false)
+                .await
         };
         let Some(Outcome::Response(answer)) = outcome else {
             return Err(unknown_outcome());

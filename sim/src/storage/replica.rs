@@ -42,7 +42,7 @@ pub struct Replica {
     pub needs_rewrite: bool,
     /// Whether the disk may have lost synced data. If so, the replica does not vote until
     /// a leader has brought it up to date.
-    pub untrusted: bool,
+    pub may_have_lost_data: bool,
     /// The last log position that a leader has sent since the node started.
     leader_last_position: Option<LogPosition>,
     /// The rare situations reached since the last round of the node's main loop, for coverage counts.
@@ -88,7 +88,7 @@ impl Replica {
             leader_contact_us: i64::MIN,
             awake_until_us: 0,
             needs_rewrite: false,
-            untrusted: false,
+            may_have_lost_data: false,
             leader_last_position: None,
             coverage_points: Vec::new(),
         }
@@ -230,16 +230,16 @@ impl Replica {
             || self.applied < self.raft.commit_index().get()
     }
 
-    /// Whether this replica is `untrusted` and a leader has brought it up to date: it has the last entry that a leader has sent
-    /// since the node started, and an entry of the current term is committed. Its own recovered log is no proof, because it may
-    /// have led that term itself.
+    /// Whether this replica may have lost data and a leader has brought it up to date: it has the last entry that a leader has
+    /// sent since the node started, and an entry of the current term is committed. Its own recovered log is no proof, because
+    /// it may have led that term itself.
     pub fn has_caught_up_after_data_loss(&self) -> bool {
         let log = self.raft.log().entries();
         let has_leaders_entries = self
             .leader_last_position
             .is_some_and(|leader_last_position| log.contains(leader_last_position));
         let term = log.get_term(self.raft.commit_index());
-        self.untrusted && has_leaders_entries && term == Some(self.raft.current_term())
+        self.may_have_lost_data && has_leaders_entries && term == Some(self.raft.current_term())
     }
 
     /// Whether the replica is idle: the whole log is committed and, for a leader, replicated to all followers.

@@ -11,7 +11,7 @@ use futures::channel::oneshot;
 use super::{AWAKE_US, ELECTION_TIMEOUT_RANGE_US, HEARTBEAT_US, Replica, Storage};
 use crate::bugs::Bug;
 use crate::machine::StateMachine;
-use crate::message::{Answer, Body, CONTROL, GroupId, RaftMessage};
+use crate::message::{Answer, Body, CONTROL_PLANE_GROUP, GroupId, RaftMessage};
 use crate::runtime::{self, Sleep};
 use crate::sometimes::Sometimes;
 
@@ -86,7 +86,7 @@ impl Storage {
         for message in self.inbox.take() {
             if let Some(replica) = replicas.get_mut(&message.group()) {
                 groups.insert(replica.group);
-                let abstains = replica.untrusted && is_vote_request(&message);
+                let abstains = replica.may_have_lost_data && is_vote_request(&message);
                 if !abstains && !is_disruptive_vote_request(replica, &message, now_us) {
                     replica.receive(&message, now_us);
                 }
@@ -110,7 +110,10 @@ impl Storage {
             if due_groups.contains(group) && replica.alarm_us <= now_us {
                 replica.alarm_us = i64::MAX;
             }
-            if due_groups.contains(group) && replica.alarm_us == i64::MAX && !replica.untrusted {
+            if due_groups.contains(group)
+                && replica.alarm_us == i64::MAX
+                && !replica.may_have_lost_data
+            {
                 replica.raft.handle_election_timeout();
             }
             if std::mem::take(&mut replica.raft.actions_mut().set_election_timeout) {
@@ -181,7 +184,7 @@ impl Storage {
                 for applied in replica.apply(world.plan.bug) {
                     children.extend(applied.children);
                 }
-                may_have_jobs |= replica.group == CONTROL
+                may_have_jobs |= replica.group == CONTROL_PLANE_GROUP
                     && replica.applied > applied_before
                     && replica.is_leader();
             }
@@ -205,7 +208,7 @@ impl Storage {
                 continue;
             };
             if replica.has_caught_up_after_data_loss() {
-                replica.untrusted = false;
+                replica.may_have_lost_data = false;
                 self.disk.mark_repaired(&Replica::file_name(*group));
                 self.host.world.coverage.count(Sometimes::TrustedAgain);
             }

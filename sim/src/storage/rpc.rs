@@ -5,7 +5,7 @@ use std::rc::Rc;
 use super::{Storage, early_evaluation_bugs};
 use crate::bugs::Bug;
 use crate::machine::{Command, StateMachine};
-use crate::message::{Answer, CONTROL, GroupId, Outcome, Rpc};
+use crate::message::{Answer, CONTROL_PLANE_GROUP, GroupId, Outcome, Rpc};
 use crate::partition::PartitionCommand;
 use crate::runtime;
 
@@ -46,7 +46,7 @@ pub(super) async fn handle(storage: Rc<Storage>, rpc: Rpc) -> Answer {
             }
         }
         Rpc::Control(read) => {
-            let barrier = storage.read_barrier(CONTROL).await;
+            let barrier = storage.read_barrier(CONTROL_PLANE_GROUP).await;
             if !matches!(barrier, Answer::Applied(_)) {
                 return if matches!(barrier, Answer::Unknown) {
                     Answer::NotLeader(None)
@@ -54,7 +54,7 @@ pub(super) async fn handle(storage: Rc<Storage>, rpc: Rpc) -> Answer {
                     barrier
                 };
             }
-            let outcome = storage.inspect(CONTROL, |replica| match &replica.machine {
+            let outcome = storage.inspect(CONTROL_PLANE_GROUP, |replica| match &replica.machine {
                 StateMachine::Control(control) => Some(control.read(&read)),
                 StateMachine::Partition(_) => None,
             });

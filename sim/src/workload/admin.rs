@@ -8,7 +8,7 @@ use lookback_traffic::AdminOperationKind;
 use lookback_traffic::artefact::back_up;
 
 use super::Workload;
-use super::attempts::Method;
+use super::attempts::OperationKind;
 use crate::BrokenPromise;
 use crate::plan::{Action, AdminStep, Lane};
 use crate::runtime;
@@ -106,14 +106,16 @@ impl Workload {
         let name = &admin_step.table;
         self.lock_table(admin_step).await;
         let caller = self.caller();
-        let failed = |method| move |error: &AdminError| self.note_failure(method, name, error);
+        let failed = |operation_kind| {
+            move |error: &AdminError| self.note_failure(operation_kind, name, error)
+        };
         let result = match admin_step.kind {
             AdminOperationKind::Backup => back_up(&caller, name, 1)
                 .await
-                .inspect_err(failed(Method::Backup)),
+                .inspect_err(failed(OperationKind::Backup)),
             AdminOperationKind::BackupTwice => back_up(&caller, name, 2)
                 .await
-                .inspect_err(failed(Method::Backup)),
+                .inspect_err(failed(OperationKind::Backup)),
             AdminOperationKind::RecoveryOn => caller.set_recovery(name, true).await,
             AdminOperationKind::RecoveryOff => caller.set_recovery(name, false).await,
             AdminOperationKind::RestoreToSecond | AdminOperationKind::RestoreToMillisecond
@@ -121,22 +123,22 @@ impl Workload {
             {
                 let result = caller.export(admin_step).await;
                 // An incremental export begins once the full one is recorded.
-                let method = if caller.has_recorded_artefact.get() {
-                    Method::IncrementalExport
+                let operation_kind = if caller.has_recorded_artefact.get() {
+                    OperationKind::IncrementalExport
                 } else {
-                    Method::Export
+                    OperationKind::Export
                 };
-                result.inspect_err(failed(method))
+                result.inspect_err(failed(operation_kind))
             }
             AdminOperationKind::RestoreToSecond
             | AdminOperationKind::RestoreToMillisecond
             | AdminOperationKind::RestoreToLatest => caller
                 .restore_to_time(admin_step)
                 .await
-                .inspect_err(failed(Method::PointInTime)),
+                .inspect_err(failed(OperationKind::PointInTimeRestore)),
             AdminOperationKind::DeleteTable => {
                 let result = caller.delete_and_recreate_table(name).await;
-                self.note_result(Method::DeleteTable, name, &result);
+                self.note_result(OperationKind::DeleteTable, name, &result);
                 result
             }
         };

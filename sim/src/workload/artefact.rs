@@ -22,7 +22,7 @@ use lookback_traffic::artefact::{self, Admin, AdminResponse, raw};
 
 use super::Caller;
 use super::admin::AdminError;
-use super::attempts::Method;
+use super::attempts::OperationKind;
 use super::backoff::Backoff;
 use crate::plan::{AdminStep, Plan};
 use crate::runtime;
@@ -107,7 +107,7 @@ impl Admin for Caller {
         self.show(Artefact { items, ..artefact });
         let table_name = restored.to_owned();
         let request = DeleteTableInput { table_name }.into();
-        self.clean_up(Method::DeleteRestoredTable, restored, request)
+        self.clean_up(OperationKind::DeleteRestoredTable, restored, request)
             .await;
         Ok(())
     }
@@ -115,7 +115,7 @@ impl Admin for Caller {
     /// Deletes a backup without recording the call.
     async fn forget(&self, request: DeleteBackupInput) -> Result<(), AdminError> {
         let arn = request.backup_arn.clone();
-        self.clean_up(Method::DeleteBackup, &arn, request.into())
+        self.clean_up(OperationKind::DeleteBackup, &arn, request.into())
             .await;
         Ok(())
     }
@@ -135,8 +135,8 @@ impl Admin for Caller {
         let (kind, table, count) = (&artefact.kind, &artefact.table, artefact.items.len());
         self.log("artefact", format_args!("{kind} of {table}: {count} items"));
         self.has_recorded_artefact.set(true);
-        if let Some(method) = Method::of_artefact(kind) {
-            self.workload.note_success(method);
+        if let Some(operation_kind) = OperationKind::of_artefact(kind) {
+            self.workload.note_success(operation_kind);
         }
         let name = None;
         let recorder = &self.workload.context.recorder;
@@ -162,10 +162,10 @@ impl Admin for Caller {
 
 impl Caller {
     /// Makes an unrecorded deletion whose failure does not end the operation.
-    async fn clean_up(&self, method: Method, subject: &str, request: Request) {
+    async fn clean_up(&self, operation_kind: OperationKind, subject: &str, request: Request) {
         let operation = request.operation().name();
         let result = require_success(operation, self.call_unrecorded(request).await);
-        self.workload.note_result(method, subject, &result);
+        self.workload.note_result(operation_kind, subject, &result);
     }
 
     pub(super) async fn set_recovery(&self, name: &str, enabled: bool) -> Result<(), AdminError> {
@@ -178,12 +178,12 @@ impl Caller {
         };
         let called_us = runtime::now_us();
         let result = self.done(request.into()).await;
-        let method = if enabled {
-            Method::EnableRecovery
+        let operation_kind = if enabled {
+            OperationKind::EnableRecovery
         } else {
-            Method::DisableRecovery
+            OperationKind::DisableRecovery
         };
-        self.workload.note_result(method, name, &result);
+        self.workload.note_result(operation_kind, name, &result);
         if !enabled && result.is_err() {
             let mut in_doubt = self.workload.recovery_in_doubt.borrow_mut();
             in_doubt.insert(name.to_owned());
@@ -270,7 +270,7 @@ impl Caller {
             let result = self.read_system_backup(name, call).await;
             if let Err(error) = &result {
                 self.workload
-                    .note_failure(Method::SystemBackup, name, error);
+                    .note_failure(OperationKind::SystemBackup, name, error);
             }
             self.workload.count_error(result);
         }

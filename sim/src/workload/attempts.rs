@@ -14,10 +14,10 @@ const CLIENT_CALL_FAILURES_MIN: u32 = 3;
 
 /// A kind of operation. The success of one kind says nothing about another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Method {
+pub(super) enum OperationKind {
     Backup,
     SystemBackup,
-    PointInTime,
+    PointInTimeRestore,
     Export,
     IncrementalExport,
     EnableRecovery,
@@ -30,13 +30,13 @@ pub(super) enum Method {
     ClientCall(&'static str),
 }
 
-impl Method {
-    /// The method whose success this kind of history entry shows.
+impl OperationKind {
+    /// The kind of operation whose success a history entry of this `kind` shows.
     pub(super) fn of_artefact(kind: &str) -> Option<Self> {
         match kind {
             "on-demand-backup" => Some(Self::Backup),
             "system-backup" => Some(Self::SystemBackup),
-            "point-in-time-restore" => Some(Self::PointInTime),
+            "point-in-time-restore" => Some(Self::PointInTimeRestore),
             "export" | "export-at" => Some(Self::Export),
             _ => None,
         }
@@ -53,7 +53,7 @@ impl Method {
         match self {
             Self::Backup => "every attempt to create and restore a backup failed, without faults",
             Self::SystemBackup => "every attempt to restore a SYSTEM backup failed, without faults",
-            Self::PointInTime => "every point-in-time restore failed, without faults",
+            Self::PointInTimeRestore => "every point-in-time restore failed, without faults",
             Self::Export => "every export failed, without faults",
             Self::IncrementalExport => "every incremental export failed, without faults",
             Self::EnableRecovery => {
@@ -76,9 +76,9 @@ impl Method {
 /// The outcomes of the attempts of one run.
 #[derive(Debug, Default)]
 pub(super) struct Attempts {
-    succeeded: BTreeSet<Method>,
-    /// The subject of each method's first failure, and the number of its failures.
-    failed: BTreeMap<Method, (String, u32)>,
+    succeeded: BTreeSet<OperationKind>,
+    /// The subject of each kind's first failure, and the number of its failures.
+    failed: BTreeMap<OperationKind, (String, u32)>,
 }
 
 /// Whether a correct store may answer like this without faults.
@@ -111,59 +111,66 @@ fn is_legitimate_refusal(error: &AdminError, table_may_be_missing: bool) -> bool
 }
 
 impl Workload {
-    pub(super) fn note_success(&self, method: Method) {
-        self.attempts.borrow_mut().succeeded.insert(method);
+    pub(super) fn note_success(&self, operation_kind: OperationKind) {
+        self.attempts.borrow_mut().succeeded.insert(operation_kind);
     }
 
     /// Notes an error of the store. `subject` is the affected table, backup or operation.
-    pub(super) fn note_failure(&self, method: Method, subject: &str, error: &AdminError) {
+    pub(super) fn note_failure(
+        &self,
+        operation_kind: OperationKind,
+        subject: &str,
+        error: &AdminError,
+    ) {
         if !is_legitimate_refusal(error, self.may_be_missing(subject)) {
-            self.count_failure(method, subject);
+            self.count_failure(operation_kind, subject);
         }
     }
 
     pub(super) fn note_result<T>(
         &self,
-        method: Method,
+        operation_kind: OperationKind,
         subject: &str,
         result: &Result<T, AdminError>,
     ) {
         match result {
-            Ok(_) => self.note_success(method),
-            Err(error) => self.note_failure(method, subject, error),
+            Ok(_) => self.note_success(operation_kind),
+            Err(error) => self.note_failure(operation_kind, subject, error),
         }
     }
 
     /// Notes the result of a read or write. A rejection, such as a failed condition, can be the correct answer, so it is no failure.
     pub(super) fn note_client_call(&self, operation: &'static str, result: &CallResult) {
-        let method = Method::ClientCall(operation);
+        let operation_kind = OperationKind::ClientCall(operation);
         match result {
-            None => self.count_failure(method, operation),
+            None => self.count_failure(operation_kind, operation),
             Some(Err(error)) if error.code == ErrorCode::InternalServerError => {
-                self.count_failure(method, operation);
+                self.count_failure(operation_kind, operation);
             }
-            Some(_) => self.note_success(method),
+            Some(_) => self.note_success(operation_kind),
         }
     }
 
-    fn count_failure(&self, method: Method, subject: &str) {
+    fn count_failure(&self, operation_kind: OperationKind, subject: &str) {
         let failed = &mut self.attempts.borrow_mut().failed;
         let (_, count) = failed
-            .entry(method)
+            .entry(operation_kind)
             .or_insert_with(|| (subject.to_owned(), 0));
         *count += 1;
     }
 
-    /// Reports a violation for each method that failed and never succeeded, unless faults or lost messages can explain it.
-    pub fn report_methods_that_always_failed(&self) {
+    /// Reports a violation for each kind of operation that failed and never succeeded, unless faults or lost messages can explain it.
+    pub fn report_operations_that_always_failed(&self) {
         let plan = &self.context.plan;
         if !plan.faults.is_empty() || plan.profile.loss_per_mille > 0 {
             return;
         }
         let attempts = self.attempts.borrow();
-        for (method, (subject, count)) in &attempts.failed {
-            if *count >= method.failures_min() && !attempts.succeeded.contains(method) {
-                self.report_violation(subject, method.violation_message());
+        for (operation_kind, (subject, count)) in &attempts.failed {
+            if *count >= operation_kind.failures_min()
+                && !attempts.succeeded.contains(operation_kind)
+            {
+                self.report_violation(subject, operation_kind.violation_message());
             }
         }
     }

@@ -7,7 +7,7 @@ use lookback_traffic::{AdminOperationKind, Pause, TableShape};
 
 use super::Caller;
 use super::artefact::require_success;
-use super::attempts::Method;
+use super::attempts::OperationKind;
 use super::script::Delay;
 use crate::plan::{Action, AdminStep, Call, Lane};
 use crate::rng::{SeededRng, Stream};
@@ -37,7 +37,8 @@ impl Caller {
         };
         let (_, result) = self.call(request.into()).await;
         let result = require_success("UpdateTimeToLive", result);
-        self.workload.note_result(Method::EnableTtl, TABLE, &result);
+        self.workload
+            .note_result(OperationKind::EnableTtl, TABLE, &result);
         self.run_actor(Lane::Expiring).await;
     }
 }

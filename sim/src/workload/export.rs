@@ -9,7 +9,7 @@ use lookback_traffic::artefact;
 
 use super::Caller;
 use super::admin::AdminError;
-use super::attempts::Method;
+use super::attempts::OperationKind;
 use crate::archive::{self, Manifest};
 use crate::object_store::checksum;
 use crate::plan::AdminStep;
@@ -44,7 +44,7 @@ impl Caller {
         };
         artefact::export(self, &admin_step.table, request, (from_us, to_us)).await?;
         if to_us.is_some() {
-            self.workload.note_success(Method::IncrementalExport);
+            self.workload.note_success(OperationKind::IncrementalExport);
         }
         Ok(())
     }

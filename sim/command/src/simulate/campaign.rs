@@ -3,7 +3,7 @@
 use std::num::NonZeroU64;
 use std::time::Instant;
 
-use lookback_sim::campaign::{Kind, ResultFile, ShardedSeeds};
+use lookback_sim::campaign::{Kind as CampaignConfig, ResultFile, ShardedSeeds};
 use lookback_sim::{Campaign, Finding, RunOptions};
 
 use super::args::SimulateArgs;
@@ -18,7 +18,7 @@ const SHRUNK_FINDINGS_MAX: usize = 3;
 const PLATEAU_SEEDS_MIN: usize = 100;
 
 /// Runs the campaign and returns the exit status.
-pub fn run(args: &SimulateArgs, config: Kind) -> Result<u8, CommandError> {
+pub fn run(args: &SimulateArgs, config: CampaignConfig) -> Result<u8, CommandError> {
     let seeds = seeds(args)?;
     let interrupt = Interrupt::listen()?;
     let started = Instant::now();
@@ -101,7 +101,7 @@ fn shrink_and_save(
 }
 
 /// The file name prefix for a seed.
-pub fn file_prefix(config: &Kind, seed: u64) -> String {
+pub fn file_prefix(config: &CampaignConfig, seed: u64) -> String {
     let label = match config.mutant {
         Some(bug) => bug.name().to_owned(),
         None => config.profile.replace('+', "-"),

@@ -2,13 +2,13 @@
 //!
 //! A *campaign* runs many seeds with one configuration.
 
-use lookback_sim::campaign::Kind;
+use lookback_sim::campaign::Kind as CampaignConfig;
 
 use super::systems::AnyBug;
 use lookback_command::program;
 
 /// The command that runs one seed of a campaign.
-pub fn for_seed(config: &Kind, seed: u64) -> String {
+pub fn for_seed(config: &CampaignConfig, seed: u64) -> String {
     format!(
         "{} simulate {}",
         program(),
@@ -17,7 +17,7 @@ pub fn for_seed(config: &Kind, seed: u64) -> String {
 }
 
 /// The options that select one seed of a campaign.
-pub fn seed_options(config: &Kind, seed: u64) -> Vec<String> {
+pub fn seed_options(config: &CampaignConfig, seed: u64) -> Vec<String> {
     let seed = seed.to_string();
     let mut options = match AnyBug::from_campaign_config(config) {
         Some(bug) if bug.campaign_config() == *config => vec!["--bug", bug.name()],

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use std::time::Instant;
 
 use lookback_sim::RunOptions;
-use lookback_sim::campaign::{Interrupted, Kind};
+use lookback_sim::campaign::{Interrupted, Kind as CampaignConfig};
 
 use super::args::SimulateArgs;
 use super::interrupt::Interrupt;
@@ -24,7 +24,7 @@ struct Difference {
 #[derive(Clone, Copy)]
 pub enum Replay<'a> {
     /// By profile, planted bug and seed.
-    Seeds(&'a Kind),
+    Seeds(&'a CampaignConfig),
     /// By the file of the plan.
     Plan(&'a Path, &'a AnyPlan),
 }

@@ -4,7 +4,7 @@
 //! configuration.
 
 use lookback_checker::Contract;
-use lookback_sim::campaign::Kind;
+use lookback_sim::campaign::Kind as CampaignConfig;
 use lookback_sim::recovery::{self, PROFILE};
 use lookback_sim::shrink::{self, Budget, Size};
 use lookback_sim::{Bug, Finding, Plan, Report, RunOptions, Specimen, System, run_on};
@@ -36,9 +36,9 @@ impl AnyBug {
         specimen.chain(ReferenceBug::ALL.iter().copied().map(Self::Reference))
     }
 
-    /// The planted bug of a campaign. `Kind::mutant` can only hold a bug of the distributed store, so a bug of the reference
+    /// The planted bug of a campaign. `CampaignConfig::mutant` can only hold a bug of the distributed store, so a bug of the reference
     /// model is encoded in the profile name.
-    pub fn from_campaign_config(config: &Kind) -> Option<Self> {
+    pub fn from_campaign_config(config: &CampaignConfig) -> Option<Self> {
         let reference = ReferenceBug::ALL
             .iter()
             .find(|bug| bug.system_name() == config.profile);
@@ -63,24 +63,24 @@ impl AnyBug {
     }
 
     /// The campaign that exposes the bug.
-    pub fn campaign_config(self) -> Kind {
+    pub fn campaign_config(self) -> CampaignConfig {
         let (profile, mutant) = match self {
             Self::Specimen(bug) => (bug.shown_by(), Some(bug)),
             Self::Reference(bug) => (bug.system_name(), None),
         };
-        Kind {
+        CampaignConfig {
             profile: profile.to_owned(),
             mutant,
         }
     }
 
     /// The same campaign without the bug.
-    pub fn campaign_config_without_bug(self) -> Kind {
+    pub fn campaign_config_without_bug(self) -> CampaignConfig {
         let profile = match self {
             Self::Specimen(bug) => bug.shown_by(),
             Self::Reference(_) => PROFILE,
         };
-        Kind {
+        CampaignConfig {
             profile: profile.to_owned(),
             mutant: None,
         }
@@ -123,7 +123,7 @@ pub struct ShrunkPlan {
 
 impl AnyPlan {
     /// The plan for one seed of a campaign, or `None` if its profile is unknown.
-    pub fn new(config: &Kind, seed: u64) -> Option<Self> {
+    pub fn new(config: &CampaignConfig, seed: u64) -> Option<Self> {
         Some(match AnyBug::from_campaign_config(config) {
             Some(AnyBug::Reference(bug)) => Self::Reference(ReferencePlan::new(seed, Some(bug))),
             None if config.profile == PROFILE => Self::Reference(ReferencePlan::new(seed, None)),
@@ -154,12 +154,12 @@ impl AnyPlan {
         }
     }
 
-    pub fn campaign_config(&self) -> Kind {
+    pub fn campaign_config(&self) -> CampaignConfig {
         let (profile, mutant) = match self {
             Self::Specimen(plan) => (plan.profile.name.as_str(), plan.bug),
             Self::Reference(plan) => (plan.reference.name(), None),
         };
-        Kind {
+        CampaignConfig {
             profile: profile.to_owned(),
             mutant,
         }

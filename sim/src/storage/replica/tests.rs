@@ -15,7 +15,7 @@ fn replica_after_data_loss() -> Replica {
         torn: false,
     };
     let mut replica = Replica::recovered(7, 1, recovered);
-    replica.untrusted = true;
+    replica.may_have_lost_data = true;
     replica
 }
 
