@@ -114,6 +114,7 @@ fn history(calls: u64) -> History {
             output: Some(raw(output)),
             error: None,
             uncertain: None,
+            // DynamoDB does not return the position of a write in its log.
             position: None,
         }));
         if op == "CreateBackup" {
@@ -133,6 +134,7 @@ fn backup(call: u64, anchor_us: i64) -> Artefact {
         table: "music".to_owned(),
         call: Some(call),
         anchor_us: Some(anchor_us),
+        // No position in a log of writes, and no group of backups that were taken together.
         position: None,
         group: None,
         items: (0..100).map(|key| raw(item(key, call))).collect(),

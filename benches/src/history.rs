@@ -89,8 +89,10 @@ mod tests {
     use lookback_checker::trace::Builder;
     use lookback_checker::verdict::Rule;
 
+    /// Checks a generated history. Returns each rule with the number of items or transactions that it was applied to.
     fn applied_rule_counts(kind: WorkloadKind) -> Vec<(Rule, u64)> {
         let contract = Contract::dynamodb();
+        // `in_place_kinds` are the kinds of restore that replace their source table.
         let mut builder = Builder::new(HistorySpec::header(), contract.in_place_kinds());
         let spec = HistorySpec {
             kind,
@@ -100,7 +102,8 @@ mod tests {
         };
         spec.generate(|entry| builder.push(&entry)).unwrap();
         let trace = builder.finish();
-        assert!(trace.unread.is_empty(), "{:?}", trace.unread);
+        let unchecked_entries = &trace.unread;
+        assert!(unchecked_entries.is_empty(), "{unchecked_entries:?}");
         let verdict = judge_trace(&trace, &contract, &Options::default());
         assert!(verdict.is_pass(), "{verdict:?}");
         let rules = verdict.rules.iter();
@@ -122,7 +125,7 @@ mod tests {
             .iter()
             .find(|(rule, _)| *rule == Rule::TransactionInstant);
         assert!(
-            transaction_rule.is_some_and(|(_, times)| *times > 100),
+            transaction_rule.is_some_and(|(_, count)| *count > 100),
             "{rules:?}"
         );
     }

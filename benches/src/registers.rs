@@ -28,6 +28,7 @@ impl RegisterCall {
     /// The operation on the register.
     pub fn op(&self) -> Op {
         Op {
+            // The earliest and latest instants at which it can have taken effect.
             lo_us: self.call_us,
             hi_us: self.return_us,
             effect: if self.writes {

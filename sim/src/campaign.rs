@@ -50,6 +50,7 @@ impl Kind {
             return self.profile.starts_with(crate::recovery::PROFILE)
                 || self.profile == crate::plain::profile(seed).name;
         };
+        // `deeds` are the admin operations and their weights.
         let mut weights = profile.load.deeds.iter();
         weights.any(|(kind, weight)| {
             *weight > 0 && !matches!(kind, RecoveryOn | RecoveryOff | DeleteTable)
@@ -165,7 +166,8 @@ impl Campaign {
             result.calls = stats.calls;
             result.artefacts = stats.artefacts;
             result.faults = report.fault_count();
-            for (name, count) in &report.sometimes {
+            let coverage_counts = &report.sometimes;
+            for (name, count) in coverage_counts {
                 *self.reached.entry((*name).to_owned()).or_default() += count;
             }
             for (event_kind, count) in &report.logged.counts {

@@ -49,7 +49,7 @@ pub struct ScheduledFault {
 pub enum Fault {
     /// A node crashes, and starts again.
     Crash(NodeId),
-    /// A group's leader crashes and restarts. The number selects among the groups that exist at that time.
+    /// A Raft group's leader crashes and restarts. The number selects among the groups that exist at that time.
     LeaderLoss(GroupId),
     /// A node is partitioned from the network. The flags say whether it loses outgoing and incoming messages.
     Cut(NodeId, bool, bool),

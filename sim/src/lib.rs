@@ -63,6 +63,7 @@ mod world;
 
 pub use bugs::Bug;
 pub use campaign::Campaign;
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use compat::{Broken, Doing, Found, Listed, Logged, Planned, Stage, TableDeed, Tally, Watch};
 pub use event_log::{Level, LogSummary};

@@ -28,6 +28,7 @@ use crate::plan::{Profile, Rates};
 use crate::system::{CallResult, Store};
 use crate::time;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Plain, Verbs};
 

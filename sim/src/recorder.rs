@@ -63,6 +63,7 @@ impl Recorder {
             output: None,
             error: None,
             uncertain: None,
+            // The simulation does not report positions in a log of writes.
             position: None,
         };
         match result {

@@ -244,6 +244,7 @@ async fn run_liveness_phase(
     let faults = context.plan.faults.iter();
     let last_fault_end_us = faults.map(|it| it.at_us + it.lasts_us).max().unwrap_or(0);
     Sleep::until(runtime::EPOCH_US + last_fault_end_us + 1).await;
+    // Tells the store that the faults have ended. From now on, operations must finish within `settle_us`.
     store.settle();
     context.log.event("run", "settle", format_args!(""));
     // A deletion waits for other operations on its table, so the timeout restarts whenever an operation finishes.

@@ -21,6 +21,7 @@ use crate::plan::{Plan, StepList, Steps};
 use crate::run::{Report, RunOptions, run_on};
 use crate::system::System;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Bound, Shrunk};
 

@@ -34,6 +34,7 @@ impl System for Specimen {
         contract(profile)
     }
 
+    /// Simulated time is exact to the microsecond.
     fn pace(&self) -> Pace {
         Pace::Exact
     }
@@ -102,6 +103,7 @@ impl Store for Cluster {
         })
     }
 
+    /// Removes a client that will not call again.
     fn leave(&self, client: u32) {
         let client = self.clients.borrow_mut().remove(&client);
         if let Some(client) = client {
@@ -118,6 +120,7 @@ impl Store for Cluster {
         Box::pin(async move { self.world.object_store.get(&name).await.ok()? })
     }
 
+    /// Ends message loss, for the fault-free end of the run.
     fn settle(&self) {
         self.world.network.change(|links| links.loss_per_mille = 0);
     }
@@ -132,6 +135,7 @@ impl Store for Cluster {
         StoreStats {
             messages: self.world.network.sent(),
             groups: self.world.groups_with_leader_count(),
+            // How often each rare situation occurred.
             sometimes: self.world.coverage_counts(),
         }
     }

@@ -21,6 +21,7 @@ use lookback_checker::Contract;
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::{Request, Response};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Answered, Figures, Stage};
 use crate::event_log::EventLog;

@@ -136,6 +136,7 @@ impl Workload {
     /// The tables to create, except the TTL table.
     fn tables(&self) -> Vec<String> {
         match &self.context.plan.steps {
+            // The steps are generated from the seed.
             Steps::Drawn => self.traffic.names().to_vec(),
             Steps::Listed(step_list) => {
                 let names = step_list.tables.iter();

@@ -72,6 +72,7 @@ fn check(file: &str) -> Result<(), Box<dyn Error>> {
 }
 
 fn read(file: &str, contract: &Contract) -> Result<Builder, Box<dyn Error>> {
+    // `in_place_kinds` are the kinds of restore that replace their source table.
     let mut builder = Builder::new(HistorySpec::header(), contract.in_place_kinds());
     builder.push(&Entry::Table(Table {
         name: "t".to_owned(),
@@ -122,6 +123,7 @@ fn push_call_and_return(
         output: Some(raw(output)?),
         error: None,
         uncertain: None,
+        // DynamoDB does not return the position of a write in its log.
         position: None,
     }));
     Ok(())

@@ -84,6 +84,7 @@ impl<F: FnMut(Entry)> Recorder<F> {
             table: "t".to_owned(),
             call: None,
             anchor_us: Some(anchor_us),
+            // No position in a log of writes, and no group of backups that were taken together.
             position: None,
             group: None,
             items: items.into_iter().map(raw).collect::<Result<_, _>>()?,
@@ -114,6 +115,7 @@ fn return_entry(id: u64, answer: Answer) -> Result<Option<Return>, serde_json::E
         output: None,
         error: None,
         uncertain: None,
+        // DynamoDB does not return the position of a write in its log.
         position: None,
     };
     match answer {

@@ -65,6 +65,7 @@ fn folder(table: u64, arn: &str) -> String {
 }
 
 /// The object name of an export's data file.
+/// There is one for each partition, named by the id of its Raft group.
 pub fn data_file(table: u64, arn: &str, group: GroupId) -> String {
     format!("{}/data/{group:06}", folder(table, arn))
 }

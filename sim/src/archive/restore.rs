@@ -1,4 +1,6 @@
 //! Rebuilds a partition at a point in time: loads the latest earlier snapshot and replays the log from there.
+//!
+//! A [`Source`] is a partition that held the items at that time. Its Raft group id (`meta.group`) names its archived objects.
 
 use std::collections::BTreeMap;
 
@@ -155,6 +157,7 @@ impl PartitionReader<'_> {
             let end = records.last().map(|record| record.number);
             for record in records {
                 if record.number <= last_record {
+                    // `Sometimes` lists the rare situations that are counted for test coverage.
                     coverage.count_if(record.number > start_record, Sometimes::RecordInTwoSegments);
                     continue;
                 }

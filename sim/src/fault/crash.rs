@@ -37,7 +37,7 @@ fn power_off(world: &World, node: NodeId) {
     world.crash(node);
 }
 
-/// Crashes the leader of the existing group that `selector` picks.
+/// Crashes the leader of the existing Raft group that `selector` picks.
 pub(super) async fn leader_loss(world: &Rc<World>, selector: GroupId, lasts_us: i64) {
     let groups = world.groups();
     let count = u64::try_from(groups.len()).unwrap_or(1).max(1);

@@ -1,4 +1,4 @@
-//! A leader crashes in the middle of a split, a backup or a restore.
+//! A Raft group's leader crashes in the middle of a split, a backup or a restore.
 
 use std::rc::Rc;
 

@@ -1,4 +1,6 @@
 //! Closes the partitions of a table that is being deleted: they stop serving requests, and their logs become final.
+//!
+//! Each partition is replicated by its own Raft group, whose id (`group`) also identifies the partition.
 
 use super::Job;
 use crate::bugs::Bug;
@@ -18,6 +20,7 @@ impl Job {
                 .propose(&partition.meta, PartitionCommand::Close)
                 .await?
             {
+                // The partition is closed: its log takes no more records.
                 Outcome::Sealed(_) => {}
                 // The partition was split before the deletion. Record the split, so that the job's retry closes its children.
                 Outcome::Moved => {

@@ -1,4 +1,6 @@
 //! Writes an export from the archive: one data file per partition, then the manifest.
+//!
+//! A [`Source`] is a partition that held the table's items at a given time; `meta.group` is the id of its Raft group.
 
 use std::collections::BTreeMap;
 
@@ -144,6 +146,7 @@ impl Job {
         }
         let omits_deletions = world.plan.has(Bug::ChangesForgetDeletions);
         for (storage_key, old) in old.into_iter().filter(|_| !omits_deletions) {
+            // `Sometimes` lists the rare situations that are counted for test coverage.
             world.coverage.count(Sometimes::DeletionExported);
             changes.push(change(
                 &old,

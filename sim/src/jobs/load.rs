@@ -23,6 +23,7 @@ impl Job {
         }
         let items = self.items_to_restore(&table).await?;
         for partition in &table.partitions {
+            // The partition's range of key hashes.
             let (low, high) = (partition.meta.low, partition.meta.high);
             // Storage keys begin with the hash in hexadecimal, and `g` sorts after every hexadecimal digit.
             let (low, high) = (format!("{low:08x}"), format!("{high:08x}g"));

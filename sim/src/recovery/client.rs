@@ -106,6 +106,7 @@ impl Client {
         let recorder = &driver.context.recorder;
         let id = records_each_attempt(operation).then(|| recorder.call(self.number, &request));
         let fault = self.pick_network_fault(id);
+        // The request may still arrive later, so no new table may reuse this name.
         if let Some(table) = table.filter(|_| fault.is_some()) {
             driver
                 .state

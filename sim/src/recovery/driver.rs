@@ -91,6 +91,7 @@ pub(super) async fn run(
     WorkloadResult {
         unfinished: driver.state.take().unfinished,
         admin_stats: driver.admin_stats.take(),
+        // How often each edge case occurred.
         sometimes: driver.coverage_counts.take(),
         steps: None,
     }

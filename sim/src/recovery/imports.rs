@@ -56,6 +56,7 @@ impl Client {
         let Some(format) = lookback_formats::Format::from_name(format.name()) else {
             return self.unsupported(&format);
         };
+        // The dataset after its first batch of writes; the empty set says that none had an unexpected result.
         let data = data.after(Activity::Write, [].into());
         let items: Vec<_> = data
             .contents()
@@ -91,7 +92,9 @@ impl Client {
         items: &[Arc<Item>],
         target: NewTable,
     ) -> Option<()> {
-        let name = self.reserve_name(target.name);
+        let name_number = target.name;
+        let name = self.reserve_name(name_number);
+        // The key schema and the global indexes: an import cannot create local ones.
         let definition = merged(
             json!({ "TableName": name }),
             data.schema().definition(|index| !index.is_local),

@@ -133,7 +133,8 @@ impl Client {
         data: &Dataset,
         has_indexes: bool,
     ) -> Option<()> {
-        let name = self.reserve_name(target.name);
+        let name_number = target.name;
+        let name = self.reserve_name(name_number);
         let input = merged(
             json!({ "TableName": name }),
             data.schema().definition(|_| has_indexes),
@@ -207,6 +208,7 @@ impl Client {
             )?;
             self.send(request, Some(&table.name)).await;
         }
+        // Advances the dataset past this batch; the empty set says that no write had an unexpected result.
         table.data = table.data.after(activity, [].into());
         table.has_expiring_items |= activity != Activity::Write;
         self.set_table(id, table)

@@ -68,6 +68,7 @@ pub(super) fn remove_clients_and_tables(search: &mut Search<'_>) {
             ..step_list
         });
     }
+    // `by` is the actor that executes a step: a client, or the source of admin operations.
     let actors: BTreeSet<_> = search.step_list().steps.iter().map(|it| it.by).collect();
     for actor in actors {
         let mut step_list = search.step_list();
@@ -85,6 +86,7 @@ pub(super) fn remove_clients_and_tables(search: &mut Search<'_>) {
 /// Whether a step uses a table.
 fn uses_table(step: &Step, table: &str) -> bool {
     match &step.doing {
+        // An admin operation, such as a backup or a restore.
         Action::Deed(admin_step) => admin_step.table == table,
         Action::Call(call) => {
             let mut body = Vec::new();

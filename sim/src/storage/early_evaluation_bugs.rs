@@ -8,7 +8,7 @@ use crate::machine::Command;
 use crate::message::{Answer, GroupId, Outcome};
 use crate::partition::{PartitionCommand, WriteRequest, evaluate_early};
 
-/// The command to propose. It is unchanged unless one of these bugs is enabled.
+/// The command to propose to a partition's Raft group. It is unchanged unless one of these bugs is enabled.
 ///
 /// # Errors
 /// The early evaluation failed; this is the answer for the client.

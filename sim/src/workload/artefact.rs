@@ -54,6 +54,7 @@ fn listing_deadline_us(plan: &Plan) -> i64 {
 }
 
 impl Admin for Caller {
+    /// Why an operation ends early.
     type Stop = AdminError;
 
     /// Makes a recorded call that must succeed.
@@ -202,6 +203,7 @@ impl Caller {
         else {
             return Ok(());
         };
+        // `draw` is the step's random number.
         let at_us = earliest_us + scale_to_span_us(latest_us - earliest_us, admin_step.draw);
         let at_us = match admin_step.kind {
             AdminOperationKind::RestoreToLatest => None,

@@ -64,6 +64,7 @@ impl Workload {
                     TrafficStep::Deed(admin_step) => Action::Deed(AdminStep {
                         kind: admin_step.kind,
                         table: self.traffic.names().get(admin_step.table)?.clone(),
+                        // The random number from which the operation's parameters are derived.
                         draw: admin_step.draw,
                     }),
                 };

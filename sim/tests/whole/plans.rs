@@ -89,5 +89,6 @@ fn a_plan_of_another_version_is_refused() {
     plan.version = 99;
     let error = Plan::from_json(&plan.to_json()).unwrap_err();
     assert!(error.contains("99"), "{error}");
+    // The steps are generated from the seed, not listed.
     assert!(matches!(plan.steps, Steps::Drawn));
 }

@@ -29,7 +29,8 @@ fn quick_plan(seed: u64) -> Plan {
 fn a_panic_is_reported() {
     let failure = search(&PanickingSystem, quick_plan, 3..6, 100).unwrap();
     assert_eq!((failure.seed, &failure.finding), (3, &Finding::Panic));
-    assert_eq!(failure.small.plan, quick_plan(3));
+    let shrunk_plan = &failure.small.plan;
+    assert_eq!(*shrunk_plan, quick_plan(3));
     assert!(failure.to_string().contains("the store cannot start"));
 }
 
@@ -38,7 +39,8 @@ fn a_failure_is_reported_without_a_budget_for_shrinking() {
     let bug = lookback_sim::Bug::ALL[0];
     let plan = |seed| Plan::new(seed, bug.profile(seed)).with_bug(bug);
     let failure = search(&Specimen, plan, 1..=60, 0).unwrap();
-    assert_eq!(failure.small.plan, plan(failure.seed));
+    let shrunk_plan = &failure.small.plan;
+    assert_eq!(*shrunk_plan, plan(failure.seed));
 }
 
 #[test]

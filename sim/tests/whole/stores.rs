@@ -103,11 +103,12 @@ fn plan(kinds: &[AdminOperationKind]) -> Plan {
     let table = Traffic::new(1, &profile.load, "sim").names()[0].clone();
     let steps = kinds.iter().zip(1..).map(|(kind, number)| Step {
         at_us: number * 4_000_000,
+        // `Deeds` and `Deed` denote admin operations.
         by: Lane::Deeds,
         doing: Action::Deed(AdminStep {
             kind: *kind,
             table: table.clone(),
-            // Selects a full export, a second into the recovery window, that an incremental one follows.
+            // This random number selects a full export, a second into the recovery window, that an incremental one follows.
             draw: 1_000_002,
         }),
     });
@@ -137,6 +138,7 @@ fn assert_good(report: &Report) {
     );
 }
 
+/// Asserts that the workload itself detected a violation whose description contains `text`.
 #[track_caller]
 fn assert_broken(report: &Report, text: &str) {
     let found = report.broken.iter().any(|it| it.promise.contains(text));

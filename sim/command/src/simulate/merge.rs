@@ -26,6 +26,7 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
                 "{error}; `report merge` reads the files of `simulate --json`"
             ))
         })?;
+        // `planned` records which seeds the shards were meant to cover.
         if file.planned.is_empty() {
             inferred_spans.extend(inferred_shard_span(&file.campaign));
         }

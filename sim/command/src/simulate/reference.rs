@@ -98,9 +98,11 @@ impl System for Reference {
     }
 
     fn contract(&self, _: &Profile) -> Contract {
+        // The history holds every request to the account, so rate limits and backup lifetimes are checked too.
         Contract::dynamodb_exclusive()
     }
 
+    /// Simulated time is exact to the microsecond.
     fn pace(&self) -> Pace {
         Pace::Exact
     }
@@ -118,6 +120,7 @@ impl System for Reference {
             },
         };
         Rc::new(ReferenceStore {
+            // `Served`: this program, not the model, writes and reads the S3 objects.
             service: RefCell::new(Service::new(settings).with_buckets(Buckets::Served)),
             bucket: RefCell::new(Bucket::new(context, self.object_failures_per_mille)),
             proxy: self.bug.map(FaultyProxy::new).map(RefCell::new),

@@ -51,6 +51,7 @@ pub fn save(
         .iter()
         .map(|it| it.rule.name().to_owned())
         .collect();
+    // Also the rules that the checker could not decide.
     rules.extend(
         report
             .verdict
@@ -62,6 +63,7 @@ pub fn save(
     rules.dedup();
     let expected = ExpectedVerdict {
         about: lookback_sim::Finding::describe(result).unwrap_or_default(),
+        // The contract is stored inline, not by name.
         contract: ContractRef::Whole(Box::new(plan.contract())),
         outcome: report.verdict.outcome().into(),
         rules,

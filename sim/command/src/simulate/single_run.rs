@@ -105,6 +105,7 @@ fn render_report(report: &Report, real_s: f64) -> String {
         counted(stats.artefacts, "artefact"),
         counted(report.fault_count(), "fault"),
         counted(stats.messages, "message"),
+        // Raft groups that had a leader.
         counted(stats.groups, "group"),
     );
     // `oddities` counts the errors that kept an operation from completing.

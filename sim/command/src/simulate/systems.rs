@@ -65,6 +65,7 @@ impl AnyBug {
     /// The campaign that exposes the bug.
     pub fn campaign_config(self) -> CampaignConfig {
         let (profile, mutant) = match self {
+            // `shown_by` is the name of the profile under which the bug is detected.
             Self::Specimen(bug) => (bug.shown_by(), Some(bug)),
             Self::Reference(bug) => (bug.system_name(), None),
         };
@@ -168,6 +169,7 @@ impl AnyPlan {
     pub fn contract(&self) -> Contract {
         match self {
             Self::Specimen(plan) => Specimen.contract(&plan.profile),
+            // The history holds every request to the account, so rate limits and backup lifetimes are checked too.
             Self::Reference(_) => Contract::dynamodb_exclusive(),
         }
     }
