@@ -26,7 +26,7 @@ pub use active::ActiveFaults;
 pub use during_operation::Moment;
 use serde::{Deserialize, Serialize};
 
-use crate::message::{CONTROL, GroupId, NodeId};
+use crate::message::{CONTROL_PLANE_GROUP, GroupId, NodeId};
 use crate::plan::Profile;
 use crate::rng::{SeededRng, Stream};
 use crate::world::World;
@@ -49,7 +49,7 @@ pub struct ScheduledFault {
 pub enum Fault {
     /// A node crashes, and starts again.
     Crash(NodeId),
-    /// A group's leader crashes and restarts. The number selects among the groups that exist at that time.
+    /// A Raft group's leader crashes and restarts. The number selects among the groups that exist at that time.
     LeaderLoss(GroupId),
     /// A node is partitioned from the network. The flags say whether it loses outgoing and incoming messages.
     Cut(NodeId, bool, bool),
@@ -126,7 +126,7 @@ impl fmt::Display for Fault {
             Self::ControlOutage => write!(f, "all nodes of the control plane crash"),
             Self::Storm(node, times) => write!(f, "node {node} crashes {times} times in a row"),
             Self::LossAt(moment, group) => {
-                let who = if *group == CONTROL {
+                let who = if *group == CONTROL_PLANE_GROUP {
                     "the control plane"
                 } else {
                     "a group"

@@ -34,6 +34,7 @@ impl System for Specimen {
         contract(profile)
     }
 
+    /// Simulated time is exact to the microsecond.
     fn pace(&self) -> Pace {
         Pace::Exact
     }
@@ -44,7 +45,7 @@ impl System for Specimen {
         let delivery = runtime::spawn(async move {
             let world = Rc::clone(&bus_world);
             bus_world
-                .bus
+                .network
                 .deliver_forever(move |envelope| world.deliver(envelope))
                 .await;
         });
@@ -102,6 +103,7 @@ impl Store for Cluster {
         })
     }
 
+    /// Removes a client that will not call again.
     fn leave(&self, client: u32) {
         let client = self.clients.borrow_mut().remove(&client);
         if let Some(client) = client {
@@ -115,11 +117,12 @@ impl Store for Cluster {
     }
 
     fn object(self: Rc<Self>, name: String) -> LocalBoxFuture<'static, Option<Rc<[u8]>>> {
-        Box::pin(async move { self.world.objects.get(&name).await.ok()? })
+        Box::pin(async move { self.world.object_store.get(&name).await.ok()? })
     }
 
+    /// Ends message loss, for the fault-free end of the run.
     fn settle(&self) {
-        self.world.bus.change(|links| links.loss_per_mille = 0);
+        self.world.network.change(|links| links.loss_per_mille = 0);
     }
 
     fn stop(&self) {
@@ -130,8 +133,9 @@ impl Store for Cluster {
 
     fn figures(&self) -> StoreStats {
         StoreStats {
-            messages: self.world.bus.sent(),
+            messages: self.world.network.sent(),
             groups: self.world.groups_with_leader_count(),
+            // How often each rare situation occurred.
             sometimes: self.world.coverage_counts(),
         }
     }

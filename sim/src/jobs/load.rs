@@ -23,6 +23,7 @@ impl Job {
         }
         let items = self.items_to_restore(&table).await?;
         for partition in &table.partitions {
+            // The partition's range of key hashes.
             let (low, high) = (partition.meta.low, partition.meta.high);
             // Storage keys begin with the hash in hexadecimal, and `g` sorts after every hexadecimal digit.
             let (low, high) = (format!("{low:08x}"), format!("{high:08x}g"));
@@ -72,7 +73,14 @@ impl Job {
                         .await;
                 }
                 let name = archive::backup_name(backup.table, arn);
-                let bytes = self.storage.host.world.objects.get(&name).await.ok()??;
+                let bytes = self
+                    .storage
+                    .host
+                    .world
+                    .object_store
+                    .get(&name)
+                    .await
+                    .ok()??;
                 serde_json::from_slice(&bytes).ok()
             }
         }
