@@ -26,4 +26,5 @@ pub mod shared_bucket;
 
 pub use lookback_client::{environment, pace};
 
+// Former names, kept for compatibility.
 pub use crate::compat::client::{account, chain, target};

@@ -21,6 +21,7 @@ pub use known::KnownDifferences;
 pub use policy::Policy;
 pub use standing::Standing;
 
+// Former names, kept for compatibility.
 pub use crate::compat::Known;
 
 /// The id prefix of cases that users supply with `--case-file`, as opposed to built-in ones.

@@ -37,6 +37,7 @@ pub use figures::Figures;
 pub use levels::LevelReport;
 pub use outcome::Outcome;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::About;
 

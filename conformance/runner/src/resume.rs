@@ -23,5 +23,6 @@ pub use error::ResumeError;
 pub use keeper::ResumeStore;
 pub use state::{TargetIdentity, Waiting};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Keeper, resume::About};

@@ -74,6 +74,7 @@ use crate::recording::Recorder;
 use crate::resume::ResumeStore;
 use identity::Identity;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Expecting, Lost, Made, instant};
 

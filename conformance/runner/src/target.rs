@@ -16,6 +16,7 @@ pub use lookback_client::{
     retry, sign,
 };
 
+// Former names, kept for compatibility.
 pub use crate::compat::client::{http, wire};
 
 /// A target's S3.
@@ -24,6 +25,7 @@ pub mod buckets {
 
     #[cfg(feature = "embedded")]
     pub use super::local_buckets::LocalBuckets;
+    // Former names, kept for compatibility.
     #[cfg(feature = "embedded")]
     #[allow(deprecated)]
     pub use crate::compat::client::Local;

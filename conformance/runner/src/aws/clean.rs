@@ -11,6 +11,7 @@ use super::names::ResourceFilter;
 use super::removal::{Outcome, Resource, remove};
 use crate::target::Target;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::client::{Cleaned, look};
 

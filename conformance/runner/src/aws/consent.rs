@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use crate::case::Case;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::client::Bill;
 

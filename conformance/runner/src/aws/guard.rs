@@ -12,6 +12,7 @@ use crate::target::Target;
 use lookback_client::RateLimitedTarget;
 use lookback_command::Signals;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::client::Ended;
 

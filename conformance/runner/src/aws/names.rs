@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::client::{Standing, Wanted};
 

@@ -9,6 +9,7 @@ use super::typed::untyped;
 use super::{CallStep, Case, Step};
 use crate::corpus::Corpus;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::idle_records;
 

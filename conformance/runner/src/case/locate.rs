@@ -9,6 +9,7 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Places;
 

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+// Former names, kept for compatibility.
 pub use crate::compat::How;
 
 /// One requirement of the specification: what a conforming service does.

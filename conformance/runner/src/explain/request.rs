@@ -37,7 +37,10 @@ pub fn command(
         expectation.is_some_and(Expectation::wants_error) && has_member(input, is_binary);
     if expectation.is_some_and(Expectation::looks_at_http) {
         format!("call_with_curl {arguments} --dump-header -")
-    } else if may_be_repaired || has_member(input, is_time) || expectation.is_some_and(is_hidden) {
+    } else if may_be_repaired
+        || has_member(input, is_time)
+        || expectation.is_some_and(is_hidden_by_cli)
+    {
         format!("call_with_curl {arguments}")
     } else {
         format!("call {arguments}")
@@ -66,11 +69,11 @@ fn is_time(name: &str, value: &Value) -> bool {
 }
 
 /// Whether an expectation is about a part of the answer that the AWS CLI does not print.
-fn is_hidden(expectation: &Expectation) -> bool {
+fn is_hidden_by_cli(expectation: &Expectation) -> bool {
     let has_members = expectation.body.is_some() || !expectation.absent.is_empty();
     expectation.empty.is_some()
         || (expectation.wants_error() && (has_members || expectation.status.is_some()))
-        || expectation.any_of.iter().any(is_hidden)
+        || expectation.any_of.iter().any(is_hidden_by_cli)
 }
 
 fn raw_command(step: &CallStep, raw: &Raw, variables: &Variables) -> String {

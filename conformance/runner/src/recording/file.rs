@@ -65,8 +65,8 @@ pub(super) struct Entry {
     pub case: String,
     pub verdict: Verdict,
     /// Set if the target was found broken afterwards, which invalidates these answers. Holds the reason.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub void: Option<String>,
+    #[serde(rename = "void", default, skip_serializing_if = "Option::is_none")]
+    pub invalid_reason: Option<String>,
     pub events: Vec<Event>,
 }
 
@@ -150,7 +150,7 @@ impl Recorder {
         let mut entry = Entry {
             case: case.id.clone(),
             verdict: run.verdict,
-            void: run.reason.clone().filter(|_| is_target_broken),
+            invalid_reason: run.reason.clone().filter(|_| is_target_broken),
             events: tape.into_events(),
         };
         let (recorder, case_text) = (self.clone(), case.source.to_string());
@@ -161,8 +161,8 @@ impl Recorder {
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner);
             redactor.redact_events(&mut entry.events, &case_text);
-            entry.void = entry
-                .void
+            entry.invalid_reason = entry
+                .invalid_reason
                 .map(|why| redactor.redact_message(&why, &case_text));
             file.write_all(&encode_line(&recorder.path, &entry)?)
         });

@@ -134,7 +134,7 @@ impl Header {
     /// cannot give the case a verdict.
     async fn replay_case(&self, case: &Case, entry: &Entry) -> Result<CaseRun, String> {
         // The service was found to be broken after this case ran, so the recorded responses prove nothing.
-        if let Some(why) = &entry.void {
+        if let Some(why) = &entry.invalid_reason {
             return Err(why.clone());
         }
         let description = Description {

@@ -7,6 +7,7 @@ use crate::corpus::Corpus;
 use crate::expectations::Expectations;
 use crate::run::Verdict;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::placed;
 

@@ -11,6 +11,7 @@ use crate::run::Verdict;
 use crate::run::reason::ReasonKind;
 use crate::tier::Tier;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Move;
 

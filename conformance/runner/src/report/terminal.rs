@@ -13,6 +13,7 @@ use crate::tier::Tier;
 pub use case::{details, headline};
 use lines::Lines;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::laid_out;
 

@@ -11,6 +11,7 @@ use crate::case::Case;
 use crate::run::{CaseRun, CreatedResources, Verdict};
 use crate::target::Request;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Keeper;
 

@@ -10,6 +10,7 @@ use crate::case::Case;
 use crate::run::{CaseRun, CreatedResources, Observed};
 use crate::target::Caller;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Stands, resume::About};
 

@@ -14,7 +14,7 @@ use std::sync::OnceLock;
 use super::case::run_attempt;
 use super::session::Session;
 use super::slots::Slot;
-use super::transient::{Probe, Transient};
+use super::transient::{DurationCheck, TransientStatus};
 use super::{CaseRun, Failure, Options, TargetLost, Verdict};
 use crate::case::Case;
 use crate::pattern::Difference;
@@ -46,9 +46,11 @@ pub(super) struct AmbiguousWrite {
 #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub(super) struct AttemptPlan {
     /// The path of the step that last got HTTP 5xx, and the number of consecutive attempts in which it did.
-    strikes: Option<(Vec<usize>, usize)>,
+    #[serde(rename = "strikes")]
+    server_error_streak: Option<(Vec<usize>, usize)>,
     /// Set if this attempt measures how long a transient status lasts, or relies on such a measurement.
-    pub probe: Option<Probe>,
+    #[serde(rename = "probe")]
+    pub duration_check: Option<DurationCheck>,
 }
 
 /// One attempt at a case, with the events that make its result unreliable.
@@ -63,9 +65,9 @@ pub(super) struct Attempt<'a> {
     /// Tables that may have backups whose ARN was never returned.
     pub tables_with_unknown_backups: BTreeSet<(Caller, String)>,
     /// The latest transient status that the case has triggered. A wait or a poll clears it.
-    pub transient: Option<Transient>,
+    pub transient_status: Option<TransientStatus>,
     /// How the next attempt should verify the duration of that status.
-    pub next_probe: Option<Probe>,
+    pub next_duration_check: Option<DurationCheck>,
 }
 
 /// Runs a single case for recording or replay. `target` writes its requests and answers to `tape`, or reads them from it.
@@ -99,8 +101,8 @@ pub(super) async fn run(
             next_plan: &next_plan,
             ambiguous_write: None,
             tables_with_unknown_backups: BTreeSet::new(),
-            transient: None,
-            next_probe: None,
+            transient_status: None,
+            next_duration_check: None,
         };
         let number = number + attempts * CASE_NUMBER_STRIDE;
         let run = run_attempt(target, case, number, options, slot, attempt).await;
@@ -147,17 +149,17 @@ impl Session<'_> {
             status,
         }) = attempt.ambiguous_write.take()
         else {
-            if let probe @ Some(_) = attempt.next_probe.take()
+            if let duration_check @ Some(_) = attempt.next_duration_check.take()
                 && !run.has_wrong_items()
             {
                 attempt.next_plan.get_or_init(|| AttemptPlan {
-                    strikes: None,
-                    probe,
+                    server_error_streak: None,
+                    duration_check,
                 });
             }
             return run;
         };
-        let consecutive_500s = match &attempt.plan.strikes {
+        let consecutive_500s = match &attempt.plan.server_error_streak {
             Some((previous_path, count)) if *previous_path == path => count + 1,
             _ => 1,
         };
@@ -193,10 +195,10 @@ impl Session<'_> {
             };
         }
         if consecutive_500s < CONSECUTIVE_500S_MAX {
-            let probe = self.attempt.plan.probe.take();
+            let duration_check = self.attempt.plan.duration_check.take();
             self.attempt.next_plan.get_or_init(|| AttemptPlan {
-                strikes: Some((path, consecutive_500s)),
-                probe,
+                server_error_streak: Some((path, consecutive_500s)),
+                duration_check,
             });
         }
         CaseRun {

@@ -7,7 +7,7 @@ use super::judge;
 use super::poll::Poll;
 use super::reason::NOT_SHOWN;
 use super::session::{Session, Stop};
-use super::transient::{Transient, ignoring_backup_progress};
+use super::transient::{TransientStatus, ignoring_backup_progress};
 use crate::case::step::OtherCaller;
 use crate::case::{CallStep, Expectation, Raw};
 use crate::pattern::Difference;
@@ -22,8 +22,12 @@ impl Session<'_> {
             return self.run_write(step).await;
         }
         let request = self.build_request(step).await?;
-        let transient = self.attempt.transient.take().map(|it| it.before_step(step));
-        let sent_at_s = match Transient::may_be_triggered_by(&request) {
+        let transient = self
+            .attempt
+            .transient_status
+            .take()
+            .map(|it| it.before_step(step));
+        let sent_at_s = match TransientStatus::may_be_triggered_by(&request) {
             true => self.clock_s().await?,
             false => 0.0,
         };
@@ -36,9 +40,9 @@ impl Session<'_> {
             .last_exchange
             .as_ref()
             .and_then(|(_, answer)| answer.as_ref());
-        let triggered =
-            last_answer.and_then(|answer| Transient::triggered_by(&request, answer, sent_at_s));
-        self.attempt.transient = triggered
+        let triggered = last_answer
+            .and_then(|answer| TransientStatus::triggered_by(&request, answer, sent_at_s));
+        self.attempt.transient_status = triggered
             .or(transient)
             .and_then(|transient| transient.after_step(step));
         let answer = answer?;
@@ -88,7 +92,7 @@ impl Session<'_> {
         &mut self,
         step: &CallStep,
         request: &Request,
-        transient: Option<&Transient>,
+        transient: Option<&TransientStatus>,
     ) -> Result<Answer, Stop> {
         let expectation = match &step.expect {
             Some(expectation) => self.expectation(expectation).await?,

@@ -26,9 +26,9 @@ impl Session<'_> {
             }
             self.step_location
                 .push(format!("do[{}]", assignments.join(", ")));
-            self.path.push(iteration);
+            self.step_path.push(iteration);
             self.run_steps(&step.steps).await?;
-            self.path.pop();
+            self.step_path.pop();
             self.step_location.pop();
         }
         Ok(())

@@ -48,7 +48,7 @@ impl<'a> Session<'a> {
     pub(super) async fn prepare_buckets(&mut self) -> Result<(), Stop> {
         let case: &Case = self.case;
         for name in &case.buckets {
-            self.label = format!("preparation of bucket {name}");
+            self.step_label = format!("preparation of bucket {name}");
             let bucket_name = format!("{}-{name}", self.prefix).to_ascii_lowercase();
             let created = self.buckets()?.create(&bucket_name).await;
             // After any other error the bucket may exist.

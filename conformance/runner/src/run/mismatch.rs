@@ -35,7 +35,8 @@ const SAVED_MISMATCHES: &str = "{mismatches}";
 pub(super) struct Mismatches {
     failures: Vec<Failure>,
     /// The checks that were skipped because of those failures.
-    gaps: Vec<Difference>,
+    #[serde(rename = "gaps")]
+    skipped_checks: Vec<Difference>,
     /// The variables that have no value because the steps that set them failed.
     unbound: Vec<String>,
     /// The index of the failure that prevented a restore, export or import from returning its items.
@@ -51,7 +52,7 @@ impl Session<'_> {
     ) -> Result<(), Stop> {
         // A step that lacks a value from an earlier, failed step is skipped instead of failing too.
         if self
-            .missing_name
+            .missing_variable
             .take()
             .is_some_and(|name| self.mismatches.unbound.contains(&name))
         {
@@ -152,7 +153,7 @@ impl Session<'_> {
 
     /// The kind of restore, export or import that the case has most recently started.
     fn recovery_path(&self) -> Option<RecoveryPath> {
-        RecoveryPath::last_started(self.case, *self.path.first()?)
+        RecoveryPath::last_started(self.case, *self.step_path.first()?)
     }
 
     /// Whether a finding shows that a valid backup, restore, export or import was rejected or did not complete.
@@ -175,7 +176,7 @@ impl Session<'_> {
     /// considered; otherwise the first remaining one, preferably of items from a backup, export or import.
     /// `blocking_cause` says why a restore, export or import returned no items, if that was the reason.
     fn record_skipped_comparison(&mut self, blocking_cause: Option<String>, continues: bool) {
-        let current_step_index = self.path.first().copied().unwrap_or(0);
+        let current_step_index = self.step_path.first().copied().unwrap_or(0);
         let upcoming = self.case.steps.iter().enumerate().skip(current_step_index);
         let upcoming = upcoming
             .take(if continues { 1 } else { usize::MAX })
@@ -208,8 +209,8 @@ impl Session<'_> {
             &format!("steps/{index} {}{suffix}", step.label()),
             skipped_check,
         );
-        if !self.mismatches.gaps.contains(&skipped_check) {
-            self.mismatches.gaps.push(skipped_check);
+        if !self.mismatches.skipped_checks.contains(&skipped_check) {
+            self.mismatches.skipped_checks.push(skipped_check);
         }
     }
 
@@ -238,13 +239,13 @@ impl Session<'_> {
                 why,
             );
             self.mismatches
-                .gaps
+                .skipped_checks
                 .push(finding::in_step(&self.step(), end));
             self.record_skipped_comparison(None, false);
         }
         let Mismatches {
             mut failures,
-            gaps,
+            skipped_checks,
             blocking,
             ..
         } = std::mem::take(&mut self.mismatches);
@@ -265,7 +266,7 @@ impl Session<'_> {
                     .map(|it| finding::in_step(&step, it)),
             );
         }
-        failure.differences.extend(gaps);
+        failure.differences.extend(skipped_checks);
         Err(Stop::Fail(Box::new(failure)))
     }
 
@@ -290,9 +291,11 @@ impl Session<'_> {
         failure.differences.extend(earlier.map(|it| {
             finding::in_step(it.step, Difference::words(it.location, it.expected, it.got))
         }));
-        self.path = path;
+        self.step_path = path;
         self.record_skipped_comparison(None, false);
-        failure.differences.append(&mut self.mismatches.gaps);
+        failure
+            .differences
+            .append(&mut self.mismatches.skipped_checks);
         failure
     }
 

@@ -21,7 +21,7 @@ const FIRST_PAUSE_S: f64 = 0.25;
 /// The longest pause on a real clock, in seconds.
 const PAUSE_S_MAX: f64 = 5.0;
 /// The longest pause on a simulated clock, in seconds.
-const VIRTUAL_PAUSE_S_MAX: f64 = 20.0;
+const MOVABLE_CLOCK_PAUSE_S_MAX: f64 = 20.0;
 
 /// With `--resume`, polls with at least this time limit are continued by a later invocation, in seconds.
 const SUSPENDABLE_S_MIN: f64 = 3600.0;
@@ -109,7 +109,7 @@ pub(super) struct Poll {
     started: Instant,
     pause_s_max: f64,
     /// Whether pauses advance the target's clock instead of taking real time.
-    is_virtual: bool,
+    has_movable_clock: bool,
     /// The last answer, and how long the poll had lasted when it first came.
     last_answer: Option<(Vec<u8>, f64)>,
     /// Whether a time-out fails the case. Only such a poll is extended beyond the run's `poll_s_max`.
@@ -121,23 +121,23 @@ pub(super) struct Poll {
 impl Poll {
     /// A poll of at most `within_s`. On a real clock the run's limit also applies.
     pub fn new(session: &mut Session<'_>, within_s: f64, every_s: Option<f64>) -> Self {
-        let is_virtual = session.is_virtual();
-        session.attempt.transient = None;
+        let has_movable_clock = session.has_movable_clock();
+        session.attempt.transient_status = None;
         let resume_point = session.resume_point.take();
         let earlier_invocations_s = resume_point.map_or(0.0, |resume_point| resume_point.polled_s);
         let left_s = (within_s - earlier_invocations_s).max(0.0);
-        let allowed_s = if is_virtual {
+        let allowed_s = if has_movable_clock {
             left_s
         } else {
             left_s.min(session.options.poll_s_max())
         };
         // Suspending needs the state file of `--resume` (`keeper`), and is impossible while the case's tables are being prepared
-        // (`path` is still empty).
+        // (`step_path` is still empty).
         let can_suspend = session.options.keeper.is_some()
-            && !session.path.is_empty()
+            && !session.step_path.is_empty()
             && within_s >= SUSPENDABLE_S_MIN;
-        let pause_s_max = if is_virtual {
-            VIRTUAL_PAUSE_S_MAX
+        let pause_s_max = if has_movable_clock {
+            MOVABLE_CLOCK_PAUSE_S_MAX
         } else {
             PAUSE_S_MAX
         };
@@ -153,7 +153,7 @@ impl Poll {
             can_suspend,
             started,
             pause_s_max,
-            is_virtual,
+            has_movable_clock,
             last_answer: None,
             can_fail: true,
             is_answer_final: false,
@@ -169,7 +169,7 @@ impl Poll {
     }
 
     fn elapsed_s(&self) -> f64 {
-        match self.is_virtual {
+        match self.has_movable_clock {
             true => self.elapsed_at_request_s,
             false => self
                 .elapsed_at_request_s
@@ -227,7 +227,7 @@ impl Poll {
     /// Pauses before the next request. Returns `false` instead if no time is left, or if more polling cannot change the result.
     pub async fn pause(&mut self, session: &Session<'_>) -> Result<bool, Stop> {
         session.check_interrupted()?;
-        let is_bounded_by_the_run = !self.is_virtual
+        let is_bounded_by_the_run = !self.has_movable_clock
             && self.within_s - self.earlier_invocations_s > session.options.poll_s_max();
         if (is_bounded_by_the_run && self.should_stop_else_extend(session))
             || self.elapsed_at_request_s >= self.allowed_s

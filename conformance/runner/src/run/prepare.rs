@@ -26,13 +26,13 @@ impl Session<'_> {
         self.prepare_buckets().await?;
         let mut first_arn = None;
         for (name, spec) in &self.case.tables {
-            self.label = format!("preparation of table {name}");
+            self.step_label = format!("preparation of table {name}");
             let table_name = format!("{}-{name}", self.prefix);
             self.create(&table_name, spec).await?;
             self.bindings.set(name, table_name);
         }
         for (name, spec) in &self.case.tables {
-            self.label = format!("preparation of table {name}");
+            self.step_label = format!("preparation of table {name}");
             let table_name = format!("{}-{name}", self.prefix);
             let answer = self
                 .wait_for_table_status(&table_name, "ACTIVE", ACTIVE_WITHIN_S)
@@ -61,7 +61,7 @@ impl Session<'_> {
                 self.send_for_preparation(request).await?;
             }
         }
-        self.label = "preparation".to_owned();
+        self.step_label = "preparation".to_owned();
         let case = self.case;
         self.bind_identity(first_arn.as_deref(), &case.source).await
     }

@@ -115,7 +115,7 @@ impl Session<'_> {
         if let Some((Stop::Fail(failure), status)) = server_error {
             self.track_possibly_created(request, &answer).await;
             if answer.raw.status < 500 {
-                let (path, failure) = (self.path.clone(), *failure);
+                let (path, failure) = (self.step_path.clone(), *failure);
                 self.attempt.ambiguous_write.get_or_insert(AmbiguousWrite {
                     path,
                     failure,

@@ -69,18 +69,18 @@ pub(super) struct Session<'a> {
     /// The expected items of the generated data that the case has used.
     pub datasets: ContentsCache,
     /// The `${name}` variable that the current step needed and that has no value.
-    pub missing_name: Option<String>,
+    pub missing_variable: Option<String>,
     /// The current position for messages, including the current values of loop variables.
     pub step_location: Vec<String>,
     /// The current position as indices into the case's nested steps. A loop (`each`) adds its iteration and the index in its
     /// body.
-    pub path: Vec<usize>,
+    pub step_path: Vec<usize>,
     /// Set in a resumed case until the suspended step is reached.
     pub resume_point: Option<ResumePoint>,
     /// How late the case was resumed, in seconds.
     pub late_s: f64,
     /// A short description of the current step, such as `CreateBackup`.
-    pub label: String,
+    pub step_label: String,
     /// For each operation whose effect may become visible only after a delay, when it last succeeded, on the target's clock.
     pub last_success_s: BTreeMap<String, f64>,
     /// Whether generated items are being read. `last_exchange` then keeps only a page's raw bytes, because cloning its parsed
@@ -92,13 +92,13 @@ pub(super) struct Session<'a> {
 
 impl Session<'_> {
     /// Whether the target's clock is movable, so that waits take no real time.
-    pub fn is_virtual(&self) -> bool {
+    pub fn has_movable_clock(&self) -> bool {
         self.target.describe().movable_clock
     }
 
     /// The current step for messages, such as `steps/2 CreateBackup`.
     pub fn step(&self) -> String {
-        format!("{} {}", self.step_location.join("/"), self.label)
+        format!("{} {}", self.step_location.join("/"), self.step_label)
     }
 
     /// A failure at the current step.
@@ -132,7 +132,7 @@ impl Session<'_> {
     /// The failure of a step whose values cannot be substituted or computed.
     pub fn fail_to_bind(&mut self, expected: &str, error: &BindError) -> Stop {
         if let BindError::Unknown(name) = error {
-            self.missing_name = Some(name.clone());
+            self.missing_variable = Some(name.clone());
         }
         self.fail_with(expected, &error.to_string())
     }
@@ -158,7 +158,7 @@ impl Session<'_> {
 
     /// How far the target's clock is ahead of [`Self::clock_s`], measured once per run.
     async fn clock_ahead_s(&self) -> Result<f64, Stop> {
-        if self.is_virtual() {
+        if self.has_movable_clock() {
             return Ok(0.0);
         }
         let cached = &self.options.shared.clock_ahead_s;

@@ -7,7 +7,7 @@ use super::session::{Session, Stop};
 use crate::case::{CallStep, Step};
 
 impl Session<'_> {
-    /// Runs the steps. If one ends the case, `step_location` and `path` still point to it.
+    /// Runs the steps. If one ends the case, `step_location` and `step_path` still point to it.
     pub(super) fn run_steps<'s>(
         &'s mut self,
         steps: &'s [Step],
@@ -17,8 +17,8 @@ impl Session<'_> {
             for (index, step) in steps.iter().enumerate().skip(first_index) {
                 self.check_interrupted()?;
                 self.step_location.push(index.to_string());
-                self.path.push(index);
-                self.label = step.label();
+                self.step_path.push(index);
+                self.step_label = step.label();
                 match self.run_step(step).await {
                     // A case whose right answer is unknown (`unspecified`) does not continue after a mismatch.
                     Err(Stop::Fail(failure)) if self.case.unspecified.is_none() => {
@@ -26,7 +26,7 @@ impl Session<'_> {
                     }
                     outcome => outcome?,
                 }
-                self.path.pop();
+                self.step_path.pop();
                 self.step_location.pop();
             }
             Ok(())

@@ -109,7 +109,7 @@ impl Session<'_> {
         };
         self.store_mismatches();
         let waiting = Waiting {
-            path: self.path.clone(),
+            path: self.step_path.clone(),
             step: self.step(),
             since_s: now_s,
             due_s,

@@ -36,7 +36,7 @@ const TRIGGERS: [(&str, &str, &str); 6] = [
 
 /// A temporary status, such as CREATING, that a call of the case has caused.
 #[derive(Clone, Debug)]
-pub(super) struct Transient {
+pub(super) struct TransientStatus {
     status: &'static str,
     table: Value,
     /// The name of the index, where the status is that of a new index.
@@ -53,7 +53,7 @@ pub(super) struct Transient {
 
 /// How a further attempt treats a step whose request may itself have ended the status.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
-pub(super) enum Probe {
+pub(super) enum DurationCheck {
     /// Omits the request of the step at `path`, and checks that the status lasts for `lasts_s` seconds.
     Control { path: Vec<usize>, lasts_s: f64 },
     /// Sends the request, knowing from a control attempt that the status lasts for `lasts_s` seconds.
@@ -97,7 +97,7 @@ pub(super) fn ignoring_backup_progress(
 /// Whether the right answer to one of these steps depends on a transient status. The status is tracked as in a run in which
 /// every answer is the expected one.
 pub(crate) fn relies_on_transient_status(steps: &[Step]) -> bool {
-    let mut tracked: Option<Transient> = None;
+    let mut tracked: Option<TransientStatus> = None;
     for step in flattened(steps) {
         match step {
             Step::Call(step) => {
@@ -109,7 +109,7 @@ pub(crate) fn relies_on_transient_status(steps: &[Step]) -> bool {
                 {
                     return true;
                 }
-                tracked = Transient::expected_after(step)
+                tracked = TransientStatus::expected_after(step)
                     .or(transient)
                     .and_then(|it| it.after_step(step));
             }
@@ -120,7 +120,7 @@ pub(crate) fn relies_on_transient_status(steps: &[Step]) -> bool {
     false
 }
 
-impl Transient {
+impl TransientStatus {
     /// Whether a request may trigger a transient status.
     pub fn may_be_triggered_by(request: &Request) -> bool {
         TRIGGERS
@@ -281,7 +281,7 @@ impl Session<'_> {
     /// Ends the case unless the resource still had the transient status when the target gave this answer.
     pub(super) async fn verify_status_held(
         &mut self,
-        transient: &Transient,
+        transient: &TransientStatus,
         step: &CallStep,
         request: &Request,
         answer: &Answer,
@@ -304,25 +304,25 @@ impl Session<'_> {
 
     /// Whether a control attempt has shown that the status outlasts `elapsed_s`. Schedules such an attempt if none has run.
     fn control_confirms_duration(&mut self, step: &CallStep, elapsed_s: f64) -> bool {
-        if self.attempt.plan.probe.is_none() && step.else_unspecified.is_none() {
-            self.attempt.next_probe = Some(Probe::Control {
-                path: self.path.clone(),
+        if self.attempt.plan.duration_check.is_none() && step.else_unspecified.is_none() {
+            self.attempt.next_duration_check = Some(DurationCheck::Control {
+                path: self.step_path.clone(),
                 lasts_s: elapsed_s * DURATION_MARGIN,
             });
         }
         // Of the factor 4 in `DURATION_MARGIN`, a factor 2 allows for a slower request, and the other for a shorter status.
-        matches!(self.attempt.plan.probe, Some(Probe::Measured { lasts_s }) if elapsed_s <= lasts_s / 2.0)
+        matches!(self.attempt.plan.duration_check, Some(DurationCheck::Measured { lasts_s }) if elapsed_s <= lasts_s / 2.0)
     }
 
     /// If this is a control attempt and has reached the step to omit: waits, checks whether the status has lasted, and ends the
     /// attempt. Otherwise does nothing.
     pub(super) async fn run_control_attempt(
         &mut self,
-        transient: &Transient,
+        transient: &TransientStatus,
         step: &CallStep,
     ) -> Result<(), Stop> {
-        let lasts_s = match &self.attempt.plan.probe {
-            Some(Probe::Control { path, lasts_s }) if *path == self.path => {
+        let lasts_s = match &self.attempt.plan.duration_check {
+            Some(DurationCheck::Control { path, lasts_s }) if *path == self.step_path => {
                 lasts_s.min(self.options.wait_s_max)
             }
             _ => return Ok(()),
@@ -330,13 +330,13 @@ impl Session<'_> {
         let waited = self.target.wait(Duration::from_secs_f64(lasts_s)).await;
         waited.map_err(|error| Stop::Indeterminate(error.to_string()))?;
         if self.still_holds(transient).await? {
-            self.attempt.next_probe = Some(Probe::Measured { lasts_s });
+            self.attempt.next_duration_check = Some(DurationCheck::Measured { lasts_s });
         }
         Err(transient.missed_status_stop(step))
     }
 
     /// Asks the service whether the resource is still in this status.
-    async fn still_holds(&mut self, transient: &Transient) -> Result<bool, Stop> {
+    async fn still_holds(&mut self, transient: &TransientStatus) -> Result<bool, Stop> {
         // Preserve `last_exchange`, so that a failure shows the step's request and answer rather than this check's.
         let last = self.last_exchange.take();
         let answer = self.send(transient.describe.clone(), |_| false).await?;

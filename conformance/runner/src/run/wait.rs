@@ -15,7 +15,7 @@ const INTERRUPT_CHECK_S: f64 = 0.5;
 impl Session<'_> {
     pub(super) async fn run_wait(&mut self, step: &WaitStep) -> Result<(), Stop> {
         // After a wait, later steps no longer rely on a temporary status such as CREATING.
-        self.attempt.transient = None;
+        self.attempt.transient_status = None;
         let seconds = match self.resume_point.take() {
             Some(resume_point) => resume_point.left_s,
             None => self.quantity(Some(&step.wait_s), 0.0).await?,
@@ -24,7 +24,7 @@ impl Session<'_> {
             return Err(self.fail_with("a time", &seconds.to_string()));
         }
         self.attempt.tape.require_same_seconds("wait_s", seconds);
-        if self.is_virtual() {
+        if self.has_movable_clock() {
             return self.sleep(seconds).await;
         }
         if seconds > self.options.wait_s_max {
@@ -57,7 +57,7 @@ impl Session<'_> {
             self.check_interrupted()?;
             self.sleep(left_s.min(interval_s)).await?;
             left_s -= interval_s;
-            if !self.is_virtual() {
+            if !self.has_movable_clock() {
                 // Each sleep ends a little late, which adds up over a thousand of them.
                 left_s = left_s.min(seconds - started.elapsed().as_secs_f64());
             }
