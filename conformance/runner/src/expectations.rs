@@ -157,6 +157,7 @@ impl Expectations {
                 continue;
             }
             match run.verdict {
+                // `is_not_shown`: the target never reached the state that the case tests.
                 Verdict::Unspecified if run.is_not_shown() => self.record_expected(run, prefix),
                 Verdict::Pending => {}
                 Verdict::Pass | Verdict::Unspecified => drop(self.expectations.remove(&run.id)),
@@ -193,6 +194,7 @@ impl Expectations {
             .expectations
             .get(id)
             .map_or(Verdict::Pass, |it| it.verdict);
+        // `Wording` is the least severe tier, so every difference counts.
         let has_only_known_differences = |(known, failure): (&KnownDifferences, _)| {
             known.compare(failure, Tier::Wording).0 != Standing::Unexpected
         };

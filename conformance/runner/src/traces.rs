@@ -5,6 +5,8 @@
 
 use lookback_checker::history;
 use lookback_checker::judged::ExpectedVerdict;
+
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use lookback_checker::judged::{Expected, Judged, Promise};
 

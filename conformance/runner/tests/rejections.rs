@@ -40,6 +40,7 @@ impl Backend for RecordingModel {
         self.0.next_due(now_us)
     }
 
+    // Gives exports and imports access to the model.
     fn files(&mut self) -> Option<&mut Service> {
         Some(&mut self.0)
     }

@@ -99,6 +99,7 @@ pub async fn clean_up(
         .as_ref()
         .map(|store| store.suspended_prefixes());
     let filter = ResourceFilter {
+        // Resources with a prefix in `held` are not deleted.
         held: suspended_prefixes.unwrap_or_default(),
         ..ResourceFilter::of_run(&options.prefix)
     };

@@ -1,4 +1,7 @@
 //! Finds leftover resources through ListTables, ListBackups and ListBuckets.
+//!
+//! `ResourceFilter::classify` sorts them by name: to delete (`Wanted`), too recent (`Young`), needed by a `--resume` run
+//! (`Held`), or not selected (`Foreign`).
 
 use serde_json::{Value, json};
 
@@ -41,7 +44,7 @@ pub(super) async fn list(
         .chain(second_region.map(|_| Caller::OtherRegion))
     {
         if let Err(error) = list_tables_and_backups(target, caller, filter, &mut inventory).await {
-            let region = target.describe().identities.of(caller).2.to_owned();
+            let (_, _, region) = target.describe().identities.of(caller);
             let why = format!("cannot list what is in {region}: {error}");
             if caller == Caller::Own {
                 return Err(why);

@@ -1,6 +1,7 @@
 //! Tests of how results are compared with an expectation file, and of how that file is updated.
 //!
-//! The boolean argument of `Rules::standing` says whether the case rests on weak evidence.
+//! `Rules::standing` says how a verdict compares with the expected one; `Unsettled` is inconclusive. Its boolean argument says
+//! whether the case rests on weak evidence.
 
 use std::collections::BTreeMap;
 
@@ -41,6 +42,7 @@ fn rules_expecting(verdict: Verdict) -> Rules {
     };
     Rules {
         expectations: Some(expectations),
+        // `wants_everything` makes an unsupported case unexpected unless the expectations list it.
         wants_everything: true,
         strict: false,
     }

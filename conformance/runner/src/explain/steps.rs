@@ -137,6 +137,7 @@ impl Script {
         if let Some(always) = &step.always {
             self.expected("of each earlier answer of the poll: ", Some(always));
         }
+        // These members mark a precondition of the test, and behaviour that AWS does not guarantee.
         if let Some(reason) = step
             .else_unspecified
             .as_ref()

@@ -1,4 +1,7 @@
 //! The terminal report. [`case`]: the details of one case; [`lines`]: two-column layout.
+//!
+//! A case's `Standing` says how its verdict compares with the expected one. `Unsettled` is inconclusive, and `Weak` is a
+//! failure of a case whose expected behaviour has weak evidence.
 
 mod case;
 mod lines;
@@ -175,6 +178,7 @@ fn summary(report: &Report, outcome: &Outcome, columns: Option<usize>) -> String
         let levels = report.levels.iter().filter(|level| level.is_measured());
         for (index, level) in levels.enumerate() {
             let name = if index == 0 { "levels" } else { "" };
+            // `distance` describes the progress towards a level, such as `reached` or `2 fail`.
             lines.line(name, &format!("{:<9} {}", level.name, level.distance()));
         }
     }

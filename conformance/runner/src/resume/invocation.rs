@@ -174,6 +174,7 @@ pub fn finish(store: &ResumeStore) -> Result<String, CommandError> {
         .iter()
         .map(|(_, suspended)| suspended.due_s)
         .min_by(f64::total_cmp);
+    // An `Open` case has changed nothing yet, and a `Begun` one was interrupted.
     let without_verdict = state
         .cases
         .values()

@@ -51,6 +51,7 @@ impl Session<'_> {
                     .and_then(Value::as_str)
                     .map(str::to_owned);
             }
+            // With `settle`, the case starts only once backups of the table can be taken.
             if spec.settle {
                 self.wait_for_backups(&table_name).await?;
             }

@@ -72,6 +72,7 @@ impl Session<'_> {
             return Ok(None);
         }
         store.note_continued(&self.case.id);
+        // `until_s` is the deadline for resuming, and `late_s` by how much it was missed.
         self.late_s = waiting.late_s.max(now_s - waiting.until_s).max(0.0);
         self.prefix = prefix;
         self.created = created;
@@ -118,6 +119,7 @@ impl Session<'_> {
             polled_s,
             bindings: self.bindings.clone(),
             observed: self.observed.clone(),
+            // The tables that must still exist when the case is resumed.
             stands: tables,
         };
         let run = pending(&self.case.id, &waiting, started);

@@ -234,6 +234,7 @@ fn a_known_failure_tolerates_a_changed_count_only_if_many_items_are_missing() {
         ("missing", 3, 4, false),
         ("changed", 300, 301, false),
     ] {
+        // A `Standing` says whether a failure is the expected one.
         let (standing, _) =
             KnownDifferences::of(&failure(kind, before)).compare(&failure(kind, now), Tier::Data);
         assert_eq!(

@@ -1,5 +1,7 @@
 //! The top of the HTML report: the target, its totals and conformance levels, and the changes since the baseline (an earlier
 //! run).
+//!
+//! A case's `Standing` says how its verdict compares with the expected one.
 
 use lookback_command::counted;
 use maud::{Markup, html};
@@ -85,6 +87,7 @@ pub fn header(
 }
 
 fn change_counts(changes: &[CaseChange]) -> Markup {
+    // `is_loss` is a regression, and `is_gain` a new pass.
     let regressions = changes.iter().filter(|change| change.is_loss()).count();
     let new_passes = changes.iter().filter(|change| change.is_gain()).count();
     html! {
@@ -99,7 +102,7 @@ fn change_counts(changes: &[CaseChange]) -> Markup {
     }
 }
 
-/// The progress towards each conformance level.
+/// The progress towards each conformance level. `distance` describes it in words, such as `reached` or `2 fail`.
 pub fn levels(levels: &[LevelReport]) -> Markup {
     let bar_width = |count: usize, level: &LevelReport| {
         format!(

@@ -174,6 +174,7 @@ impl Round {
             }
             answer => answer?,
         };
+        // An `AcceptedOnce` write fails its condition only if an earlier try has applied it.
         let was_already_applied = write.expected == Expected::AcceptedOnce
             && answer.error() == Some("ConditionalCheckFailedException");
         if is_valid == (answer.is_ok() || was_already_applied) {
