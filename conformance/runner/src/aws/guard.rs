@@ -12,6 +12,7 @@ use crate::target::Target;
 use lookback_client::RateLimitedTarget;
 use lookback_command::Signals;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::client::Ended;
 
@@ -98,6 +99,7 @@ pub async fn clean_up(
         .as_ref()
         .map(|store| store.suspended_prefixes());
     let filter = ResourceFilter {
+        // Resources with a prefix in `held` are not deleted.
         held: suspended_prefixes.unwrap_or_default(),
         ..ResourceFilter::of_run(&options.prefix)
     };

@@ -26,13 +26,13 @@ impl Session<'_> {
         self.prepare_buckets().await?;
         let mut first_arn = None;
         for (name, spec) in &self.case.tables {
-            self.label = format!("preparation of table {name}");
+            self.step_label = format!("preparation of table {name}");
             let table_name = format!("{}-{name}", self.prefix);
             self.create(&table_name, spec).await?;
             self.bindings.set(name, table_name);
         }
         for (name, spec) in &self.case.tables {
-            self.label = format!("preparation of table {name}");
+            self.step_label = format!("preparation of table {name}");
             let table_name = format!("{}-{name}", self.prefix);
             let answer = self
                 .wait_for_table_status(&table_name, "ACTIVE", ACTIVE_WITHIN_S)
@@ -51,6 +51,7 @@ impl Session<'_> {
                     .and_then(Value::as_str)
                     .map(str::to_owned);
             }
+            // With `settle`, the case starts only once backups of the table can be taken.
             if spec.settle {
                 self.wait_for_backups(&table_name).await?;
             }
@@ -61,7 +62,7 @@ impl Session<'_> {
                 self.send_for_preparation(request).await?;
             }
         }
-        self.label = "preparation".to_owned();
+        self.step_label = "preparation".to_owned();
         let case = self.case;
         self.bind_identity(first_arn.as_deref(), &case.source).await
     }

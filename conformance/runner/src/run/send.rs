@@ -61,6 +61,7 @@ impl Session<'_> {
         expected: impl Fn(&Answer) -> bool,
     ) -> Result<Answer, Stop> {
         self.check_interrupted()?;
+        // `lacks` holds the capabilities that the target is declared not to offer (`--lacks`).
         if let Some(why) = self.options.shared.lacks.reason_not_to_send(request) {
             return Err(Stop::Unsupported(why));
         }
@@ -115,7 +116,7 @@ impl Session<'_> {
         if let Some((Stop::Fail(failure), status)) = server_error {
             self.track_possibly_created(request, &answer).await;
             if answer.raw.status < 500 {
-                let (path, failure) = (self.path.clone(), *failure);
+                let (path, failure) = (self.step_path.clone(), *failure);
                 self.attempt.ambiguous_write.get_or_insert(AmbiguousWrite {
                     path,
                     failure,
