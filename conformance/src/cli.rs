@@ -5,13 +5,13 @@
 //! returns the exit status of the program `lookback-simulate`.
 
 pub mod args;
-mod at;
 mod aws;
 mod bench;
 mod cases;
 mod check;
 mod clauses;
 mod compare;
+mod connection;
 mod drill;
 mod explore;
 mod history;
@@ -31,6 +31,7 @@ use std::process::ExitCode;
 
 use clap::{FromArgMatches, Subcommand};
 pub use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED};
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use lookback_command::{NOT_MADE, NotMade};
 use lookback_command::{listen, log, print, report_error, report_usage_error};
@@ -41,7 +42,7 @@ use crate::corpus::{Corpus, Source};
 use crate::s3::Location;
 use crate::{case, report, serve};
 use args::{AwsArgs, Cli, Command, SchemaOf};
-use at::At;
+use connection::At;
 use more_commands::MoreCommands;
 
 /// Runs the command.
@@ -82,7 +83,7 @@ async fn resolve_connection(connection: &mut At, aws: &AwsArgs) -> Result<(), Co
 /// Loads the CA bundle that the environment names, if any of `urls` uses TLS.
 async fn load_ca_bundle_for(urls: impl IntoIterator<Item = &String>) -> Result<(), CommandError> {
     let uses_tls = urls.into_iter().any(|url| url.starts_with("https:"));
-    at::trust_ca_bundle(None, uses_tls, &Environment::read().await)
+    connection::trust_ca_bundle(None, uses_tls, &Environment::read().await)
 }
 
 async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
@@ -100,7 +101,7 @@ async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
         Some(Command::Health(args)) => load_ca_bundle_for([&args.endpoint]).await,
         Some(Command::Serve(args)) => {
             let uses_tls = matches!(&args.s3, Location::Endpoint(url) if url.scheme() == "https");
-            at::trust_ca_bundle(None, uses_tls, &Environment::read().await)
+            connection::trust_ca_bundle(None, uses_tls, &Environment::read().await)
         }
         _ => Ok(()),
     };
@@ -149,7 +150,7 @@ async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
 
 /// Finds and loads the corpus: the test cases, and the requirements that they cite.
 fn load_corpus(folder: Option<&std::path::Path>) -> Result<(Source, Corpus), CommandError> {
-    let source = Source::find(folder)?;
-    let corpus = Corpus::load(&source)?;
-    Ok((source, corpus))
+    let corpus_source = Source::find(folder)?;
+    let corpus = Corpus::load(&corpus_source)?;
+    Ok((corpus_source, corpus))
 }

@@ -9,6 +9,8 @@
     missing_docs
 )]
 
+#[path = "process/closed_port.rs"]
+mod closed_port;
 #[path = "stand_in/command.rs"]
 mod command;
 #[path = "stand_in/drill.rs"]
@@ -17,8 +19,6 @@ mod drill;
 mod emulator;
 #[path = "stand_in/gateway.rs"]
 mod gateway;
-#[path = "process/nowhere.rs"]
-mod nowhere;
 #[path = "stand_in/policy.rs"]
 mod policy;
 #[path = "stand_in/service.rs"]
@@ -320,7 +320,7 @@ async fn a_named_profile_wins_over_keys_in_the_environment_and_is_printed_first(
     let profiles = format!(
         "[default]\nendpoint_url = {}\n\
          [profile other]\naws_access_key_id = 444455556666\naws_secret_access_key = x\nendpoint_url = {}\n",
-        nowhere::url(),
+        closed_port::url(),
         service.url()
     );
     std::fs::write(config.path(), profiles).unwrap();

@@ -255,6 +255,7 @@ fn the_documented_emulator_tables_match_the_expectation_files() {
             &Expectations::load(&source, name).unwrap().unwrap(),
         )
     });
+    // `MARKS` are the HTML comments that enclose a table. `paths` is the table of results by kind of recovery.
     let tables = [
         ("docs/results.md", MARKS, markdown(&columns)),
         (
@@ -344,6 +345,7 @@ fn known_exploration_differences_have_specific_patterns_and_cite_evidence() {
                 is_undecided || !classification.cite.is_empty(),
                 "{label}: cites nothing"
             );
+            // Regular expressions for the location of the difference, the model's response, the target's response and the request.
             let patterns = [
                 &classification.at,
                 &classification.model,

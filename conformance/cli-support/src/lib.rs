@@ -18,6 +18,7 @@ mod shard;
 mod shell;
 mod signals;
 
+// Former names, kept for compatibility.
 pub use compat::*;
 pub use error::{CommandError, EXIT_ERROR, INTERRUPTED, chain, report_error, report_usage_error};
 pub use help::with_short_help;

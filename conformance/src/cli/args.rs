@@ -6,10 +6,10 @@ use std::time::Duration;
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 use lookback_command::with_short_help;
 
-use super::at::At;
 pub use super::aws::args::{AwsArgs, BudgetArgs};
 use super::bench::args::{BenchArgs, EXAMPLES as BENCH_EXAMPLES};
 use super::compare::{CompareArgs, EXAMPLES as COMPARE_EXAMPLES};
+use super::connection::At;
 use super::explore::args::{
     EXAMPLES as EXPLORE_EXAMPLES, ExploreArgs, MORE_EXAMPLES as MORE_EXPLORE_EXAMPLES,
 };
@@ -83,6 +83,7 @@ pub enum Command {
     /// Verify an export on disk or in S3, or compare it with others
     #[command(after_help = VERIFY_EXAMPLES, after_long_help = MORE_VERIFY_EXAMPLES)]
     VerifyExport(Box<VerifyExportArgs>),
+    // `Words` are unparsed arguments, which are forwarded to the program `lookback-simulate`.
     /// Run a simulated store under faults, and check it
     #[command(disable_help_flag = true)]
     Simulate(Words),
@@ -282,6 +283,7 @@ impl CheckArgs {
     pub fn has_time_for(&self, case: &Case, has_movable_clock: bool) -> bool {
         has_movable_clock
             || self.profile == Profile::Full
+            // `waits_s` is the total of the waits in a case, in seconds.
             || (case.waits_s() <= QUICK_WAITS_S && !case.is_slow())
     }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use lookback_command::print_diagnostic;
 
 use super::args::{AwsArgs, BudgetArgs};
-use super::at::At;
+use super::connection::At;
 use super::progress::Progress;
 use super::{CommandError, EXIT_ERROR, INTERRUPTED, print};
 use crate::aws::clean::CleanupReport;
@@ -130,22 +130,33 @@ pub fn sweep_command(args: &AwsArgs, region: &str, endpoint: Option<&str>, prefi
 }
 
 /// Like [`sweep_command`], with all connection options.
-pub fn sweep_command_with_connection(args: &AwsArgs, at: &At, prefix: &str) -> String {
+pub fn sweep_command_with_connection(args: &AwsArgs, connection: &At, prefix: &str) -> String {
     let extra_options = [
         (
             "s3-endpoint",
-            at.s3_endpoint.clone().filter(|_| at.endpoint.is_some()),
+            connection
+                .s3_endpoint
+                .clone()
+                .filter(|_| connection.endpoint.is_some()),
         ),
         (
             "ca-bundle",
-            at.ca_bundle.as_ref().map(|path| path.display().to_string()),
+            connection
+                .ca_bundle
+                .as_ref()
+                .map(|path| path.display().to_string()),
         ),
     ];
     let extra_options: String = extra_options
         .iter()
         .filter_map(|(name, value)| Some(format!(" --{name} {}", quote(value.as_ref()?))))
         .collect();
-    sweep_command(args, &at.region, at.endpoint.as_deref(), prefix) + &extra_options
+    sweep_command(
+        args,
+        &connection.region,
+        connection.endpoint.as_deref(),
+        prefix,
+    ) + &extra_options
 }
 
 fn print_cleanup_hint(prefix: &str, sweep: &str) {
@@ -165,10 +176,11 @@ pub struct AwsRun {
 
 impl AwsRun {
     /// Connects, and prints the command that cleans up if the process is killed.
-    pub async fn start(args: &AwsArgs, at: &At) -> Result<Self, CommandError> {
-        let (target, _) = super::setup::connect_to_aws(args, at, []).await?;
+    pub async fn start(args: &AwsArgs, connection: &At) -> Result<Self, CommandError> {
+        let (target, _) = super::setup::connect_to_aws(args, connection, []).await?;
+        // The default options of a run hold a newly generated name prefix.
         let prefix = Options::new().prefix;
-        let sweep = sweep_command_with_connection(args, at, &prefix);
+        let sweep = sweep_command_with_connection(args, connection, &prefix);
         print_cleanup_hint(&prefix, &sweep);
         Ok(Self {
             target,

@@ -104,6 +104,7 @@ async fn run_benchmark(args: &BenchArgs) -> Result<Option<Report>, CommandError>
         took_s: started.elapsed().as_secs_f64(),
         load_cpu_pct: measurements.load_cpu_pct,
         others_cpu_pct: measurements.others_cpu_pct,
+        // Startup time and memory by service; throughput and latency by operation; recovery times by table size.
         services: measurements.subjects,
         rows: measurements.rows,
         curves: measurements.curves,

@@ -3,8 +3,8 @@
 mod execute;
 mod options;
 pub(super) mod output;
-mod repeat;
 mod replay;
+mod rerun;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -25,18 +25,19 @@ use crate::{explain, traces};
 /// # Errors
 /// An option or a file is invalid, or the target is unreachable.
 pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
-    let (source, mut corpus) = load_corpus(args.corpus.as_deref())?;
+    let (corpus_source, mut corpus) = load_corpus(args.corpus.as_deref())?;
     let selection = args.selection(&mut corpus)?;
     if let Some(id) = &args.explain {
         print(&explain::script(
             find_case(&corpus.cases, id)?,
+            // `at` holds the connection options: endpoint, keys and region.
             args.at.endpoint.as_deref(),
         ));
         return Ok(0);
     }
 
     if let Some(path) = &args.replay {
-        return replay::run(args, path, &source, &corpus, &selection).await;
+        return replay::run(args, path, &corpus_source, &corpus, &selection).await;
     }
 
     // Options and files are validated before the target is contacted, because a run may take long.
@@ -47,7 +48,7 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
     let declared_unsupported = UnsupportedCapabilities::declare(&args.lacks, &corpus.cases)
         .map_err(|why| CommandError(format!("--lacks: {why}")))?;
     let output = args.output(&selection)?;
-    let mut expectation_file = args.expectation_file(&source)?;
+    let mut expectation_file = args.expectation_file(&corpus_source)?;
     let mut missing_capabilities: Vec<_> = declared_unsupported.needs().collect();
     missing_capabilities.extend(
         expectation_file
@@ -155,6 +156,7 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
             )
         })
         .transpose()?;
+    // `Shared` is the state that all cases of the run share.
     options.shared =
         Arc::new(Shared::with_unsupported(declared_unsupported).with_recorder(recorder.clone()));
 
@@ -218,7 +220,9 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
     }
     // A full run also checks that the recorded histories in the corpus still get their known verdicts.
     let is_full_run = !selection.is_by_name() && selection.level.is_none();
-    let history_verdicts = is_full_run.then(|| traces::replay(&source)).transpose();
+    let history_verdicts = is_full_run
+        .then(|| traces::replay(&corpus_source))
+        .transpose();
     let replay_status = history_verdicts.as_ref().map_or(EXIT_ERROR, |it| {
         u8::from(!traces::all_as_before(it.as_deref().unwrap_or_default()))
     });

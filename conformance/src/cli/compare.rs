@@ -43,6 +43,7 @@ pub struct CompareArgs {
 pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
     let newer = ReportFile::read(&args.now)?.report;
     let older = ReportFile::read_baseline(&args.before, newer.tier())?;
+    // The module `moved` finds the verdicts that have changed.
     let outcome = moved::outcome(&older, &newer);
     print(&format!(
         "{}result: {}\n",

@@ -14,8 +14,8 @@ use lookback_drill::report::{Check, Status};
 use lookback_drill::{Drill, Options, Plan, Progress, Report};
 
 use super::args::AwsArgs;
-use super::at::At;
 use super::check::output::check_report_paths;
+use super::connection::At;
 use super::{CommandError, INTERRUPTED, print, setup};
 use args::DrillArgs;
 
@@ -80,6 +80,7 @@ pub async fn run(mut args: DrillArgs) -> Result<u8, CommandError> {
     bar.finish_and_clear();
     let (report, is_interrupted) = result?;
     print(&report.text());
+    // `left` lists the resources that were not deleted.
     if !report.left.is_empty() {
         print_diagnostic(&format!("to delete what is left: {sweep}"));
     }

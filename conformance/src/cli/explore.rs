@@ -13,7 +13,7 @@ use std::time::Instant;
 use lookback_command::counted;
 use lookback_traffic::program::Programs;
 
-use super::at::At;
+use super::connection::At;
 use super::{CommandError, INTERRUPTED, listen, print};
 use crate::aws::names::now_ms;
 use crate::case::Case;
@@ -38,14 +38,15 @@ use services::Service;
 /// # Errors
 /// An option, a file or a service is unusable.
 pub async fn run(args: &ExploreArgs) -> Result<u8, CommandError> {
-    let source = Source::find(args.corpus.as_deref())?;
+    let corpus_source = Source::find(args.corpus.as_deref())?;
     if args.known {
-        return print_known(&source, args.into.as_deref()).map(|()| 0);
+        return print_known(&corpus_source, args.into.as_deref()).map(|()| 0);
     }
     if !args.agree.is_empty() {
-        return print_agreements(&source, &args.agree).map(|()| 0);
+        return print_agreements(&corpus_source, &args.agree).map(|()| 0);
     }
-    let (known, matchers) = corpus::load(&source, args.target.as_deref())?;
+    // The known differences of the target, and the compiled patterns that recognise them.
+    let (known, matchers) = corpus::load(&corpus_source, args.target.as_deref())?;
     let file = args
         .expectations
         .as_deref()
@@ -54,10 +55,11 @@ pub async fn run(args: &ExploreArgs) -> Result<u8, CommandError> {
         .map(Expectations::read)
         .transpose()?
         .unwrap_or_default();
+    // The gate decides which differences fail the run: unexpected ones that are at least as severe as `--tier`.
     let matchers = matchers.with_gate(expectations.gate(args.tier));
     let mut session = Session {
         args,
-        source,
+        corpus_source,
         known,
         expectations,
     };
@@ -74,7 +76,7 @@ pub async fn run(args: &ExploreArgs) -> Result<u8, CommandError> {
 /// One invocation of `lookback explore`: its options, and the contents of the files that they name.
 struct Session<'a> {
     args: &'a ExploreArgs,
-    source: Source,
+    corpus_source: Source,
     /// The differences that the corpus has already classified for `--target`.
     known: KnownCauses,
     /// The differences that the file of `--expectations` lists as expected.
@@ -86,6 +88,7 @@ impl Session<'_> {
         let args = self.args;
         // Rejects contradictory options early.
         args.focus()?;
+        // `args.at` holds the connection options: endpoint, keys and region.
         super::setup::require_address(
             args.target.as_deref(),
             args.at.endpoint.is_some() || args.aws.aws,
@@ -146,6 +149,7 @@ impl Session<'_> {
         };
 
         let mut summary = Summary::default();
+        // `lost` is the reason why a run ended early.
         let should_continue = |summary: &Summary| {
             summary.lost.is_none() && (plan.keeps_going || !summary.has_new_findings())
         };
@@ -196,7 +200,7 @@ impl Session<'_> {
         let status = self.report(&mut run)?;
         if !run.items.interrupted {
             let options = args.save_options();
-            let saver = Saver::new(&options, &self.source, &run);
+            let saver = Saver::new(&options, &self.corpus_source, &run);
             let saving = saver.save(&explorer, &pair, &plan, &control.ended, |event| {
                 print_save_event(args, event)
             });
@@ -226,7 +230,7 @@ impl Session<'_> {
         let pair = Pair {
             target: target.item_factory(),
             reference: reference.factory.clone(),
-            permitted: Arc::new(EquivalentMessages::load(&self.source)?),
+            permitted: Arc::new(EquivalentMessages::load(&self.corpus_source)?),
             matchers: Arc::new(matchers),
             prefix: target.item_prefix(),
             tears_down: !(target.is_in_process && reference.is_in_process),
@@ -259,7 +263,7 @@ impl Session<'_> {
                 let updated = self.expectations.updated(run);
                 lookback_command::write(path, &updated.text())?;
                 run.classify(
-                    &corpus::load(&self.source, args.target.as_deref())?
+                    &corpus::load(&self.corpus_source, args.target.as_deref())?
                         .1
                         .with_gate(updated.gate(args.tier)),
                 );
@@ -287,7 +291,7 @@ impl Session<'_> {
             && (!run.items.interrupted || args.report.is_some())
         {
             corpus::update(
-                &self.source,
+                &self.corpus_source,
                 &mut self.known,
                 &run.items,
                 &args.target_version,
@@ -298,8 +302,8 @@ impl Session<'_> {
 }
 
 /// `--known`: prints the known differences of all targets as Markdown, or writes them into the file `into`.
-fn print_known(source: &Source, into: Option<&Path>) -> Result<(), CommandError> {
-    let section = table::markdown(&KnownCauses::all(source)?);
+fn print_known(corpus_source: &Source, into: Option<&Path>) -> Result<(), CommandError> {
+    let section = table::markdown(&KnownCauses::all(corpus_source)?);
     match into {
         Some(path) => corpus::write_section(path, &section)?,
         None => print(&section),
@@ -308,12 +312,12 @@ fn print_known(source: &Source, into: Option<&Path>) -> Result<(), CommandError>
 }
 
 /// `--agree`: prints the responses on which several targets agree with each other but not with the model.
-fn print_agreements(source: &Source, report_files: &[PathBuf]) -> Result<(), CommandError> {
+fn print_agreements(corpus_source: &Source, report_files: &[PathBuf]) -> Result<(), CommandError> {
     let reports = report_files
         .iter()
         .map(|path| Exploration::read(path).map(|run| run.items))
         .collect::<Result<_, _>>()?;
-    print(&corpus::describe_agreements(source, reports)?);
+    print(&corpus::describe_agreements(corpus_source, reports)?);
     Ok(())
 }
 

@@ -10,7 +10,7 @@ use lookback_reference::Settings;
 
 use super::CommandError;
 use super::args::AwsArgs;
-use super::at::At;
+use super::connection::At;
 use crate::aws::shared_bucket::SharedBucket;
 use crate::case::Need;
 use crate::run::Options;
@@ -22,7 +22,7 @@ use crate::target::{Description, Target, one_clock, reference};
 use lookback_client::RateLimitedTarget;
 
 /// The service under test (the target) of a run.
-pub struct Setup {
+pub struct TargetSetup {
     factory: Box<dyn Fn() -> Arc<dyn Target> + Send + Sync>,
     /// The target's name and capabilities.
     pub description: Description,
@@ -36,17 +36,18 @@ pub struct Setup {
     pub embedded_server: Option<Running>,
 }
 
-impl Setup {
+impl TargetSetup {
     /// Connects to real DynamoDB.
     ///
     /// # Errors
     /// See [`connect_to_aws`].
     pub async fn on_aws(
         args: &AwsArgs,
-        at: &At,
+        connection: &At,
         missing_capabilities: impl IntoIterator<Item = Need>,
     ) -> Result<Self, CommandError> {
-        let (target, account_description) = connect_to_aws(args, at, missing_capabilities).await?;
+        let (target, account_description) =
+            connect_to_aws(args, connection, missing_capabilities).await?;
         let shared = target.clone();
         Ok(Self {
             description: target.describe().clone(),
@@ -152,17 +153,17 @@ pub(super) fn require_address(target: Option<&str>, has_address: bool) -> Result
 /// There are no credentials, the service does not answer or rejects ListTables, or `--bucket` cannot be listed.
 pub async fn connect_to_aws(
     args: &AwsArgs,
-    at: &At,
+    connection: &At,
     missing_capabilities: impl IntoIterator<Item = Need>,
 ) -> Result<(Arc<RateLimitedTarget>, String), CommandError> {
-    let (url, region) = (at.endpoint.as_deref(), &at.region);
+    let (url, region) = (connection.endpoint.as_deref(), &connection.region);
     let credentials = credentials(region, args.profile_name.as_deref()).await;
     let credentials = credentials.map_err(|error| CommandError(error.to_string()))?;
     let suffix = url.map_or_else(String::new, |url| format!(" at {url}"));
     let account = describe_account(&credentials, region, url).await;
     lookback_command::print_diagnostic(&format!("{account}, {region}{suffix}"));
     let mut endpoint = Endpoint::aws(credentials, region, url).without(missing_capabilities);
-    if let Some(s3) = &at.s3_endpoint {
+    if let Some(s3) = &connection.s3_endpoint {
         endpoint = endpoint.with_s3(s3).map_err(ConnectError::S3Endpoint)?;
     }
     let mut endpoint: Arc<dyn Target> = Arc::new(endpoint);

@@ -22,6 +22,7 @@ const EXIT_LEFTOVERS: u8 = 1;
 /// # Errors
 /// The service could not be searched, or `--i-accept-costs` is missing.
 pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
+    // `args.at` holds the connection options: endpoint, keys and region.
     if args.aws.aws && !args.aws.i_accept_costs && !args.dry_run {
         return Err(CommandError(format!(
             "sweep --aws deletes tables, backups and buckets in {}; add --i-accept-costs to go on, or --dry-run to look first",
@@ -102,6 +103,7 @@ fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
         1 => "1 table, backup or bucket".to_owned(),
         count => format!("{count} tables, backups and buckets"),
     };
+    // `young` and `held` count the resources that were kept, for the reasons in these messages.
     if report.young > 0 {
         line(format!(
             "kept: {} of runs that started less than {} s ago (--older-than)",

@@ -13,7 +13,7 @@ use crate::report::paths::{self, Row};
 /// # Errors
 /// A file is unreadable or not a report, or the output file has no table markers.
 pub fn run(args: &TableArgs) -> Result<(), CommandError> {
-    let (source, corpus) = load_corpus(args.corpus.as_deref())?;
+    let (corpus_source, corpus) = load_corpus(args.corpus.as_deref())?;
     let (mut result_columns, mut recovery_rows) = (Vec::new(), Vec::new());
     for path in &args.reports {
         let report = ReportFile::read(path)?.without_partial_failures();
@@ -21,8 +21,8 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
         recovery_rows.push(Row::of_report(&corpus, &report));
     }
     if args.reports.is_empty() {
-        for name in Expectations::names(&source)? {
-            if let Some(expectations) = Expectations::load(&source, &name)? {
+        for name in Expectations::names(&corpus_source)? {
+            if let Some(expectations) = Expectations::load(&corpus_source, &name)? {
                 result_columns.push(Column::of_expectations(&corpus, &expectations));
                 recovery_rows.push(Row::of_expectations(&corpus, &expectations));
             }
@@ -45,6 +45,7 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
     };
     let to_error = |reason: String| CommandError(format!("{}: {reason}", path.display()));
     let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
+    // `MARKS` are the HTML comments that enclose a table in the file.
     let with_results_table = replace_section(&text, MARKS, &results_table);
     let with_recovery_table = replace_section(
         with_results_table.as_ref().unwrap_or(&text),

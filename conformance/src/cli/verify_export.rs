@@ -15,7 +15,7 @@ use lookback_command::Shard;
 use lookback_formats::laws::KeyNames;
 use tokio::runtime::Handle;
 
-use super::at::trust_ca_bundle;
+use super::connection::trust_ca_bundle;
 use super::{CommandError, print};
 use crate::verify_export::access::{s3_credentials, table_client};
 use crate::verify_export::place::S3;
@@ -236,6 +236,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     } else {
         text(&report)
     });
+    // `sound` means that everything was verified and is correct.
     Ok(match (report.sound, report.is_damaged()) {
         (true, _) => 0,
         (false, true) => EXIT_DAMAGED,

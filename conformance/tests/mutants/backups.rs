@@ -8,7 +8,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("create-backup-rejects-table-arn", "BACKUP-CREATE-001")
             .does("CreateBackup does not take a table's ARN.")
             .on("CreateBackup")
-            .when(|_, call| call.table().starts_with("arn:"))
+            .when(|_, call| call.table_name().starts_with("arn:"))
             .rejects("TableNotFoundException"),
         mutant("backup-name-is-optional", "BACKUP-CREATE-001")
             .does("CreateBackup makes up a name where none is given.")
@@ -22,7 +22,7 @@ pub fn mutants() -> Vec<Mutant> {
         .on("CreateBackup")
         .edits_response(|model, _, body| {
             let arn = body["BackupDetails"]["BackupArn"].take();
-            *body = json!({ "BackupDescription": model.backup(arn) });
+            *body = json!({ "BackupDescription": model.describe_backup(arn) });
         }),
         mutant("create-backup-returns-available", "BACKUP-CREATE-003")
             .does("CreateBackup answers AVAILABLE.")
@@ -65,7 +65,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("CreateBackup")
             .handles(|model, call| match backup_with_same_name(model, &call) {
                 Some(arn) => {
-                    let mut details = model.backup(arn)["BackupDetails"].take();
+                    let mut details = model.describe_backup(arn)["BackupDetails"].take();
                     details.put("/BackupStatus", "CREATING");
                     Reply::ok(json!({ "BackupDetails": details }))
                 }
@@ -184,7 +184,7 @@ pub fn mutants() -> Vec<Mutant> {
         .does("A backup cannot be described once its table is gone.")
         .on("DescribeBackup")
         .when(|model, call| {
-            let backup = model.backup(call.backup());
+            let backup = model.describe_backup(call.backup_arn());
             !backup.is_null() && live_source_table(model, &backup).is_null()
         })
         .rejects("TableNotFoundException"),
@@ -193,7 +193,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("DescribeBackup")
             .on_error("BackupNotFoundException")
             .handles(|model, call| {
-                let arn = call.backup();
+                let arn = call.backup_arn();
                 // The fourth field of an ARN is the region.
                 model.forward_in_region(arn.split(':').nth(3).unwrap_or_default(), &call)
             }),
@@ -214,20 +214,20 @@ pub fn creating_backup_response() -> Value {
 
 /// The ARN of an existing backup with the requested name.
 fn backup_with_same_name(model: &mut Model, call: &Call) -> Option<Value> {
-    let mut backups = model.backups(call.table()).into_iter();
+    let mut backups = model.backups(call.table_name()).into_iter();
     let existing = backups.find(|backup| backup["BackupName"] == call.body["BackupName"]);
     Some(existing?["BackupArn"].clone())
 }
 
 /// Whether a backup of the call's table is CREATING.
 fn has_backup_in_progress(model: &mut Model, call: &Call) -> bool {
-    let mut backups = model.backups(call.table()).into_iter();
+    let mut backups = model.backups(call.table_name()).into_iter();
     backups.any(|backup| backup["BackupStatus"] == "CREATING")
 }
 
 /// The current description of the table that has the name of the backup's source table, or null.
 fn live_source_table(model: &mut Model, backup: &Value) -> Value {
-    model.table(backup["SourceTableDetails"]["TableName"].clone())
+    model.describe_table(backup["SourceTableDetails"]["TableName"].clone())
 }
 
 /// In a DescribeBackup response, replaces a member of `SourceTableDetails` by the source table's current value, if a

@@ -10,17 +10,17 @@ pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("restore-copies-live-table", "BACKUP-CREATE-017")
             .does("A restore copies the source table's current state instead of the backup.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .handles(restore_current_state),
         mutant("restore-includes-later-source-writes", "SURVIVAL-005")
             .does("A restore copies the source table's current items instead of the backup's.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .handles(restore_current_state),
         mutant("backup-holds-only-changed-items", "BACKUP-CREATE-008")
             .does("A later backup holds only what changed since the one before.")
             .on("CreateBackup")
             .handles(|model, call| {
-                let name = call.table();
+                let name = call.table_name();
                 let before = model.recall(name).list("");
                 let current_items = model.items(name);
                 model.remember(name, current_items);
@@ -85,7 +85,7 @@ pub fn mutants() -> Vec<Mutant> {
         )
         .does("A backup captures the table when it is first seen AVAILABLE.")
         .handles(|model, call| {
-            let arn = call.backup();
+            let arn = call.backup_arn();
             let reply = forward_with_substitute_backup(model, &call);
             let status = "/BackupDescription/BackupDetails/BackupStatus";
             if call.is("DescribeBackup")
@@ -102,7 +102,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("PutItem UpdateItem CreateBackup")
             .handles(|model, call| {
                 if !call.is("CreateBackup") {
-                    for item in model.items(call.table()) {
+                    for item in model.items(call.table_name()) {
                         model.remember(item["pk"].to_string(), item);
                     }
                     return model.forward(&call);
@@ -122,7 +122,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A backup omits items whose TTL has passed.")
             .on("CreateBackup")
             .handles(|model, call| {
-                let table = json!({ "TableName": call.table() });
+                let table = json!({ "TableName": call.table_name() });
                 let settings = model.call("DescribeTimeToLive", table).body;
                 let attribute = settings.text("/TimeToLiveDescription/AttributeName");
                 let now_s = model.now_s();
@@ -136,7 +136,7 @@ pub fn mutants() -> Vec<Mutant> {
                 let reply = forward_with_substitute_backup(model, &call);
                 if call.is("CreateBackup") && reply.is_ok() {
                     let arn = reply.body["BackupDetails"]["BackupArn"].clone();
-                    let first = model.remember_first(call.table(), arn.clone());
+                    let first = model.remember_first(call.table_name(), arn.clone());
                     model.remember(arn.as_str().unwrap(), first);
                 }
                 reply
@@ -172,7 +172,7 @@ pub fn backup_with_edited_items(
     call: &Call,
     edit: impl FnOnce(&mut Value),
 ) -> Reply {
-    let table = call.table();
+    let table = call.table_name();
     let before = model.items(table);
     let mut after = json!(before);
     edit(&mut after);
@@ -185,7 +185,7 @@ pub fn backup_with_edited_items(
 
 /// Changes the items of a table from `before` to `after`.
 fn replace_items(model: &mut Model, table: &str, before: &[Value], after: &[Value]) {
-    let key_schema = model.table(table).list("/KeySchema");
+    let key_schema = model.describe_table(table).list("/KeySchema");
     for item in before.iter().filter(|item| !after.contains(item)) {
         let key = key_of(item, &key_schema);
         model.call("DeleteItem", json!({ "TableName": table, "Key": key }));
@@ -252,7 +252,7 @@ pub fn fresh_backup(model: &mut Model, table_or_backup: &str) -> Option<String> 
 
 /// Restores from a new backup of the source table, if that still exists.
 pub fn restore_current_state(model: &mut Model, call: Call) -> Reply {
-    match fresh_backup(model, call.backup()) {
+    match fresh_backup(model, call.backup_arn()) {
         Some(fresh_arn) => restore_from(model, &call, &fresh_arn),
         None => model.forward(&call),
     }
@@ -261,8 +261,10 @@ pub fn restore_current_state(model: &mut Model, call: Call) -> Reply {
 /// Forwards a call. If it restores a backup under whose ARN the mutant has remembered another backup's ARN, that other
 /// backup is restored instead.
 fn forward_with_substitute_backup(model: &mut Model, call: &Call) -> Reply {
-    match model.recall(call.backup()).as_str() {
-        Some(substitute_arn) if call.is(RESTORE) => restore_from(model, call, substitute_arn),
+    match model.recall(call.backup_arn()).as_str() {
+        Some(substitute_arn) if call.is(RESTORE_FROM_BACKUP) => {
+            restore_from(model, call, substitute_arn)
+        }
         _ => model.forward(call),
     }
 }
@@ -270,5 +272,5 @@ fn forward_with_substitute_backup(model: &mut Model, call: &Call) -> Reply {
 /// Restores from a different backup, but reports the requested ARN.
 pub fn restore_from(model: &mut Model, call: &Call, substitute_arn: &str) -> Reply {
     let reply = model.forward(&call.with("BackupArn", substitute_arn));
-    reply.rewritten(|text| text.replace(substitute_arn, call.backup()))
+    reply.rewritten(|text| text.replace(substitute_arn, call.backup_arn()))
 }

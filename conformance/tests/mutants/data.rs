@@ -12,7 +12,7 @@ use libtest_mimic::Trial;
 use lookback_conformance::case::Case;
 use lookback_conformance::run::{CaseRun, Verdict};
 
-use crate::{format_verdicts, judge, trial};
+use crate::{format_verdicts, runner, trial};
 use target::{DamagedModel, Defect};
 
 /// Each recovery mechanism as [`DamagedModel`] names it, and the id prefix of the cases that must catch its
@@ -59,6 +59,7 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
                 .failure
                 .as_ref()
                 .filter(|failure| !failure.step.contains("${t}"));
+            // `at` is the JSON pointer of a difference in the response.
             let is_caught =
                 failure.is_some_and(|failure| failure.differences[0].at.starts_with("/Items/"));
             assert!(is_caught, "not caught: {}", format_verdicts(&[run]));
@@ -128,5 +129,5 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
 
 fn run_case(cases: &[Case], id: &str, target: DamagedModel) -> CaseRun {
     let case = cases.iter().find(|case| case.id == id).expect(id);
-    judge::run_on(Arc::new(target), case)
+    runner::run_on(Arc::new(target), case)
 }

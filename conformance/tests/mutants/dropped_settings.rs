@@ -49,12 +49,14 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("kinesis-destinations-are-restored", "RESTORED-SETTINGS-021")
             .does("A table restored to a time has the destinations of its source.")
             .on("DescribeKinesisStreamingDestination")
-            .handles(|model, call| {
-                match model.restore_request(call.table())["SourceTableName"].as_str() {
+            .handles(
+                |model, call| match model.restore_request(call.table_name())["SourceTableName"]
+                    .as_str()
+                {
                     Some(source) => model.forward(&call.with("TableName", source)),
                     None => model.forward(&call),
-                }
-            }),
+                },
+            ),
         mutant("insights-are-restored", "RESTORED-SETTINGS-021")
             .does("A table restored from a backup has contributor insights.")
             .on_restored_tables()

@@ -61,13 +61,13 @@ pub fn mutants() -> Vec<Mutant> {
             .on("PutItem GetItem Query Scan")
             .on_error("ResourceNotFoundException")
             .handles(|_, call| {
-                let name = call.table();
+                let name = call.table_name();
                 let message = format!("Requested resource not found: Table: {name} not found");
                 Reply::error("ResourceNotFoundException", message)
             }),
         mutant("a-rejected-restore-leaves-a-table", "ERRORS-022")
             .does("A restore creates its target table before it validates the request.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .on_error(ANY_ERROR)
             .handles(|model, call| {
                 let reply = model.forward(&call);

@@ -11,7 +11,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on(EXPORT)
             .on_error("PointInTimeRecoveryUnavailableException")
             .handles(|model, call| {
-                model.switch_recovery(call.text("TableArn"), true);
+                model.update_pitr(call.text("TableArn"), true);
                 model.forward(&call)
             }),
         mutant("export-completes-immediately", "EXPORT-FULL-003")

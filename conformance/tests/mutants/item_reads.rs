@@ -96,7 +96,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("Scan Query")
             .edits_response(|model, call, body| {
                 if let Some(last) = body.list("/Items").pop() {
-                    let schema = model.table(call.table()).list("/KeySchema");
+                    let schema = model.describe_table(call.table_name()).list("/KeySchema");
                     body.put_if_missing("/LastEvaluatedKey", key_of(&last, &schema));
                 }
             }),
@@ -166,7 +166,7 @@ fn update_count(page: &mut Value) {
 /// Writes with a `ConditionExpression` or `ReturnValues` are not delayed.
 fn delay_writes(model: &mut Model, call: &Call) -> Reply {
     let needs_no_result = !call.has("ConditionExpression") && !call.has("ReturnValues");
-    let is_deferred = call.is(WRITES) && needs_no_result;
+    let is_deferred = call.is(ITEM_WRITES) && needs_no_result;
     if !call.is("GetItem Query Scan")
         && let Some(deferred_write) = model.memory.remove("waiting")
     {

@@ -36,7 +36,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("PutItem")
             .handles(|model, call| {
                 let new_item = call.body["Item"].clone();
-                let mut items = model.items(call.table()).into_iter();
+                let mut items = model.items(call.table_name()).into_iter();
                 let has_same_key =
                     |item: &Value| item["pk"] == new_item["pk"] && item["sk"] == new_item["sk"];
                 let mut merged = items.find(has_same_key).unwrap_or(json!({}));
@@ -55,7 +55,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("extra-key-attributes-are-ignored", "ITEM-005")
             .does("A Key may hold non-key attributes.")
             .handles(|model, call| {
-                let schema = model.table(call.table()).list("/KeySchema");
+                let schema = model.describe_table(call.table_name()).list("/KeySchema");
                 let is_key = |name: &str| schema.iter().any(|key| key["AttributeName"] == *name);
                 model.forward(&call.edited(|body| {
                     if let Some(Value::Object(key)) = body.get_mut("Key") {
@@ -65,12 +65,12 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("oversized-item-accepted", "ITEM-006")
             .does("An item may be larger than 400 KB.")
-            .on(WRITES)
+            .on(ITEM_WRITES)
             .on_error("Item size")
             .returns(json!({})),
         mutant("item-size-limit-too-low", "ITEM-006")
             .does("The item size limit is 400,000 bytes instead of 409,600.")
-            .on(WRITES)
+            .on(ITEM_WRITES)
             .when(|_, call| call.raw.len() > 400_000)
             .rejects("ValidationException"),
         mutant("zero-with-out-of-range-exponent-accepted", "ITEM-007")
@@ -116,7 +116,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("nesting-depth-unlimited", "ITEM-009")
             .does("Values may be nested to any depth.")
-            .on(WRITES)
+            .on(ITEM_WRITES)
             .on_error("nested levels beyond")
             .returns(json!({})),
         mutant("empty-strings-are-rejected", "ITEM-010")
@@ -152,7 +152,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("DeleteItem")
             .with_members("ReturnValuesOnConditionCheckFailure")
             .edits_response(|_, call, body| {
-                let consumed = json!({ "TableName": call.table(), "CapacityUnits": 1.0 });
+                let consumed = json!({ "TableName": call.table_name(), "CapacityUnits": 1.0 });
                 body.put("/ConsumedCapacity", consumed);
             }),
         mutant("transaction-capacity-omits-read-write-units", "ITEM-018")

@@ -12,7 +12,7 @@ pub fn mutants() -> Vec<Mutant> {
             .rejects("ResourceNotFoundException"),
         mutant("write-applied-despite-failed-condition", "ITEM-014")
             .does("A write whose condition fails is rejected but applied.")
-            .on(WRITES)
+            .on(ITEM_WRITES)
             .on_error("ConditionalCheckFailedException")
             .handles(|model, call| {
                 let reply = model.forward(&call);
@@ -28,14 +28,14 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("conditions-are-ignored", "ITEM-014")
             .does("A write whose condition fails succeeds.")
-            .on(WRITES)
+            .on(ITEM_WRITES)
             .on_error("ConditionalCheckFailedException")
             .returns(json!({})),
         mutant("string-size-counted-in-bytes", "ITEM-014")
             .does("size() counts a string's bytes, not its UTF-16 units.")
-            .on(WRITES)
+            .on(ITEM_WRITES)
             .when(|_, call| call.text("ConditionExpression").contains("size("))
-            .when(|model, call| !json!(model.items(call.table())).to_string().is_ascii())
+            .when(|model, call| !json!(model.items(call.table_name())).to_string().is_ascii())
             .rejects("ConditionalCheckFailedException"),
         mutant("nested-remove-on-absent-item-rejected", "ITEM-015")
             .does("REMOVE of a nested path is rejected if the item does not exist.")
@@ -43,7 +43,7 @@ pub fn mutants() -> Vec<Mutant> {
                 let update = call.text("UpdateExpression");
                 update.starts_with("REMOVE ")
                     && update.contains('.')
-                    && model.items(call.table()).is_empty()
+                    && model.items(call.table_name()).is_empty()
             })
             .rejects("ValidationException"),
         mutant("update-of-absent-item-rejected", "ITEM-015")
@@ -62,7 +62,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("old-values-are-not-returned", "ITEM-015")
             .does("ReturnValues is ignored.")
-            .on(WRITES)
+            .on(ITEM_WRITES)
             .ignores("ReturnValues"),
         mutant("oversized-batch-write-accepted", "ITEM-016")
             .does("BatchWriteItem takes more than 25 writes.")
@@ -81,7 +81,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("writes-without-change-are-rejected", "ITEM-025")
             .does("PutItem of an item identical to the stored one is rejected.")
             .on("PutItem")
-            .when(|model, call| model.items(call.table()).contains(&call.body["Item"]))
+            .when(|model, call| model.items(call.table_name()).contains(&call.body["Item"]))
             .rejects("ValidationException"),
         mutant("batch-get-omits-unprocessed-keys", "ITEM-017")
             .does("BatchGetItem omits the keys beyond 16 MB from UnprocessedKeys.")
@@ -125,7 +125,7 @@ pub fn mutants() -> Vec<Mutant> {
 
 /// Whether there is no item with the key of a call.
 fn item_is_absent(model: &mut Model, call: &Call) -> bool {
-    let found = model.call("GetItem", call.key());
+    let found = model.call("GetItem", call.table_and_key());
     found.is_ok() && found.body["Item"].is_null()
 }
 

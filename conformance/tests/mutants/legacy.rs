@@ -37,7 +37,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("UpdateItem")
             .edits_response(|model, call, _| {
                 // An update without actions creates a missing item, and leaves an existing one unchanged.
-                model.call("UpdateItem", call.key());
+                model.call("UpdateItem", call.table_and_key());
             }),
         mutant("key-conditions-ignore-sort-key", "ITEM-020")
             .does("KeyConditions on the sort key are ignored.")

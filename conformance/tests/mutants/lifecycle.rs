@@ -30,7 +30,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Deleting a backup deletes the tables restored from it.")
             .on("DeleteBackup")
             .edits_response(|model, call, _| {
-                let restored = model.restored_from(call.backup());
+                let restored = model.restored_from(call.backup_arn());
                 model.call("DeleteTable", json!({ "TableName": restored }));
             }),
         mutant("delete-backup-deletes-source-table", "BACKUP-DELETE-006")
@@ -70,7 +70,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("DeleteBackup DescribeBackup")
             .handles(|model, call| {
                 let reply = model.forward(&call);
-                let arn = call.backup();
+                let arn = call.backup_arn();
                 match call.is("DeleteBackup") && !reply.is_ok() {
                     true => reply,
                     false => model.replay_on_error(arn, reply),
@@ -80,7 +80,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A backup reports CREATING while it is being restored.")
             .on("DescribeBackup")
             .when(|model, call| {
-                model.has_running_restore(|request, _| request["BackupArn"] == call.backup())
+                model.has_running_restore(|request, _| request["BackupArn"] == call.backup_arn())
             })
             .sets("/BackupDescription/BackupDetails/BackupStatus", "CREATING"),
         mutant("table-status-is-restoring", "LIFECYCLE-006")
@@ -92,14 +92,14 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A backup that is CREATING is not known yet.")
             .on("DeleteBackup RestoreTableFromBackup")
             .when(|model, call| {
-                let backup = model.backup(call.backup());
+                let backup = model.describe_backup(call.backup_arn());
                 backup["BackupDetails"]["BackupStatus"] == "CREATING"
             })
             .rejects("BackupNotFoundException"),
         mutant("backups-expire-after-35-days", "LIFECYCLE-010")
             .does("A USER backup is gone after 35 days.")
             .when(|model, call| {
-                let backup = model.backup(call.backup());
+                let backup = model.describe_backup(call.backup_arn());
                 let created_s = backup.number("/BackupDetails/BackupCreationDateTime");
                 created_s.is_some_and(|created_s| model.now_s() - created_s > 35.0 * 86_400.0)
             })
@@ -128,7 +128,7 @@ pub fn mutants() -> Vec<Mutant> {
             .handles(|model, call| limit_per_second(model, &call, 2)),
         mutant("restore-rate-limit-too-low", "RATE-005")
             .does("RestoreTableFromBackup is limited to one call per second.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .handles(|model, call| limit_per_second(model, &call, 1)),
         mutant("continuous-backups-rate-limit-too-low", "RATE-006")
             .does("Continuous backup operations are limited to two calls per second.")

@@ -35,7 +35,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("The TableName filter omits backups of deleted tables that had the same name.")
             .on("ListBackups")
             .edits_response(|model, call, body| {
-                let live_table = model.table(call.table());
+                let live_table = model.describe_table(call.table_name());
                 body.retain("/BackupSummaries", |backup| {
                     live_table.is_null() || backup["TableId"] == live_table["TableId"]
                 });
@@ -44,7 +44,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("ListBackups rejects a table that does not exist.")
             .on("ListBackups")
             .with_members("TableName")
-            .when(|model, call| model.table(call.table()).is_null())
+            .when(|model, call| model.describe_table(call.table_name()).is_null())
             .rejects("TableNotFoundException"),
         mutant("summaries-without-table-id", "LIST-BACKUPS-007")
             .does("A summary does not report the table's id.")
@@ -152,7 +152,11 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("cursor-of-missing-backup-rejected", "LIST-BACKUPS-015")
             .does("A cursor that names no backup is rejected.")
             .with_members("ExclusiveStartBackupArn")
-            .when(|model, call| model.backup(call.text("ExclusiveStartBackupArn")).is_null())
+            .when(|model, call| {
+                model
+                    .describe_backup(call.text("ExclusiveStartBackupArn"))
+                    .is_null()
+            })
             .rejects("BackupNotFoundException"),
         mutant("the-cursor-is-included", "LIST-BACKUPS-015")
             .does("A page begins with the entry that the cursor names.")

@@ -7,10 +7,10 @@
 //!
 //! - [`mutant`]: the builder for mutants, imported through [`prelude`]; there is one file of mutants per group of clauses;
 //! - [`model`]: a mutant's access to requests, responses and the model; [`json`]: helpers to edit them;
-//! - [`content`]: mutations of backup content; [`changed`]: mutations of HTTP responses and S3 objects;
+//! - [`content`]: mutations of backup content; [`modified_target`]: mutations of HTTP responses and S3 objects;
 //! - [`data`]: defects in restored, exported and imported items, for the cases with generated data;
-//! - [`gate`]: the defects that `check --profile quick` must catch on any emulator;
-//! - [`judge`]: runs cases on a mutant; [`table`]: reports which cases catch which mutant.
+//! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
+//! - [`runner`]: runs cases on a mutant; [`report`]: reports which cases catch which mutant.
 //!
 //! ```text
 //! cargo test -p lookback-conformance --test mutants                # one test for each mutant
@@ -31,35 +31,35 @@
 )]
 
 mod backups;
-mod changed;
 mod content;
 mod data;
 mod dropped_settings;
 mod errors;
+mod export_files;
 mod exports;
-mod exports_written;
-mod gate;
 mod item_reads;
 mod item_values;
 mod item_writes;
 mod json;
-mod judge;
 mod legacy;
 mod lifecycle;
 mod list_backups;
 mod model;
+mod modified_target;
 mod mutant;
 mod prelude;
+mod quick_profile;
 mod recovery;
 mod recovery_content;
 mod recovery_window;
+mod report;
 mod restore;
 mod restore_overrides;
 mod restored_settings;
+mod runner;
 mod settings;
 mod survival;
 mod system_backups;
-mod table;
 mod tables;
 mod transactions;
 mod validation;
@@ -76,7 +76,7 @@ use lookback_conformance::run::{CaseRun, Verdict};
 use serde_json::Value;
 
 use mutant::{Layer, Mutant};
-use table::CaseScope;
+use report::CaseScope;
 
 /// Every mutant, group by group.
 fn mutants() -> Vec<Mutant> {
@@ -106,7 +106,7 @@ fn mutants() -> Vec<Mutant> {
         legacy::mutants(),
         transactions::mutants(),
         exports::mutants(),
-        exports_written::mutants(),
+        export_files::mutants(),
     ]
     .concat()
 }
@@ -125,9 +125,9 @@ fn main() {
     let corpus: &'static Corpus = Box::leak(Box::new(corpus));
     let mutants: &'static [Mutant] = mutants().leak();
     match std::env::var("LOOKBACK_MUTANTS").as_deref() {
-        Ok("gate") => return gate::run_in_real_time(mutants),
-        Ok("table") => return table::print(mutants, &corpus.cases, CaseScope::Citing),
-        Ok("matrix") => return table::print(mutants, &corpus.cases, CaseScope::Every),
+        Ok("gate") => return quick_profile::run_in_real_time(mutants),
+        Ok("table") => return report::print(mutants, &corpus.cases, CaseScope::Citing),
+        Ok("matrix") => return report::print(mutants, &corpus.cases, CaseScope::Every),
         _ => {}
     }
     let mut trials = vec![
@@ -151,7 +151,7 @@ fn main() {
             assert_well_formed(mutants, corpus)
         }),
     ];
-    trials.extend(gate::trials(mutants, corpus));
+    trials.extend(quick_profile::trials(mutants, corpus));
     trials.extend(data::trials(generated_data_cases.leak()));
     let mutant_trial =
         |mutant: &'static Mutant| trial(mutant.name, || assert_caught(mutant, &corpus.cases));
@@ -169,7 +169,7 @@ fn trial(name: impl Into<String>, check: impl FnOnce() + Send + 'static) -> Tria
 
 /// Asserts that at least one case that cites the mutant's clause fails on the mutant.
 fn assert_caught(mutant: &Mutant, cases: &[Case]) {
-    let runs = judge::run(&mutant.layer, &cases_citing(mutant.clause, cases));
+    let runs = runner::run(&mutant.layer, &cases_citing(mutant.clause, cases));
     // A failure in the setup of a case says nothing about its clause.
     let fails = |run: &CaseRun| {
         let failure = run.failure.as_ref();
@@ -178,7 +178,7 @@ fn assert_caught(mutant: &Mutant, cases: &[Case]) {
     assert!(
         runs.iter().any(fails),
         "not caught: {}\nno case that cites {} fails:\n{}",
-        mutant.does,
+        mutant.description,
         mutant.clause,
         format_verdicts(&runs)
     );
@@ -195,7 +195,7 @@ fn assert_no_case_fails(layer: &Layer, mut cases: Vec<&Case>) {
     cases.sort_by_key(|case| &case.id);
     cases.dedup_by_key(|case| &case.id);
     let over_http = matches!(layer, Layer::Http(_));
-    let mut runs = judge::run(layer, &cases);
+    let mut runs = runner::run(layer, &cases);
     runs.retain(|run| match run.verdict {
         Verdict::Pass | Verdict::Unspecified => false,
         Verdict::Unsupported => over_http,

@@ -12,11 +12,11 @@ use crate::json::Json;
 /// The prefix of the X-Amz-Target header.
 const TARGET_PREFIX: &str = "DynamoDB_20120810.";
 /// The operation that restores a backup.
-pub const RESTORE: &str = "RestoreTableFromBackup";
+pub const RESTORE_FROM_BACKUP: &str = "RestoreTableFromBackup";
 /// The operation that restores to a point in time.
 pub const RESTORE_TO_TIME: &str = "RestoreTableToPointInTime";
 /// The single-item write operations.
-pub const WRITES: &str = "PutItem UpdateItem DeleteItem";
+pub const ITEM_WRITES: &str = "PutItem UpdateItem DeleteItem";
 /// Matches every error in `on_error` and `is_error`.
 pub const ANY_ERROR: &str = "";
 
@@ -74,12 +74,12 @@ impl Call {
     }
 
     /// The request's `TableName`.
-    pub fn table(&self) -> &str {
+    pub fn table_name(&self) -> &str {
         self.text("TableName")
     }
 
     /// The request's `BackupArn`.
-    pub fn backup(&self) -> &str {
+    pub fn backup_arn(&self) -> &str {
         self.text("BackupArn")
     }
 
@@ -89,12 +89,12 @@ impl Call {
     }
 
     /// A request body with only this call's `TableName` and `Key`, as GetItem takes it.
-    pub fn key(&self) -> Value {
-        json!({ "TableName": self.table(), "Key": self.body["Key"] })
+    pub fn table_and_key(&self) -> Value {
+        json!({ "TableName": self.table_name(), "Key": self.body["Key"] })
     }
 
     /// Whether this is an UpdateContinuousBackups call that sets `PointInTimeRecoveryEnabled` to `enabled`.
-    pub fn switches_recovery(&self, enabled: bool) -> bool {
+    pub fn sets_pitr_enabled(&self, enabled: bool) -> bool {
         let pointer = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
         self.is("UpdateContinuousBackups") && self.body.pointer(pointer) == Some(&json!(enabled))
     }
@@ -304,17 +304,17 @@ impl Model {
 /// Queries for mutants.
 impl Model {
     /// The description of a table, or null.
-    pub fn table(&mut self, name: impl Into<Value>) -> Value {
+    pub fn describe_table(&mut self, name: impl Into<Value>) -> Value {
         self.describe_resource("DescribeTable", "TableName", name, "Table")
     }
 
     /// A successful response with the `TableDescription` of the call's table.
     pub fn table_description(&mut self, call: &Call) -> Reply {
-        Reply::ok(json!({ "TableDescription": self.table(call.table()) }))
+        Reply::ok(json!({ "TableDescription": self.describe_table(call.table_name()) }))
     }
 
     /// The description of a backup, or null.
-    pub fn backup(&mut self, arn: impl Into<Value>) -> Value {
+    pub fn describe_backup(&mut self, arn: impl Into<Value>) -> Value {
         self.describe_resource("DescribeBackup", "BackupArn", arn, "BackupDescription")
     }
 
@@ -381,18 +381,18 @@ impl Model {
     /// description of its target table.
     pub fn has_running_restore(&mut self, predicate: impl Fn(&Value, &Value) -> bool) -> bool {
         self.restores.clone().iter().any(|(name, request)| {
-            let target = self.table(name.as_str());
+            let target = self.describe_table(name.as_str());
             target["TableStatus"] == "CREATING" && predicate(request, &target)
         })
     }
 
     /// Whether the call's `TableName` is the target of a restore in progress.
     pub fn is_restoring(&mut self, call: &Call) -> bool {
-        self.table(call.table())["RestoreSummary"]["RestoreInProgress"] == true
+        self.describe_table(call.table_name())["RestoreSummary"]["RestoreInProgress"] == true
     }
 
     /// Enables (`true`) or disables (`false`) point-in-time recovery of a table.
-    pub fn switch_recovery(&mut self, table: &str, enabled: bool) -> Reply {
+    pub fn update_pitr(&mut self, table: &str, enabled: bool) -> Reply {
         let specification = json!({ "PointInTimeRecoveryEnabled": enabled });
         self.call(
             "UpdateContinuousBackups",
@@ -410,12 +410,12 @@ pub fn unmodified() -> Behaviour {
 }
 
 /// A mutated model that the runner can use as a backend.
-pub struct Mutated {
+pub struct MutatedBackend {
     model: Model,
     behaviour: Behaviour,
 }
 
-impl Mutated {
+impl MutatedBackend {
     /// Wraps a new model in this behaviour.
     pub fn new(behaviour: &Behaviour) -> Self {
         Self {
@@ -425,7 +425,7 @@ impl Mutated {
     }
 }
 
-impl Backend for Mutated {
+impl Backend for MutatedBackend {
     fn answer(
         &mut self,
         now_us: i64,

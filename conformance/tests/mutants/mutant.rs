@@ -17,10 +17,10 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::changed::{EditObjects, EditResponse, EditUpload, Objects};
 use crate::content::backup_with_edited_items;
 use crate::json::Json;
-use crate::model::{Behaviour, Call, Model, RESTORE, Reply, split_list};
+use crate::model::{Behaviour, Call, Model, RESTORE_FROM_BACKUP, Reply, split_list};
+use crate::modified_target::{EditObjects, EditResponse, EditUpload, Objects};
 
 /// The reference model with one named defect.
 #[derive(Clone)]
@@ -31,7 +31,7 @@ pub struct Mutant {
     /// fail.
     pub clause: &'static str,
     /// A one-sentence description of the defect.
-    pub does: &'static str,
+    pub description: &'static str,
     /// The layer that has the defect.
     pub layer: Layer,
 }
@@ -60,7 +60,7 @@ impl<T: Send + Sync + 'static> ThreadSafe for T {}
 pub struct MutantBuilder {
     name: &'static str,
     clause: &'static str,
-    does: &'static str,
+    description: &'static str,
     conditions: Vec<Condition>,
     /// If set, the defect applies only to calls that the model rejects with this error.
     on_error: Option<&'static str>,
@@ -71,7 +71,7 @@ pub fn mutant(name: &'static str, clause: &'static str) -> MutantBuilder {
     MutantBuilder {
         name,
         clause,
-        does: "",
+        description: "",
         conditions: Vec::new(),
         on_error: None,
     }
@@ -80,8 +80,11 @@ pub fn mutant(name: &'static str, clause: &'static str) -> MutantBuilder {
 /// Selecting the affected calls.
 impl MutantBuilder {
     /// Sets the one-sentence description of the defect.
-    pub fn does(self, does: &'static str) -> Self {
-        Self { does, ..self }
+    pub fn does(self, description: &'static str) -> Self {
+        Self {
+            description,
+            ..self
+        }
     }
 
     /// Only calls of one of these space-separated operations.
@@ -101,14 +104,16 @@ impl MutantBuilder {
 
     /// Only while the table named by the request member `member` has this status.
     pub fn while_table(self, member: &'static str, status: &'static str) -> Self {
-        self.when(move |model, call| model.table(call.text(member))["TableStatus"] == status)
+        self.when(move |model, call| {
+            model.describe_table(call.text(member))["TableStatus"] == status
+        })
     }
 
     /// Only restores of backups, and calls on the restored tables.
     pub fn on_restored_tables(self) -> Self {
         self.when(|model, call| {
-            let restore = model.restore_request(call.table());
-            call.is(RESTORE) || restore["BackupArn"].is_string()
+            let restore = model.restore_request(call.table_name());
+            call.is(RESTORE_FROM_BACKUP) || restore["BackupArn"].is_string()
         })
     }
 
@@ -175,7 +180,7 @@ impl MutantBuilder {
     pub fn once_restored(self, action: impl Fn(&mut Model, &str, &Value) + ThreadSafe) -> Mutant {
         self.handles(move |model, call| {
             let reply = model.forward(&call);
-            let name = call.table();
+            let name = call.table_name();
             let restore = model.restore_request(name);
             let is_new = restore["BackupArn"].is_string() && !model.memory.contains_key(name);
             if reply.body.text("/Table/TableStatus") != "ACTIVE" || !is_new {
@@ -276,7 +281,7 @@ impl MutantBuilder {
 impl MutantBuilder {
     /// Rejects the request, with the mutant's description as the message.
     pub fn rejects(self, error: &'static str) -> Mutant {
-        let message = self.does;
+        let message = self.description;
         self.rejects_with_message(error, message)
     }
 
@@ -366,7 +371,7 @@ impl MutantBuilder {
         Mutant {
             name: self.name,
             clause: self.clause,
-            does: self.does,
+            description: self.description,
             layer,
         }
     }

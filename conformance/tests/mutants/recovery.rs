@@ -5,12 +5,12 @@ use crate::content::fresh_backup;
 use crate::prelude::*;
 
 /// The JSON pointer to the description of point-in-time recovery.
-pub const RECOVERY: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription";
+pub const PITR_POINTER: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription";
 /// The JSON pointer to the start of the recovery window.
-pub const EARLIEST: &str =
+pub const EARLIEST_TIME_POINTER: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/EarliestRestorableDateTime";
 /// The JSON pointer to the end of the recovery window.
-pub const LATEST: &str =
+pub const LATEST_TIME_POINTER: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
 
 pub fn mutants() -> Vec<Mutant> {
@@ -19,7 +19,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("The window and the period are reported although recovery is off.")
             .edits_response(|model, _, body| {
                 let now_s = model.now_s();
-                if let Some(recovery) = body.pointer_mut(RECOVERY)
+                if let Some(recovery) = body.pointer_mut(PITR_POINTER)
                     && recovery["PointInTimeRecoveryStatus"] == "DISABLED"
                 {
                     recovery["EarliestRestorableDateTime"] = json!(now_s);
@@ -38,23 +38,29 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("window-kept-after-pitr-re-enabled", "PITR-CFG-008")
             .does("Switching recovery off and on again keeps the window.")
-            .edits_response(|model, call, body| freeze_value(model, call, body, EARLIEST)),
+            .edits_response(|model, call, body| {
+                freeze_value(model, call, body, EARLIEST_TIME_POINTER)
+            }),
         mutant("recovery-period-defaults-to-seven-days", "PITR-CFG-009")
             .does("The recovery period defaults to seven days instead of 35.")
-            .when(|_, call| call.switches_recovery(true))
+            .when(|_, call| call.sets_pitr_enabled(true))
             .defaults("PointInTimeRecoverySpecification/RecoveryPeriodInDays", 7),
         mutant("period-accepted-when-disabling-pitr", "PITR-CFG-011")
             .does("A period given while recovery is switched off is ignored.")
-            .when(|_, call| call.switches_recovery(false))
+            .when(|_, call| call.sets_pitr_enabled(false))
             .edits_request(|body| {
                 body.remove_at("/PointInTimeRecoverySpecification/RecoveryPeriodInDays")
             }),
         mutant("latest-restorable-time-never-advances", "PITR-CFG-014")
             .does("LatestRestorableDateTime keeps its first value.")
-            .edits_response(|model, call, body| freeze_value(model, call, body, LATEST)),
+            .edits_response(|model, call, body| {
+                freeze_value(model, call, body, LATEST_TIME_POINTER)
+            }),
         mutant("earliest-restorable-time-never-advances", "PITR-CFG-015")
             .does("EarliestRestorableDateTime keeps its first value.")
-            .edits_response(|model, call, body| freeze_value(model, call, body, EARLIEST)),
+            .edits_response(|model, call, body| {
+                freeze_value(model, call, body, EARLIEST_TIME_POINTER)
+            }),
         mutant("restore-time-defaults-to-latest", "PITR-RESTORE-002")
             .does("A restore without a time uses the latest restorable time.")
             .on(RESTORE_TO_TIME)
@@ -111,7 +117,7 @@ pub fn mutants() -> Vec<Mutant> {
             .rejects("InvalidRestoreTimeException"),
         mutant("restores-never-end", "RESTORE-029")
             .does("A restored table is described as CREATING for ever.")
-            .when(|model, call| !model.restore_request(call.table()).is_null())
+            .when(|model, call| !model.restore_request(call.table_name()).is_null())
             .sets("/Table/TableStatus", "CREATING"),
         mutant("source-name-overrides-source-arn", "PITR-RESTORE-001")
             .does("SourceTableArn is ignored if SourceTableName is also given.")
@@ -211,7 +217,7 @@ pub fn mutants() -> Vec<Mutant> {
 /// Replaces the response member at `pointer` by the first value that was reported there for the call's table.
 pub fn freeze_value(model: &mut Model, call: &Call, body: &mut Value, pointer: &str) {
     if let Some(reported) = body.pointer(pointer).cloned() {
-        body.put(pointer, model.remember_first(call.table(), reported));
+        body.put(pointer, model.remember_first(call.table_name(), reported));
     }
 }
 

@@ -3,7 +3,7 @@
 
 use crate::content::is_expired;
 use crate::prelude::*;
-use crate::recovery::{EARLIEST, with_latest_time};
+use crate::recovery::{EARLIEST_TIME_POINTER, with_latest_time};
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
@@ -28,7 +28,7 @@ pub fn mutants() -> Vec<Mutant> {
                 if call.is("DeleteItem")
                     && let Some(item) = item_before_write(model, &call)
                 {
-                    model.append_remembered(call.table(), item);
+                    model.append_remembered(call.table_name(), item);
                 }
                 let mut reply = model.forward(&call);
                 let deleted = model.recall(&restore_source_name(model, &call)).list("");
@@ -51,7 +51,7 @@ pub fn mutants() -> Vec<Mutant> {
                 if call.is("UpdateItem")
                     && let Some(item) = item_before_write(model, &call)
                 {
-                    model.remember_first(first_version_key(call.table(), &item), item);
+                    model.remember_first(first_version_key(call.table_name(), &item), item);
                 }
                 let mut reply = model.forward(&call);
                 let source = restore_source_name(model, &call);
@@ -78,9 +78,9 @@ pub fn mutants() -> Vec<Mutant> {
         .does("A point-in-time restore uses the source's earlier capacity, not its current one.")
         .on("UpdateTable DescribeTable")
         .handles(|model, call| {
-            let name = call.table();
+            let name = call.table_name();
             if call.is("UpdateTable") && call.has("ProvisionedThroughput") {
-                let old_capacity = model.table(name)["ProvisionedThroughput"].take();
+                let old_capacity = model.describe_table(name)["ProvisionedThroughput"].take();
                 model.remember(name, old_capacity);
             }
             let mut reply = model.forward(&call);
@@ -94,7 +94,9 @@ pub fn mutants() -> Vec<Mutant> {
             .does("The source table rejects writes while a restore runs.")
             .on("PutItem")
             .when(|model, call| {
-                model.has_running_restore(|request, _| request["SourceTableName"] == call.table())
+                model.has_running_restore(|request, _| {
+                    request["SourceTableName"] == call.table_name()
+                })
             })
             .rejects("ResourceInUseException"),
         mutant("pitr-restore-omits-items-expired-since", "PITR-RESTORE-022")
@@ -115,8 +117,8 @@ pub fn mutants() -> Vec<Mutant> {
         .edits_response(|model, call, body| {
             let source = model.recovery_description(restore_source_name(model, call));
             let start = &source["EarliestRestorableDateTime"];
-            if start.is_number() && body.pointer(EARLIEST).is_some() {
-                body.put(EARLIEST, start.clone());
+            if start.is_number() && body.pointer(EARLIEST_TIME_POINTER).is_some() {
+                body.put(EARLIEST_TIME_POINTER, start.clone());
             }
         }),
     ]
@@ -140,13 +142,17 @@ fn shift_restore_time(model: &mut Model, call: &Call, offset_s: f64) -> Reply {
 
 /// The name of the table from which the call's table was restored to a point in time; empty if it was not.
 fn restore_source_name(model: &Model, call: &Call) -> String {
-    let restore = model.restore_request(call.table());
+    let restore = model.restore_request(call.table_name());
     restore.text("/SourceTableName").to_owned()
 }
 
 /// The current state of the item that a call is about to write.
 fn item_before_write(model: &mut Model, call: &Call) -> Option<Value> {
-    model.call("GetItem", call.key()).body.get("Item").cloned()
+    model
+        .call("GetItem", call.table_and_key())
+        .body
+        .get("Item")
+        .cloned()
 }
 
 /// The name under which the first version of an item is remembered.

@@ -2,7 +2,7 @@
 //! `corpus/clauses`).
 
 use crate::prelude::*;
-use crate::recovery::{EARLIEST, LATEST, RECOVERY, freeze_value};
+use crate::recovery::{EARLIEST_TIME_POINTER, LATEST_TIME_POINTER, PITR_POINTER, freeze_value};
 
 /// The operation that reads the settings of point-in-time recovery.
 const DESCRIBE: &str = "DescribeContinuousBackups";
@@ -20,7 +20,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("describe-continuous-backups-rejects-arn", "PITR-CFG-001")
             .does("DescribeContinuousBackups does not accept a table ARN.")
             .on(DESCRIBE)
-            .when(|_, call| call.table().starts_with("arn:"))
+            .when(|_, call| call.table_name().starts_with("arn:"))
             .rejects("TableNotFoundException"),
         mutant("the-period-is-not-reported", "PITR-CFG-004")
             .does("With recovery on the description has no period.")
@@ -37,24 +37,24 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("enabling-twice-resets-window", "PITR-CFG-006")
             .does("Enabling recovery when it is already enabled starts a new window.")
-            .when(|_, call| call.switches_recovery(true))
+            .when(|_, call| call.sets_pitr_enabled(true))
             .handles(|model, call| {
-                model.switch_recovery(call.table(), false);
+                model.update_pitr(call.table_name(), false);
                 model.forward(&call)
             }),
         mutant("disabling-twice-is-rejected", "PITR-CFG-007")
             .does("Disabling what is disabled is rejected.")
-            .when(|model, call| call.switches_recovery(false) && !is_recovery_enabled(model, call))
+            .when(|model, call| call.sets_pitr_enabled(false) && !is_recovery_enabled(model, call))
             .rejects("ValidationException"),
         mutant("history-kept-after-pitr-re-enabled", "PITR-CFG-008")
             .does("Times from before recovery was disabled and re-enabled remain restorable.")
             .handles(|model, call| {
-                let name = call.table();
-                if call.switches_recovery(false) && is_recovery_enabled(model, &call) {
+                let name = call.table_name();
+                if call.sets_pitr_enabled(false) && is_recovery_enabled(model, &call) {
                     model.remember(name, "off");
                     return report_as_disabled(describe_recovery(model, &call));
                 }
-                if call.switches_recovery(true) {
+                if call.sets_pitr_enabled(true) {
                     model.memory.remove(name);
                 }
                 if call.is(RESTORE_TO_TIME) && model.recall(call.text("SourceTableName")) == "off" {
@@ -69,16 +69,16 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("recovery-period-change-is-ignored", "PITR-CFG-010")
             .does("A period given while recovery is on is ignored.")
-            .when(|_, call| call.switches_recovery(true))
+            .when(|_, call| call.sets_pitr_enabled(true))
             .handles(|model, call| {
                 let period = describe_recovery(model, &call).body.number(REPORTED_PERIOD);
                 model.forward(&with_period(&call, period))
             }),
         mutant("period-kept-after-pitr-re-enabled", "PITR-CFG-012")
             .does("Re-enabling recovery without a period reuses the previous period.")
-            .when(|_, call| call.switches_recovery(true))
+            .when(|_, call| call.sets_pitr_enabled(true))
             .handles(|model, call| {
-                let name = call.table();
+                let name = call.table_name();
                 if let Some(days) = call.body.number(REQUESTED_PERIOD) {
                     model.remember(name, days);
                 }
@@ -92,7 +92,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A 35-day recovery period keeps only 34 days.")
             .handles(|model, call| {
                 let requested_days = call.body.number(REQUESTED_PERIOD).unwrap_or(35.0);
-                let is_full_period = call.switches_recovery(true) && requested_days == 35.0;
+                let is_full_period = call.sets_pitr_enabled(true) && requested_days == 35.0;
                 let mut reply = model.forward(&with_period(&call, is_full_period.then_some(34.0)));
                 if reply.body.number(REPORTED_PERIOD) == Some(34.0) {
                     reply.body.put(REPORTED_PERIOD, 35);
@@ -102,8 +102,8 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("window-starts-five-minutes-early", "PITR-CFG-016")
             .does("The window starts five minutes before recovery was enabled.")
             .edits_response(|_, _, body| {
-                if let Some(earliest_s) = body.number(EARLIEST) {
-                    body.put(EARLIEST, earliest_s - 300.0);
+                if let Some(earliest_s) = body.number(EARLIEST_TIME_POINTER) {
+                    body.put(EARLIEST_TIME_POINTER, earliest_s - 300.0);
                 }
             }),
         mutant("shorter-period-keeps-old-history", "PITR-CFG-017")
@@ -130,11 +130,11 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("create-table-enables-pitr", "PITR-CFG-022")
             .does("A PointInTimeRecoverySpecification in CreateTable enables recovery.")
             .edits_response(|model, call, body| {
-                let name = call.table();
+                let name = call.table_name();
                 if call.is("CreateTable") && call.has("PointInTimeRecoverySpecification") {
                     model.remember(name, true);
                 } else if call.is(DESCRIBE) && model.memory.contains_key(name) {
-                    *body = model.switch_recovery(name, true).body;
+                    *body = model.update_pitr(name, true).body;
                 }
             }),
         mutant("pitr-change-rejected-while-updating", "PITR-CFG-023")
@@ -145,7 +145,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("window-bounds-are-strings", "PITR-CFG-024")
             .does("The bounds of the window are reported as strings instead of numbers.")
             .edits_response(|_, _, body| {
-                for bound in [EARLIEST, LATEST] {
+                for bound in [EARLIEST_TIME_POINTER, LATEST_TIME_POINTER] {
                     if let Some(bound_s) = body.number(bound) {
                         body.put(bound, bound_s.to_string());
                     }
@@ -153,22 +153,24 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("recreated-table-inherits-recovery-window", "SURVIVAL-008")
             .does("A recreated table inherits the recovery window of its predecessor.")
-            .edits_response(|model, call, body| freeze_value(model, call, body, EARLIEST)),
+            .edits_response(|model, call, body| {
+                freeze_value(model, call, body, EARLIEST_TIME_POINTER)
+            }),
     ]
 }
 
 fn describe_recovery(model: &mut Model, call: &Call) -> Reply {
-    model.call(DESCRIBE, json!({ "TableName": call.table() }))
+    model.call(DESCRIBE, json!({ "TableName": call.table_name() }))
 }
 
 /// Whether point-in-time recovery is enabled for the call's table.
 fn is_recovery_enabled(model: &mut Model, call: &Call) -> bool {
-    model.recovery_description(call.table())["PointInTimeRecoveryStatus"] == "ENABLED"
+    model.recovery_description(call.table_name())["PointInTimeRecoveryStatus"] == "ENABLED"
 }
 
 fn report_as_disabled(mut reply: Reply) -> Reply {
     let off = json!({ "PointInTimeRecoveryStatus": "DISABLED" });
-    reply.body.put(RECOVERY, off);
+    reply.body.put(PITR_POINTER, off);
     reply
 }
 
@@ -182,8 +184,8 @@ fn with_period(call: &Call, days: Option<f64>) -> Call {
 
 /// Reports that the recovery window ended `ago_s` seconds ago.
 fn set_latest_time_ago(model: &Model, body: &mut Value, ago_s: f64) {
-    if body.text(&format!("{RECOVERY}/PointInTimeRecoveryStatus")) == "ENABLED" {
-        body.put(LATEST, model.now_s() - ago_s);
+    if body.text(&format!("{PITR_POINTER}/PointInTimeRecoveryStatus")) == "ENABLED" {
+        body.put(LATEST_TIME_POINTER, model.now_s() - ago_s);
     }
 }
 
@@ -194,8 +196,8 @@ fn with_full_retention(
     call: &Call,
     window_start_s: fn(f64, f64, f64) -> f64,
 ) -> Reply {
-    let name = call.table();
-    let enables_recovery = call.switches_recovery(true);
+    let name = call.table_name();
+    let enables_recovery = call.sets_pitr_enabled(true);
     if enables_recovery {
         let days = call.body.number(REQUESTED_PERIOD).unwrap_or(35.0);
         model.remember(name, days);
@@ -214,9 +216,12 @@ fn with_full_retention(
         }
     }
     let mut reply = model.forward(&with_period(call, enables_recovery.then_some(35.0)));
-    if let (Some(days), Some(start)) = (model.recall(name).as_f64(), reply.body.number(EARLIEST)) {
+    if let (Some(days), Some(start)) = (
+        model.recall(name).as_f64(),
+        reply.body.number(EARLIEST_TIME_POINTER),
+    ) {
         let start = window_start_s(model.now_s(), start, days);
-        reply.body.put(EARLIEST, start);
+        reply.body.put(EARLIEST_TIME_POINTER, start);
         reply.body.put(REPORTED_PERIOD, days as i64);
     }
     reply

@@ -9,11 +9,11 @@ pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("target-table-name-is-optional", "RESTORE-001")
             .does("A restore without TargetTableName uses a default name.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .defaults("TargetTableName", "made-up"),
         mutant("a-restore-answers-active", "RESTORE-002")
             .does("A restore answers with an ACTIVE table.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .sets("/TableDescription/TableStatus", "ACTIVE"),
         mutant("no-restore-summary", "RESTORE-002")
             .does("A restore's answer has no RestoreSummary.")
@@ -35,10 +35,10 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("restore-summary-never-cleared", "RESTORE-004")
             .does("RestoreSummary stays with RestoreInProgress=true after the restore.")
             .edits_response(|model, call, body| {
-                if call.is(RESTORE) {
+                if call.is(RESTORE_FROM_BACKUP) {
                     let summary = body["TableDescription"]["RestoreSummary"].clone();
                     model.remember(call.text("TargetTableName"), summary);
-                } else if let Some(summary) = model.memory.get(call.table()) {
+                } else if let Some(summary) = model.memory.get(call.table_name()) {
                     body.put("/Table/RestoreSummary", summary.clone());
                 }
             }),
@@ -49,14 +49,14 @@ pub fn mutants() -> Vec<Mutant> {
             .sets("/Table/TableStatus", "ACTIVE"),
         mutant("concurrent-restores-of-one-backup", "RESTORE-015")
             .does("Several restores of one backup can run at the same time.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .on_error("BackupInUseException")
             .handles(restore_current_state),
         mutant("one-restore-of-a-table-at-a-time", "RESTORE-015")
             .does("While one backup of a table is restored no other of its backups can be.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .when(|model, call| {
-                let source = source_table_arn(call.backup());
+                let source = source_table_arn(call.backup_arn());
                 model.has_running_restore(|request, _| {
                     source_table_arn(request.text("/BackupArn")) == source
                 })
@@ -64,16 +64,16 @@ pub fn mutants() -> Vec<Mutant> {
             .rejects("BackupInUseException"),
         mutant("unknown-backup-reports-table-not-found", "RESTORE-016")
             .does("A restore of an unknown backup is TableNotFoundException.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .remaps_error("BackupNotFoundException", "TableNotFoundException"),
         mutant("cross-region-restore-needs-no-sse-override", "RESTORE-027")
             .does("A restore into another region needs no SSESpecificationOverride.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .on_error("ValidationException")
             .defaults("SSESpecificationOverride", json!({ "Enabled": false })),
         mutant("indexes-have-a-status-while-creating", "RESTORE-032")
             .does("Indexes of a table that is being restored carry IndexStatus CREATING.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .edits_response_objects(|object| {
                 if object.get("IndexName").is_some() {
                     object["IndexStatus"] = json!("CREATING");
@@ -84,11 +84,11 @@ pub fn mutants() -> Vec<Mutant> {
             .on("RestoreTableFromBackup DescribeTable")
             .handles(|model, call| {
                 let reply = model.forward(&call);
-                if call.is(RESTORE) && reply.is_ok() {
+                if call.is(RESTORE_FROM_BACKUP) && reply.is_ok() {
                     let region = model.caller().region.clone();
                     model.remember(call.text("TargetTableName"), region);
                 }
-                match model.recall(call.table()).as_str() {
+                match model.recall(call.table_name()).as_str() {
                     Some(region) if !reply.is_ok() => model.forward_in_region(region, &call),
                     _ => reply,
                 }
@@ -99,14 +99,14 @@ pub fn mutants() -> Vec<Mutant> {
             .sets("/Table/ItemCount", -1),
         mutant("concurrent-restores-with-indexes-rejected", "RESTORE-036")
             .does("Only one table with indexes can be restored at a time.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .when(|model, _| {
                 model.has_running_restore(|_, target| target["GlobalSecondaryIndexes"].is_array())
             })
             .rejects("TableInUseException"),
         mutant("restore-overwrites-existing-table", "RESTORE-005")
             .does("A restore replaces a table that exists.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .on_error("TableAlreadyExistsException")
             .handles(restore_over_existing_table),
         mutant("keys-are-strings-after-a-restore", "RESTORE-007")
@@ -121,7 +121,7 @@ pub fn mutants() -> Vec<Mutant> {
                 "Query" | "Scan" => {
                     Reply::ok(json!({ "Items": [], "Count": 0, "ScannedCount": 0 }))
                 }
-                _ if call.is("GetItem") || call.is(WRITES) => Reply::ok(json!({})),
+                _ if call.is("GetItem") || call.is(ITEM_WRITES) => Reply::ok(json!({})),
                 _ => model.forward(&call),
             }),
         mutant("settings-accepted-during-restore", "RESTORE-009")
@@ -145,17 +145,17 @@ pub fn mutants() -> Vec<Mutant> {
             .handles(|model, call| model.forward_after(2.0, &call)),
         mutant("a-restoring-target-is-replaced", "RESTORE-012")
             .does("A second restore into a name takes the place of the first.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .on_error("TableInUseException")
             .handles(restore_over_existing_table),
         mutant("deleting-target-reports-table-in-use", "RESTORE-013")
             .does("A restore into a name that is DELETING is TableInUseException.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .while_table("TargetTableName", "DELETING")
             .rejects("TableInUseException"),
         mutant("restore-overwrites-creating-table", "RESTORE-014")
             .does("A restore replaces a target table that is CREATING.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .while_table("TargetTableName", "CREATING")
             .when(|model, call| {
                 model

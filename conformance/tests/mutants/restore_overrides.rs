@@ -13,7 +13,7 @@ pub fn mutants() -> Vec<Mutant> {
     vec![
         mutant("restore-drops-indexes-by-default", "RESTORE-017")
             .does("Without overrides a restore has no indexes.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .without_members("GlobalSecondaryIndexOverride LocalSecondaryIndexOverride")
             .edits_request(|body| {
                 for pointer in INDEX_OVERRIDES {
@@ -57,7 +57,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("overrides-keep-the-other-indexes", "RESTORE-019")
             .does("Indexes that an override does not list are restored anyway.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .edits_request(|body| {
                 for pointer in INDEX_OVERRIDES {
                     if !body.list(pointer).is_empty() {
@@ -67,14 +67,14 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("unmatched-overrides-are-ignored", "RESTORE-020")
             .does("Overrides that match no index are left out.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .on_error("ValidationException")
             .ignores("GlobalSecondaryIndexOverride LocalSecondaryIndexOverride"),
         mutant("overrides-match-by-name", "RESTORE-021")
             .does("An override must name an index of the backup.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .when(|model, call| {
-                let mut backup = model.backup(call.backup());
+                let mut backup = model.describe_backup(call.backup_arn());
                 let backup_indexes = index_names(&mut backup);
                 !backup.is_null()
                     && index_names(&mut call.body.clone())
@@ -85,7 +85,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("renamed-indexes-keep-their-name", "RESTORE-021")
             .does("An index override's new IndexName is ignored.")
             .handles(|model, call| {
-                let backup = model.backup(call.backup());
+                let backup = model.describe_backup(call.backup_arn());
                 let backup_indexes =
                     backup.list("/SourceTableFeatureDetails/GlobalSecondaryIndexes");
                 model.forward(&call.edited(|body| {
@@ -101,12 +101,12 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("on-demand-restore-accepts-capacity", "RESTORE-022")
             .does("ProvisionedThroughputOverride in an on-demand restore is ignored, not rejected.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .on_error("ValidationException")
             .ignores("ProvisionedThroughputOverride"),
         mutant("missing-capacity-override-gets-default", "RESTORE-023")
             .does("A restore to PROVISIONED without capacity gets five units.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .when(|_, call| call.text("BillingModeOverride") == "PROVISIONED")
             .on_error("ValidationException")
             .defaults("ProvisionedThroughputOverride", five_units.clone()),
@@ -115,16 +115,16 @@ pub fn mutants() -> Vec<Mutant> {
             "RESTORE-024",
         )
         .does("OnDemandThroughputOverride in a provisioned restore is ignored, not rejected.")
-        .on(RESTORE)
+        .on(RESTORE_FROM_BACKUP)
         .on_error("ValidationException")
         .ignores("OnDemandThroughputOverride"),
         mutant("on-demand-throughput-override-is-ignored", "RESTORE-024")
             .does("OnDemandThroughputOverride is accepted but has no effect.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .ignores("OnDemandThroughputOverride"),
         mutant("missing-index-capacity-gets-default", "RESTORE-025")
             .does("An index override without capacity gets five units.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .on_error("ValidationException")
             .edits_request(move |body| {
                 for index in body.children_mut("/GlobalSecondaryIndexOverride") {
@@ -133,7 +133,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("on-demand-restore-accepts-index-capacity", "RESTORE-025")
             .does("A capacity in an index override of an on-demand restore is ignored.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .on_error("ValidationException")
             .edits_request(|body| {
                 for index in body.children_mut("/GlobalSecondaryIndexOverride") {
@@ -144,7 +144,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("The table's ProvisionedThroughputOverride is also applied to its indexes.")
             .edits_response(|model, call, body| {
                 // A call has at most one of these two members.
-                let names = [call.table(), call.text("TargetTableName")];
+                let names = [call.table_name(), call.text("TargetTableName")];
                 let restore = model.restore_request(&names.concat());
                 if let Some(capacity) = restore.get("ProvisionedThroughputOverride") {
                     body.for_each_object(|object| {

@@ -24,7 +24,7 @@ pub fn mutants() -> Vec<Mutant> {
         }),
         mutant("restored-tables-are-on-demand", "RESTORED-SETTINGS-003")
             .does("A restored table is on demand unless something else is asked for.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .without_members("BillingModeOverride ProvisionedThroughputOverride")
             .handles(|model, call| {
                 match model.forward(&call.with("BillingModeOverride", "PAY_PER_REQUEST")) {
@@ -34,7 +34,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("the-billing-override-is-ignored", "RESTORED-SETTINGS-003")
             .does("BillingModeOverride is accepted and has no effect.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .with_members("BillingModeOverride")
             .ignores(
                 "BillingModeOverride ProvisionedThroughputOverride OnDemandThroughputOverride \
@@ -101,7 +101,7 @@ pub fn mutants() -> Vec<Mutant> {
         )
         .does("Point-in-time recovery is on for a restored table.")
         .once_restored(|model, name, _| {
-            model.switch_recovery(name, true);
+            model.update_pitr(name, true);
         }),
         mutant("tags-are-restored", "RESTORED-SETTINGS-012")
             .does("A restored table has its source's tags.")
@@ -110,7 +110,7 @@ pub fn mutants() -> Vec<Mutant> {
                 let tags = model
                     .call("ListTagsOfResource", json!({ "ResourceArn": source }))
                     .body;
-                let arn = model.table(name)["TableArn"].take();
+                let arn = model.describe_table(name)["TableArn"].take();
                 model.call(
                     "TagResource",
                     json!({ "ResourceArn": arn, "Tags": tags["Tags"] }),
@@ -155,12 +155,12 @@ pub fn mutants() -> Vec<Mutant> {
 
 /// A member of `SourceTableFeatureDetails` of the backup that the request `restore` names.
 fn backup_feature(model: &mut Model, restore: &Value, feature: &str) -> Value {
-    model.backup(restore["BackupArn"].clone())["SourceTableFeatureDetails"][feature].take()
+    model.describe_backup(restore["BackupArn"].clone())["SourceTableFeatureDetails"][feature].take()
 }
 
 /// The source table of a restore as it is now.
 fn live_source_table(model: &mut Model, restore: &Value) -> Value {
-    model.table(source_table_arn(restore.text("/BackupArn")))
+    model.describe_table(source_table_arn(restore.text("/BackupArn")))
 }
 
 /// Calls UpdateTable with one setting.
@@ -179,7 +179,7 @@ fn delete_items(model: &mut Model, table: &str, should_delete: impl Fn(&Value) -
 /// Makes DescribeTable report, for a restored table, the value of `member` that the source table had when the restore was
 /// requested, instead of the value in the backup.
 fn report_source_setting(model: &mut Model, call: &Call, body: &mut Value, member: &str) {
-    if call.is(RESTORE) {
+    if call.is(RESTORE_FROM_BACKUP) {
         let mut value = live_source_table(model, &call.body)[member].take();
         // This counter belongs to the source and is not copied.
         value.for_each_object(|object| {
@@ -188,7 +188,7 @@ fn report_source_setting(model: &mut Model, call: &Call, body: &mut Value, membe
             }
         });
         model.remember(call.text("TargetTableName"), value);
-    } else if let Some(value) = model.memory.get(call.table()) {
+    } else if let Some(value) = model.memory.get(call.table_name()) {
         body.put(&format!("/Table/{member}"), value.clone());
     }
 }

@@ -40,9 +40,9 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A recreated table inherits the tags of its predecessor.")
             .on("CreateTable DeleteTable")
             .handles(|model, call| {
-                let name = call.table();
+                let name = call.table_name();
                 if call.is("DeleteTable") {
-                    let arn = model.table(name)["TableArn"].take();
+                    let arn = model.describe_table(name)["TableArn"].take();
                     let tags = model.call("ListTagsOfResource", json!({ "ResourceArn": arn }));
                     model.remember(name, tags.body["Tags"].clone());
                 } else if model.memory.contains_key(name) {
@@ -97,7 +97,8 @@ pub fn mutants() -> Vec<Mutant> {
             .on("CreateBackup")
             .edits_response(|model, call, _| {
                 let disabled = json!({ "StreamEnabled": false });
-                let request = json!({ "TableName": call.table(), "StreamSpecification": disabled });
+                let request =
+                    json!({ "TableName": call.table_name(), "StreamSpecification": disabled });
                 model.call("UpdateTable", request);
             }),
     ]

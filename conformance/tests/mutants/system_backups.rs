@@ -43,7 +43,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Deleting any table leaves a SYSTEM backup.")
             .on("DeleteTable")
             .handles(|model, call| {
-                model.switch_recovery(call.table(), true);
+                model.update_pitr(call.table_name(), true);
                 model.forward(&call)
             }),
         mutant("system-backups-can-be-deleted", "BACKUP-DELETE-005")
@@ -63,15 +63,15 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A recreated table inherits point-in-time recovery.")
             .on("UpdateContinuousBackups DeleteTable DescribeContinuousBackups")
             .edits_response(|model, call, body| {
-                let name = call.table();
+                let name = call.table_name();
                 // The remembered state is "on" once recovery is enabled, and "again" once that table is deleted.
                 match (call.operation(), model.recall(name).as_str()) {
-                    ("UpdateContinuousBackups", _) if call.switches_recovery(true) => {
+                    ("UpdateContinuousBackups", _) if call.sets_pitr_enabled(true) => {
                         model.remember(name, "on");
                     }
                     ("DeleteTable", Some("on")) => model.remember(name, "again"),
                     ("DescribeContinuousBackups", Some("again")) => {
-                        *body = model.switch_recovery(name, true).body;
+                        *body = model.update_pitr(name, true).body;
                     }
                     _ => {}
                 }
@@ -83,7 +83,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A SYSTEM backup is gone a day before its expiry.")
             .when(names_system_backup)
             .when(|model, call| {
-                let created_s = created_s(call.backup());
+                let created_s = created_s(call.backup_arn());
                 created_s.is_some_and(|created_s| model.now_s() > created_s + 34.0 * DAY_S)
             })
             .rejects("BackupNotFoundException"),
@@ -96,7 +96,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A SYSTEM backup lacks the item that was put last.")
             .on("PutItem DeleteTable")
             .handles(|model, call| {
-                let name = call.table();
+                let name = call.table_name();
                 if call.is("PutItem") {
                     model.remember(name, json!({ "pk": call.body["Item"]["pk"] }));
                 } else if model.memory.contains_key(name) {
@@ -107,7 +107,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("system-backups-cannot-be-restored", "SYSTEM-BACKUP-008")
             .does("RestoreTableFromBackup rejects a SYSTEM backup.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .when(names_system_backup)
             .rejects("ValidationException"),
         mutant("pitr-disable-ignored-while-deleting", "SYSTEM-BACKUP-010")
@@ -115,10 +115,10 @@ pub fn mutants() -> Vec<Mutant> {
                 "Disabling recovery while the table is DELETING does not prevent the SYSTEM \
                  backup.",
             )
-            .when(|_, call| call.switches_recovery(false))
+            .when(|_, call| call.sets_pitr_enabled(false))
             .while_table("TableName", "DELETING")
             .handles(|model, call| {
-                let table = json!({ "TableName": call.table() });
+                let table = json!({ "TableName": call.table_name() });
                 model.call("DescribeContinuousBackups", table)
             }),
         mutant("one-system-backup-for-each-name", "SYSTEM-BACKUP-013")
@@ -134,7 +134,7 @@ pub fn mutants() -> Vec<Mutant> {
 
 /// Whether a call names a SYSTEM backup.
 fn names_system_backup(_: &mut Model, call: &Call) -> bool {
-    call.backup().ends_with(SYSTEM_ARN_SUFFIX)
+    call.backup_arn().ends_with(SYSTEM_ARN_SUFFIX)
 }
 
 /// The creation time in a backup's ARN, in seconds since the Unix epoch.

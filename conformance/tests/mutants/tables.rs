@@ -16,7 +16,9 @@ pub fn mutants() -> Vec<Mutant> {
             .does("DescribeTable fails for a table in its first five minutes.")
             .on("DescribeTable")
             .when(|model, call| {
-                let created_s = model.table(call.table()).number("/CreationDateTime");
+                let created_s = model
+                    .describe_table(call.table_name())
+                    .number("/CreationDateTime");
                 created_s.is_some_and(|created_s| model.now_s() - created_s < 300.0)
             })
             .rejects("ResourceNotFoundException"),
@@ -98,7 +100,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("While an index is built, every UpdateTable is ResourceInUseException.")
             .on("UpdateTable")
             .when(|model, call| {
-                let table = model.table(call.table());
+                let table = model.describe_table(call.table_name());
                 table["GlobalSecondaryIndexes"][0]["IndexStatus"] == "CREATING"
             })
             .rejects("ResourceInUseException"),
@@ -119,7 +121,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("DeleteTable DescribeTable")
             .handles(|model, call| {
                 let reply = model.forward(&call);
-                let name = call.table();
+                let name = call.table_name();
                 if call.is("DeleteTable") && reply.is_ok() {
                     model.remember(name, reply.body["TableDescription"].clone());
                 } else if !reply.is_ok() && model.memory.contains_key(name) {
@@ -142,7 +144,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("DeleteTable")
             .on_error("ValidationException")
             .handles(|model, call| {
-                let name = call.table();
+                let name = call.table_name();
                 let unprotect = json!({ "TableName": name, "DeletionProtectionEnabled": false });
                 model.call("UpdateTable", unprotect);
                 model.forward_after(1.0, &call)

@@ -113,7 +113,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Items expire even if their timestamp is more than five years old.")
             .on("UpdateTimeToLive Scan")
             .edits_response(|model, call, body| {
-                let name = call.table();
+                let name = call.table_name();
                 if call.is("UpdateTimeToLive") {
                     model.remember(name, true);
                 } else if model.memory.contains_key(name) {

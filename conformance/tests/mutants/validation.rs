@@ -29,7 +29,7 @@ pub fn mutants() -> Vec<Mutant> {
             .edits_error_message(|message| Some(message.split_once(" detected: ")?.1.to_owned())),
         mutant("invalid-target-name-accepted", "VALIDATION-003")
             .does("A restored table may have any name.")
-            .on(RESTORE)
+            .on(RESTORE_FROM_BACKUP)
             .with_members("TargetTableName")
             .when(|_, call| !is_valid_name(call.text("TargetTableName")))
             .handles(|model, call| {
@@ -38,13 +38,13 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("table-name-rejects-arn", "VALIDATION-004")
             .does("TableName does not accept an ARN.")
-            .when(|_, call| call.table().starts_with("arn:"))
+            .when(|_, call| call.table_name().starts_with("arn:"))
             .rejects("ValidationException"),
         mutant("table-arn-not-validated", "VALIDATION-004")
             .does("Only the part of a table ARN after the last slash is checked.")
-            .when(|_, call| call.table().starts_with("arn:"))
+            .when(|_, call| call.table_name().starts_with("arn:"))
             .handles(|model, call| {
-                let arn = call.table();
+                let arn = call.table_name();
                 model.forward(&call.with("TableName", arn.rsplit('/').next()))
             }),
         mutant("short-backup-name-accepted", "VALIDATION-005")
@@ -100,7 +100,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A backup ARN with a different region is reported as not found.")
             .on("DescribeBackup DeleteBackup")
             .handles(|model, call| {
-                let arn = call.backup();
+                let arn = call.backup_arn();
                 let is_other_region = arn.split(':').nth(3) != Some(&model.caller().region);
                 match model.forward(&call) {
                     reply if reply.is_ok() && is_other_region => backup_not_found(&call),
@@ -129,7 +129,7 @@ pub fn mutants() -> Vec<Mutant> {
                 if is_missing("DescribeBackup", "BackupArn", "BackupArn") {
                     return backup_not_found(&call);
                 }
-                if !model.table(call.text("TargetTableName")).is_null() {
+                if !model.describe_table(call.text("TargetTableName")).is_null() {
                     return Reply::error("TableAlreadyExistsException", "Table already exists");
                 }
                 model.forward(&call)
@@ -146,7 +146,7 @@ fn create_backup_renamed(model: &mut Model, call: &Call, rename: impl Fn(&str) -
 }
 
 fn backup_not_found(call: &Call) -> Reply {
-    let message = format!("Backup not found: {}", call.backup());
+    let message = format!("Backup not found: {}", call.backup_arn());
     Reply::error("BackupNotFoundException", message)
 }
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::net::TcpListener;
 
-use crate::server::{RESTORE_AS_SOURCE, Server, profile, wait_until};
+use crate::server::{RESTORE_AS_SOURCE, Server, pitr_profile, wait_until};
 
 const PASSWORD: &str = "open/sesame?x y";
 
@@ -45,8 +45,12 @@ fn passwords_and_tls_follow_libpq_and_no_password_appears_in_the_output() {
     let server = Server::start();
     let port = restart_with_tls(&server);
     let url = format!("host=127.0.0.1 port={port}");
-    let soak =
-        |options: &str| server.soak(&profile(1, RESTORE_AS_SOURCE), &format!("{url} {options}"));
+    let soak = |options: &str| {
+        server.soak(
+            &pitr_profile(1, RESTORE_AS_SOURCE),
+            &format!("{url} {options}"),
+        )
+    };
     server.run_expecting(&mut soak(""), 2, "PGPASSWORD");
     server.run_expecting(
         soak("sslmode=require channel_binding=require").env("PGPASSWORD", PASSWORD),
@@ -75,7 +79,7 @@ fn passwords_and_tls_follow_libpq_and_no_password_appears_in_the_output() {
         server.run_expecting(&mut soak(options), status, message);
     }
     // This restore command logs in with the source URL, prints that URL and then fails.
-    let url_printing_profile = profile(
+    let url_printing_profile = pitr_profile(
         1,
         r#"psql "$LB_URL" -Atc "SELECT 'logged in'"; echo "$LB_URL"; false"#,
     );

@@ -1,6 +1,6 @@
 //! A restored copy must not interfere with its source's WAL archive or replication.
 
-use crate::server::{RESTORE_AS_SOURCE, Server, profile};
+use crate::server::{RESTORE_AS_SOURCE, Server, pitr_profile};
 
 /// The TOML profile (backup and restore commands) from docs/postgresql.md. With `keeps_settings`, the restored copy
 /// keeps the source's ALTER SYSTEM settings.
@@ -12,6 +12,7 @@ fn documented_profile(keeps_settings: bool) -> String {
         .skip(1)
         .take_while(|it| *it != "```");
     let lines = lines.filter(|it| !(keeps_settings && it.contains("auto.conf")));
+    // Two restores instead of twenty keep the test short.
     lines
         .collect::<Vec<_>>()
         .join("\n")
@@ -42,7 +43,11 @@ END
     // `$LB_ISOLATE` holds the server options with which Lookback cuts a copy off from its source.
     run(&documented_profile(false), 0, "2 point-in-time-restore");
     run(&documented_profile(true), 0, "2 point-in-time-restore");
-    run(&profile(1, RESTORE_AS_SOURCE), 0, "1 point-in-time-restore");
+    run(
+        &pitr_profile(1, RESTORE_AS_SOURCE),
+        0,
+        "1 point-in-time-restore",
+    );
     run(
         &documented_profile(true).replace(r#"-o "$LB_ISOLATE""#, ""),
         2,
@@ -66,7 +71,8 @@ END
         pg_ctl start -w -D "$LB_OUT/data" -l "$LB_OUT/log" -o "-k $LB_OUT -c archive_cleanup_command="
         echo "{\"url\": \"host=$LB_OUT\"}""#;
     run(
-        &(profile(1, restore_as_standby) + "drop = 'pg_ctl stop -m immediate -D $LB_OUT/data'"),
+        &(pitr_profile(1, restore_as_standby)
+            + "drop = 'pg_ctl stop -m immediate -D $LB_OUT/data'"),
         2,
         "streams from a primary",
     );

@@ -7,7 +7,7 @@ use std::process::Command;
 use lookback_sql::Profile;
 
 use crate::guarded::Guarded;
-use crate::server::{RESTORE_AS_SOURCE, Server, profile, wait_until};
+use crate::server::{RESTORE_AS_SOURCE, Server, pitr_profile, wait_until};
 
 #[test]
 #[ignore = "needs PostgreSQL: apt-get install postgresql"]
@@ -22,16 +22,20 @@ fn exit_status_terminal_output_and_reports_agree_on_the_verdict() {
         ("echo $UNSET", 3, "UNSET"),
         ("true", 3, "0 URLs"),
     ] {
-        server.run_expecting(&mut soak(&profile(1, restore)), status, message);
+        server.run_expecting(&mut soak(&pitr_profile(1, restore)), status, message);
     }
-    server.run_expecting(&mut soak(&profile(0, RESTORE_AS_SOURCE)), 3, "no backup");
     server.run_expecting(
-        &mut soak(&(profile(1, RESTORE_AS_SOURCE) + "drop = 'false'")),
+        &mut soak(&pitr_profile(0, RESTORE_AS_SOURCE)),
+        3,
+        "no backup",
+    );
+    server.run_expecting(
+        &mut soak(&(pitr_profile(1, RESTORE_AS_SOURCE) + "drop = 'false'")),
         0,
         "drop of",
     );
     // Each `[[artefact]]` section of a profile describes one kind of backup, restore or export.
-    let slow_profile = profile(1, &format!("sleep 1; {RESTORE_AS_SOURCE}"))
+    let slow_profile = pitr_profile(1, &format!("sleep 1; {RESTORE_AS_SOURCE}"))
         + "[[artefact]]\nkind = 'export'\nrestore = 'false'";
     server.run_expecting(
         soak(&slow_profile).args(["--max-wait", "0.9"]),
@@ -54,10 +58,11 @@ fn the_first_interrupt_gives_an_unknown_verdict_and_the_second_exits() {
     // The restore registers a clean-up command and hangs. The `drop` command, which removes the restored copy, blocks
     // while the file `hold` exists. Each step creates a marker file.
     let restore = r#"echo 'touch cleaned' >> "$LB_CLEANUP"; touch restoring; sleep 500"#;
-    let profile =
-        profile(1, restore) + "drop = 'touch dropping; while [ -f hold ]; do sleep 0.05; done'";
+    let profile = pitr_profile(1, restore)
+        + "drop = 'touch dropping; while [ -f hold ]; do sleep 0.05; done'";
     let wait_for_file = |name| wait_until(|| server.path(name).exists());
     let start_and_interrupt = || {
+        // `Guarded` kills the process if the test ends first.
         let mut run = Guarded::spawn(server.soak(&profile, &server.url()).process_group(0));
         wait_for_file("restoring");
         // Signal the whole process group, as a terminal does.

@@ -16,10 +16,10 @@ pub const RESTORE_AS_SOURCE: &str = r#"printf '{"url": "%s"}\n' "$LB_URL""#;
 /// A PostgreSQL server in a temporary folder, stopped on drop.
 pub struct Server(TempDir);
 
-/// A TOML profile for `soak --sql` that makes `times` point-in-time restores with the shell script `restore`.
-pub fn profile(times: u32, restore: &str) -> String {
+/// A TOML profile for `soak --sql` that makes `restore_count` point-in-time restores with the shell script `restore`.
+pub fn pitr_profile(restore_count: u32, restore: &str) -> String {
     format!(
-        "about = 'test'\ncontract = 'postgresql'\n[[artefact]]\nkind = 'point-in-time-restore'\ntimes = {times}\nrestore = '''\n{restore}\n'''\n"
+        "about = 'test'\ncontract = 'postgresql'\n[[artefact]]\nkind = 'point-in-time-restore'\ntimes = {restore_count}\nrestore = '''\n{restore}\n'''\n"
     )
 }
 

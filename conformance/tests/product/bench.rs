@@ -2,7 +2,7 @@
 
 use lookback_bench::report::Report;
 
-use crate::nowhere;
+use crate::closed_port;
 use crate::program::{CommandOutput, lookback};
 
 const LOOKBACK: &str = env!("CARGO_BIN_EXE_lookback");
@@ -42,6 +42,7 @@ fn two_servers_are_compared() {
     assert_eq!(report.services.len(), 2);
     let workloads: Vec<&str> = report.rows.iter().map(|row| row.work.as_str()).collect();
     assert_eq!(workloads, ["PutItem", "PutItem, recovery on"]);
+    // `noise` is the first service's ratio to itself. Each cell is one service; `finding` says whether its ratio is significant.
     for row in &report.rows {
         assert!(row.noise.is_some());
         assert!(
@@ -79,7 +80,7 @@ fn two_servers_are_compared() {
 
 #[test]
 fn errors_say_what_to_do() {
-    let unreachable_url = nowhere::url();
+    let unreachable_url = closed_port::url();
     let over_tls = unreachable_url.replace("http:", "https:");
     for (args, text) in [
         (&[][..], "--peers"),

@@ -21,7 +21,7 @@ use object_store::{
 };
 use serde_json::{Value, json};
 
-use crate::orders::Orders;
+use crate::orders::OrdersFixture;
 
 /// How the object store fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -153,10 +153,10 @@ impl ObjectStore for FaultyStore {
 }
 
 /// The reference model on this object store, with a bucket `files` and a table of three items.
-async fn fixture(objects: Arc<dyn ObjectStore>) -> Orders<Model> {
+async fn fixture(objects: Arc<dyn ObjectStore>) -> OrdersFixture<Model> {
     let store = Store::within(objects);
     store.create_bucket("files", None).unwrap();
-    Orders::create_on(Model::new(Settings::default()).with_store(store)).await
+    OrdersFixture::create_on(Model::new(Settings::default()).with_store(store)).await
 }
 
 fn export_request() -> Value {

@@ -15,18 +15,18 @@ use tempfile::{TempDir, tempdir};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 
-use crate::orders::Orders;
+use crate::orders::OrdersFixture;
 
 /// A running server with a table of three items.
 struct Fixture {
-    orders: Orders<Endpoint>,
+    orders: OrdersFixture<Endpoint>,
     _running: Running,
 }
 
 impl Deref for Fixture {
-    type Target = Orders<Endpoint>;
+    type Target = OrdersFixture<Endpoint>;
 
-    fn deref(&self) -> &Orders<Endpoint> {
+    fn deref(&self) -> &OrdersFixture<Endpoint> {
         &self.orders
     }
 }
@@ -46,7 +46,7 @@ impl Fixture {
         let identities = Identities::default();
         let endpoint = Endpoint::connect(&running.url(), "test", identities, None).await;
         Self {
-            orders: Orders::create_on(endpoint.unwrap()).await,
+            orders: OrdersFixture::create_on(endpoint.unwrap()).await,
             _running: running,
         }
     }

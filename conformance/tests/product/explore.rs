@@ -61,6 +61,7 @@ fn pair(target: TargetFactory, known: &KnownCauses) -> Pair {
     Pair {
         target,
         reference: model(),
+        // No two error messages count as equivalent.
         permitted: Arc::default(),
         matchers: Arc::new(Matchers::new(known).unwrap()),
         prefix: "lb-test".to_owned(),
@@ -92,6 +93,7 @@ async fn the_model_matches_itself_with_full_coverage() {
     let campaign = run_campaign(&pair(model(), &KnownCauses::default()), &plan(12_000, true)).await;
     assert!(campaign.causes.is_empty(), "{:?}", campaign.causes);
     assert_eq!(
+        // `missing` holds the operations that the target does not have.
         campaign.coverage.gaps(&campaign.missing),
         Vec::<String>::new()
     );
@@ -179,6 +181,7 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
             cite: vec!["ITEM-020".to_owned()],
             operation: Some("Query".to_owned()),
             kinds: vec![Kind::Body],
+            // Optional patterns for the location of the difference, the model's response and the target's response.
             at: None,
             model: None,
             found: None,
@@ -221,6 +224,7 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
         let is_consistent_read = |request: &str| request.contains("\"ConsistentRead\":true");
         for example in &cause_report.examples {
             assert_eq!(
+                // `judged` is the index of the classification that matches.
                 cause_report.judged.is_some(),
                 is_consistent_read(&example.request)
             );

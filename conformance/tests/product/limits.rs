@@ -19,7 +19,7 @@ use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::orders::Orders;
+use crate::orders::OrdersFixture;
 use crate::program::lookback;
 
 const REPEATED_TOKEN_MESSAGE: &str =
@@ -66,7 +66,7 @@ async fn an_import_fails_at_a_repeated_continuation_token() {
         .connect(&server.url(), "test")
         .await
         .unwrap();
-    let import = Orders { target }
+    let import = OrdersFixture { target }
         .import(json!({ "S3Bucket": "files" }), "NONE")
         .await;
     assert_eq!(import["ImportStatus"], "FAILED");

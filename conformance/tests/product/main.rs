@@ -10,6 +10,8 @@
 mod bench;
 mod broken_buckets;
 mod buckets;
+#[path = "../process/closed_port.rs"]
+mod closed_port;
 mod connection;
 mod docs;
 mod drill;
@@ -17,16 +19,14 @@ mod explore;
 #[cfg(unix)]
 mod explore_interrupted;
 mod explore_recovery;
-mod golden;
 #[path = "../process/guarded.rs"]
 mod guarded;
-mod kept_files;
 mod limits;
 mod named_target;
-#[path = "../process/nowhere.rs"]
-mod nowhere;
 mod orders;
+mod output_files;
 mod program;
+mod recorded_session;
 mod reference;
 #[cfg(unix)]
 mod rehearse;

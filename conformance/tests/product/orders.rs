@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 const HOUR: Duration = Duration::from_secs(3600);
 
 /// A service under test that holds the table `orders`.
-pub struct Orders<T> {
+pub struct OrdersFixture<T> {
     pub target: T,
 }
 
-impl<T: Target> Orders<T> {
+impl<T: Target> OrdersFixture<T> {
     /// Creates and fills the table, with point-in-time recovery enabled.
     pub async fn create_on(target: T) -> Self {
         let orders = Self { target };

@@ -2,7 +2,7 @@
 
 use std::process::{Command, Output};
 
-use crate::nowhere;
+use crate::closed_port;
 
 /// The exit status and the output of a process.
 pub struct CommandOutput {
@@ -29,7 +29,7 @@ pub fn program() -> Command {
         .env("AWS_EC2_METADATA_DISABLED", "true")
         .env_remove("AWS_PROFILE")
         .env_remove("AWS_SESSION_TOKEN")
-        .env("AWS_ENDPOINT_URL", nowhere::url())
+        .env("AWS_ENDPOINT_URL", closed_port::url())
         .env_remove("AWS_ENDPOINT_URL_S3");
     command
 }

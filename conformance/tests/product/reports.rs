@@ -110,6 +110,7 @@ fn triage_accepts_grouped_failures_and_the_printed_command_reproduces_one() {
     // The input splits the group, gives "later" as the reason for the first case, and skips the second.
     let split_group = folder.run("triage r.out --expectations split.out", "s\nlater\n\n");
     assert!(
+        // A failure is "settled" once it is recorded as expected.
         split_group.out.contains("1 settled, 1 left"),
         "{}",
         split_group.out

@@ -11,12 +11,12 @@
 )]
 
 mod command;
-mod damaged;
+mod corrupting_target;
 mod defective;
 #[path = "../process/guarded.rs"]
 mod guarded;
+mod injected_defects;
 mod outcome;
-mod planted;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -199,6 +199,7 @@ async fn a_frozen_clock_is_advanced() {
     let verdict = verdict(&recorded);
     assert_passes(&verdict);
     let stats = Stats::of(&recorded.history);
+    // The total by which the run advanced the server's clock.
     assert!(stats.moved_us > 0);
 }
 
@@ -229,7 +230,7 @@ async fn an_export_file_that_contradicts_its_manifest_is_a_violation() {
         ..plan(3)
     };
     plan.profile.deeds = vec![(lookback_traffic::AdminOperationKind::RestoreToSecond, 1)];
-    let target = Arc::new(damaged::CorruptingTarget(
+    let target = Arc::new(corrupting_target::CorruptingTarget(
         endpoint(&running.url(), None).await,
     ));
     let never_stop = std::future::pending();
@@ -336,6 +337,7 @@ async fn a_failed_restart_is_recorded_and_makes_the_run_inconclusive() {
         faults_of(&recorded),
         [("restart-begun", None), ("restart-failed", Some(failure))]
     );
+    // `oddities` counts the checks that could not be completed, by reason.
     let reasons = Vec::from_iter(recorded.notes.oddities.into_keys());
     assert_eq!(reasons, [format!("--restart-cmd failed: {failure}")]);
 }

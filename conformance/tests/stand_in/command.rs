@@ -9,7 +9,7 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStderr, Command};
 
-use crate::nowhere;
+use crate::closed_port;
 use crate::service::StandIn;
 
 /// A timeout that is generous even on a loaded machine.
@@ -47,8 +47,8 @@ pub fn isolated_lookback(args: &[&str]) -> Lookback {
         .env_remove("AWS_SESSION_TOKEN")
         .env_remove("AWS_PROFILE")
         // Requests that would go to AWS by default go to a local dummy address instead.
-        .env("AWS_ENDPOINT_URL", nowhere::url())
-        .env("AWS_EC2_METADATA_SERVICE_ENDPOINT", nowhere::url())
+        .env("AWS_ENDPOINT_URL", closed_port::url())
+        .env("AWS_EC2_METADATA_SERVICE_ENDPOINT", closed_port::url())
         .env_remove("AWS_CA_BUNDLE")
         .env_remove("AWS_WEB_IDENTITY_TOKEN_FILE")
         .env_remove("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")

@@ -158,10 +158,10 @@ async fn the_printed_sweep_cleans_up_after_a_kill() {
 async fn the_printed_sweep_cleans_up_after_expired_credentials() {
     let account = Account::start().await;
     let (drill, paused_lookup) = account.start_drill_paused_at("GetItem").await;
-    account.gateway.log().token_requests_max = Some(0);
+    account.gateway.log().requests_per_token_max = Some(0);
     drop(paused_lookup);
     let output = drill.wait_for_exit().await;
     output.assert_exit(2, &["ExpiredToken", "to delete what is left"]);
-    account.gateway.log().token_requests_max = None;
+    account.gateway.log().requests_per_token_max = None;
     account.assert_printed_cleanup_works(&output).await;
 }

@@ -35,7 +35,7 @@ pub struct Log {
     /// The IAM actions and resources that the requests have needed.
     pub accesses: BTreeSet<Access>,
     /// After how many requests a session token expires.
-    pub token_requests_max: Option<usize>,
+    pub requests_per_token_max: Option<usize>,
     /// The number of requests for each session token.
     pub requests_by_token: BTreeMap<String, usize>,
     /// The operation whose next request is held back, and where to send the handle that releases it.
@@ -180,7 +180,10 @@ async fn forward(State(shared): State<Arc<Shared>>, request: Request) -> Respons
             .entry(header("x-amz-security-token").to_owned())
             .or_default();
         *count += 1;
-        if log.token_requests_max.is_some_and(|limit| *count > limit) {
+        if log
+            .requests_per_token_max
+            .is_some_and(|limit| *count > limit)
+        {
             return rejection(service, "ExpiredToken");
         }
     }

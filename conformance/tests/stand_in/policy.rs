@@ -187,6 +187,7 @@ fn the_policy_allows_exactly_the_dynamodb_actions_that_the_test_cases_use() {
         match step {
             // An operation name that starts with `$` is a variable, and is skipped.
             Step::Call(step) if !step.call.starts_with('$') => actions(&step.call),
+            // A paginated call, whose `pages` names the operation.
             Step::Pages(step) => actions(&step.pages),
             Step::Each(each) => each.steps.iter().flat_map(step_actions).collect(),
             _ => Vec::new(),

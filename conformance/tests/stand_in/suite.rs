@@ -154,7 +154,7 @@ async fn a_soak_and_an_exploration_run_within_the_policy_and_leave_nothing() {
 async fn expired_credentials_end_a_run_at_once() {
     for command_line in ["check --filter restore/*", SOAK, EXPLORE] {
         let gateway = Gateway::start("eu-west-1", Settings::default()).await;
-        gateway.log().token_requests_max = Some(15);
+        gateway.log().requests_per_token_max = Some(15);
         let output = gateway.lookback(command_line).wait_for_exit().await;
         output.assert_exit(
             2,
@@ -176,7 +176,7 @@ async fn expired_credentials_end_a_run_at_once() {
 #[tokio::test]
 async fn a_credential_process_renews_expired_credentials() {
     let gateway = Gateway::start("eu-west-1", Settings::default()).await;
-    gateway.log().token_requests_max = Some(1);
+    gateway.log().requests_per_token_max = Some(1);
     let folder = tempfile::tempdir().unwrap();
     let (script, config) = (folder.path().join("keys"), folder.path().join("config"));
     std::fs::write(&script, format!(r#"echo '{{"Version": 1, "AccessKeyId": "{ACCOUNT}", "SecretAccessKey": "x", "SessionToken": "'$$'"}}'"#)).unwrap();
@@ -289,6 +289,7 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
                 "{}",
                 run.id
             );
+            // `changed` lists the verdicts of the replay that differ from the recorded ones.
             problems.extend(
                 Recording::open(file.path())
                     .unwrap()

@@ -7,10 +7,10 @@ use lookback_reference::Settings;
 use lookback_runner::check::run_on_two_servers;
 
 use crate::case::Case;
-use crate::cli::at::At;
 use crate::cli::aws::Completion;
+use crate::cli::connection::At;
 use crate::cli::progress::Progress;
-use crate::cli::setup::Setup;
+use crate::cli::setup::TargetSetup;
 use crate::cli::soak::{self, args::SoakArgs};
 use crate::cli::{CommandError, INTERRUPTED};
 use crate::report::outcome::NOT_JUDGED;
@@ -19,7 +19,7 @@ use crate::signals::Signals;
 
 /// Runs the cases. After a signal they stop and clean up; a second signal ends the process.
 pub async fn run_cases(
-    setup: &Setup,
+    setup: &TargetSetup,
     model_settings: Settings,
     cases: &[&Case],
     jobs: usize,
@@ -32,6 +32,7 @@ pub async fn run_cases(
     } else {
         jobs
     };
+    // The state that all cases share, which includes the interrupt flag.
     let shared = options.shared.clone();
     let interrupt = tokio::spawn(async move {
         signals.next().await;
@@ -59,7 +60,7 @@ pub async fn run_cases(
 /// Runs the load test with faults that a conformance level requires in addition to its cases, and
 /// returns its exit status.
 pub async fn run_soak(
-    at: &At,
+    connection: &At,
     missing_features: &[String],
     is_aws: bool,
 ) -> Result<u8, CommandError> {
@@ -73,7 +74,7 @@ pub async fn run_soak(
     let command = SoakArgs::augment_args(clap::Command::new("soak"));
     let options = command.try_get_matches_from(["soak", "--faults"]);
     let mut soak = SoakArgs::from_arg_matches(&options.map_err(to_error)?).map_err(to_error)?;
-    soak.at = at.clone();
+    soak.at = connection.clone();
     soak.lacks = soak::applicable_missing_features(missing_features);
     soak::run(&soak).await
 }

@@ -13,7 +13,7 @@ use crate::case::{Case, Need, lint};
 use crate::cli::CommandError;
 use crate::cli::args::{CheckArgs, Profile};
 use crate::cli::aws;
-use crate::cli::setup::{Setup, model_settings};
+use crate::cli::setup::{TargetSetup, model_settings};
 use crate::corpus::{Corpus, Source};
 use crate::expectations::standing::Rules;
 use crate::expectations::{OWN, Policy};
@@ -29,6 +29,7 @@ const JOBS: usize = 8;
 impl CheckArgs {
     /// Whether the target is a service outside this process.
     pub(super) fn is_external(&self) -> bool {
+        // `at` holds the connection options, and `aws.aws` is the flag `--aws`.
         self.at.endpoint.is_some() || self.aws.aws
     }
 
@@ -80,10 +81,10 @@ impl CheckArgs {
 
     pub(super) fn expectation_file(
         &self,
-        source: &Source,
+        corpus_source: &Source,
     ) -> Result<ExpectationFile, ExpectationFileError> {
         ExpectationFile::open(
-            source,
+            corpus_source,
             self.expectations.as_deref(),
             self.target.as_deref(),
             self.update_expectations,
@@ -147,18 +148,22 @@ impl CheckArgs {
     pub(super) async fn set_up_target(
         &self,
         missing_capabilities: impl IntoIterator<Item = Need>,
-    ) -> Result<Setup, CommandError> {
+    ) -> Result<TargetSetup, CommandError> {
         if self.aws.aws {
-            return Setup::on_aws(&self.aws, &self.at, missing_capabilities).await;
+            return TargetSetup::on_aws(&self.aws, &self.at, missing_capabilities).await;
         }
         match &self.at.endpoint {
             Some(url) => {
                 let name = self.target.as_deref().unwrap_or("endpoint");
                 let endpoint = self.at.connect(url, name).await?;
-                Ok(Setup::on_endpoint(endpoint.without(missing_capabilities)))
+                Ok(TargetSetup::on_endpoint(
+                    endpoint.without(missing_capabilities),
+                ))
             }
-            None if self.in_process => Ok(Setup::in_process(self.model_settings())),
-            None => Setup::on_embedded_server(self.model_settings(), self.at.identities()).await,
+            None if self.in_process => Ok(TargetSetup::in_process(self.model_settings())),
+            None => {
+                TargetSetup::on_embedded_server(self.model_settings(), self.at.identities()).await
+            }
         }
     }
 
@@ -175,7 +180,7 @@ impl CheckArgs {
         &self,
         corpus: &Corpus,
         file: &ExpectationFile,
-        setup: Option<&Setup>,
+        setup: Option<&TargetSetup>,
     ) -> Policy {
         let has_expected_verdicts =
             file.expectations().is_some() || setup.is_some_and(|it| it.is_reference);
@@ -237,7 +242,7 @@ impl CheckArgs {
             target,
             profile: profile.to_owned(),
             took_s,
-            repeat: super::repeat::command(self),
+            repeat: super::rerun::command(self),
         }
     }
 }

@@ -42,9 +42,10 @@ impl Output {
         policy: &Policy,
         info: RunInfo,
     ) -> Report {
+        // The command line that reruns a case.
         let command = info.repeat.clone();
         let mut report = Report::judged(corpus, runs, policy, info);
-        super::repeat::add_case_file_options(&command, &self.case_files, &mut report);
+        super::rerun::add_case_file_options(&command, &self.case_files, &mut report);
         report
     }
 
@@ -88,6 +89,7 @@ impl Output {
             print(&format!("wrote {}\n", path.display()));
             Ok::<_, CommandError>(())
         };
+        // The module `moved` lists the verdicts that have changed between two reports.
         if let Some(baseline) = baseline {
             print(&format!(
                 "\nsince the baseline\n{}",

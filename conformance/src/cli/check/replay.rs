@@ -19,12 +19,12 @@ use crate::run::Options;
 pub async fn run(
     args: &CheckArgs,
     path: &Path,
-    source: &Source,
+    corpus_source: &Source,
     corpus: &Corpus,
     selection: &Selection,
 ) -> Result<u8, CommandError> {
     let output = args.output(selection)?;
-    let mut expectation_file = args.expectation_file(source)?;
+    let mut expectation_file = args.expectation_file(corpus_source)?;
     let recording = Recording::open(path)?;
     let mut cases = selection.apply(&corpus.cases)?;
     // A case that is selected by id or by conformance level is inconclusive if it was not recorded. Other unrecorded cases
@@ -49,6 +49,7 @@ pub async fn run(
     progress.finish();
     let replay = replay?;
     print(&replay.text);
+    // `unrecorded` counts the cases whose responses are missing or invalid in the recording.
     if replay.unrecorded == 0 {
         print(&expectation_file.update(
             &args.target_version,

@@ -11,7 +11,7 @@ use lookback_command::Shard;
 use lookback_drill::{Bucket, Options, Origin};
 
 use crate::cli::args::age;
-use crate::cli::at::At;
+use crate::cli::connection::At;
 use crate::cli::verify_export::segments;
 
 const EXAMPLES: &str = "\
@@ -119,6 +119,7 @@ impl DrillArgs {
     pub fn options(&self) -> Options {
         Options {
             table: self.table.clone(),
+            // What to restore: a backup, a point in time, or by default the latest restorable time.
             origin: self
                 .backup
                 .clone()

@@ -11,7 +11,7 @@ use lookback_reference::Settings;
 
 use crate::cli::CommandError;
 use crate::cli::args::{AwsArgs, BudgetArgs};
-use crate::cli::at::At;
+use crate::cli::connection::At;
 use crate::explain::quote;
 use crate::explore::{recovery, save};
 use crate::run::{Shared, UnsupportedCapabilities};
@@ -236,6 +236,7 @@ impl ExploreArgs {
         } else {
             usize::from(!self.keep_going)
         });
+        // With `--shrink`, several findings may be saved for one kind of backup, restore or export.
         options.repeats_kinds = self.shrink.is_some();
         options.keeps_going = self.keep_going;
         options.tries_max = self.shrink_tries;
@@ -279,6 +280,7 @@ impl ExploreArgs {
             settings.wait_s_max
         });
         settings.programs.has_small_data = self.small_data;
+        // The state that all programs of the run share.
         let shared = Shared::with_unsupported(unsupported);
         settings.shared = Arc::new(match prefix {
             Some(prefix) => shared.with_prefix(prefix),

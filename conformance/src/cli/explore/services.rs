@@ -11,8 +11,8 @@ use crate::aws::plan;
 use crate::aws::propagation_delay::PropagationDelayTarget;
 use crate::case::Case;
 use crate::cli::CommandError;
-use crate::cli::at::At;
 use crate::cli::aws::{AwsRun, confirm_cost};
+use crate::cli::connection::At;
 use crate::explore::campaign::{CampaignControl, TargetFactory, explore_shard};
 use crate::explore::corpus;
 use crate::explore::known::Matchers;
@@ -169,7 +169,7 @@ impl Session<'_> {
             let (pair, mut item_plan) = self.plan_item_programs(
                 &metered,
                 &model,
-                corpus::load(&self.source, args.target.as_deref())?.1,
+                corpus::load(&self.corpus_source, args.target.as_deref())?.1,
                 seed,
             )?;
             item_plan.keeps_going = true;

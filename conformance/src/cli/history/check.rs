@@ -74,6 +74,8 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
         (checker_input @ None, Entry::History(header)) => {
             let contract = contract(args.contract.as_deref(), &header);
             *checker_input = Some(contract.map(|contract| {
+                // The builder sorts entries by item into a trace, the checker's input. It needs to know which kinds of
+                // restore overwrite their source table.
                 let builder = Builder::new(header, contract.in_place_kinds());
                 (contract, builder)
             }));
@@ -98,6 +100,7 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
         steps_max: args.search_steps,
         ..Options::default()
     };
+    // Artefacts are backups, restores and exports.
     recording.has_artefacts = !trace.artefacts.is_empty();
     let verdict = judge_trace(&trace, &contract, &options);
     let mut conclusion = Conclusion::of(&verdict);

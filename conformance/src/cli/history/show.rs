@@ -66,6 +66,7 @@ fn lines(
                 let description = format!("clock moved by {} s", seconds(clock.moved_us));
                 columns.event(Some(clock.at_us), &description)
             }
+            // A measurement of the offset between the clocks of the recorder and the target.
             Entry::Estimate(estimate) => {
                 let (min, max) = (estimate.offset_us_min, estimate.offset_us_max);
                 let description = format!(
@@ -110,6 +111,7 @@ impl Columns {
         if let Some(anchor_us) = artefact.anchor_us {
             let _ = write!(description, ", anchor {}", seconds(anchor_us));
         }
+        // The point that it captures, as a position in the target's log.
         if let Some(position) = artefact.position {
             let _ = write!(description, ", position {position}");
         }

@@ -86,6 +86,7 @@ pub fn text(
         "contract",
         &format!("{}: {}", contract.name, contract.about),
     );
+    // Each rule that the checker evaluated, and how often.
     for applied in &verdict.rules {
         let (rule, times) = (applied.rule, counted(applied.times, "time"));
         line(

@@ -6,7 +6,7 @@ use clap::Args;
 use clap::builder::ArgPredicate::IsPresent;
 
 use crate::cli::args::{AwsArgs, BudgetArgs};
-use crate::cli::at::At;
+use crate::cli::connection::At;
 use crate::serve::ChoiceMode;
 
 /// The text after the options in the help.

@@ -4,7 +4,7 @@ use lookback_checker::Contract;
 
 use super::args::{DEFAULT_MAX_WAIT_S, SoakArgs};
 use super::{DEFAULT_CONTRACT, LoadSettings};
-use crate::cli::at::REGION;
+use crate::cli::connection::REGION;
 use crate::explain::quote;
 use crate::serve::ChoiceMode;
 
@@ -16,6 +16,7 @@ pub fn repeat_command(args: &SoakArgs, load: &LoadSettings, contract: &Contract)
             arguments.push(format!("--{name} {}", quote(&value)));
         }
     };
+    // `args.at` holds the connection options: endpoint, keys and region.
     option("endpoint", args.at.endpoint.clone());
     option("clock-url", args.at.clock_url.clone());
     option("s3-endpoint", args.at.s3_endpoint.clone());

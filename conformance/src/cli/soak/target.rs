@@ -40,6 +40,7 @@ impl SoakTarget {
             if load.faults {
                 return Err(CommandError("a saved run with faults cannot be repeated with --aws; leave out --regressions".to_owned()));
             }
+            // `args.at` holds the connection options: endpoint, keys and region.
             let run = AwsRun::start(&args.aws, &args.at).await?;
             let url = args.at.endpoint.clone();
             return Ok(Self {

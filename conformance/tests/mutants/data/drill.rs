@@ -32,11 +32,11 @@ pub fn trials() -> Vec<Trial> {
         .map(|(name, dataset_kind, defect)| (name.to_owned(), dataset_kind, None, defect))
         .collect();
     let loses_last_item = Defect::Items(|items, _| drop(items.pop()));
-    mutants.extend(SOURCE_ORIGINS.map(|(origin, _)| {
+    mutants.extend(SOURCE_ORIGINS.map(|(source_origin, _)| {
         (
-            format!("loss-after-{origin}"),
+            format!("loss-after-{source_origin}"),
             "numbers",
-            Some(origin),
+            Some(source_origin),
             loses_last_item,
         )
     }));
@@ -48,9 +48,9 @@ pub fn trials() -> Vec<Trial> {
     ));
     let mut trials = Vec::new();
     for mechanism in ["pitr", "backup", "system-backup"] {
-        for (name, dataset_kind, origin, defect) in mutants.clone() {
+        for (name, dataset_kind, source_origin, defect) in mutants.clone() {
             let trial = crate::trial(format!("drilled-{name}-on-{mechanism}"), move || {
-                let report = drill(mechanism, dataset_kind, origin, defect);
+                let report = drill(mechanism, dataset_kind, source_origin, defect);
                 let data_check_status = report
                     .checks
                     .iter()
@@ -143,28 +143,29 @@ impl Target for PairedModels {
 }
 
 /// Runs a drill on a generated dataset, with the defect injected into the kind of restore that `mechanism` names.
-/// `origin` is how the source table was created.
+/// `source_origin` is how the source table was created.
 #[tokio::main(flavor = "current_thread")]
 async fn drill(
     mechanism: &'static str,
     dataset_kind: &str,
-    origin: Option<&'static str>,
+    source_origin: Option<&'static str>,
     defect: Defect,
 ) -> Report {
     let folder = tempfile::tempdir().unwrap();
     let healthy = Model::new(Settings::default())
         .with_store(Store::open(&Location::Folder(folder.path().into())).unwrap());
-    let damaged = DamagedModel::new(mechanism, origin, defect);
+    let damaged = DamagedModel::new(mechanism, source_origin, defect);
     let data: Dataset =
         serde_json::from_value(json!({ "kind": dataset_kind, "seed": 10 })).unwrap();
     let (backup, damaged_backup) = (
-        create_and_back_up_source(&healthy, &data, mechanism, origin).await,
-        create_and_back_up_source(&damaged, &data, mechanism, origin).await,
+        create_and_back_up_source(&healthy, &data, mechanism, source_origin).await,
+        create_and_back_up_source(&damaged, &data, mechanism, source_origin).await,
     );
     let mut bucket: Bucket = "drills".parse().unwrap();
     bucket.root = folder.path().join("drills").display().to_string();
     let options = Options {
         table: Some("orders".to_owned()),
+        // What the drill restores: the backup if there is one, otherwise the latest restorable time.
         origin: backup
             .as_str()
             .map_or(Origin::Latest, |arn| Origin::Backup(arn.to_owned())),
@@ -225,16 +226,16 @@ async fn back_up(target: &dyn Target, table: &str, mechanism: &str) -> Value {
         .take()
 }
 
-/// Creates the table `orders` by the restore, import or re-creation that `origin` names, or directly if it
+/// Creates the table `orders` by the restore, import or re-creation that `source_origin` names, or directly if it
 /// is `None`.
-async fn create_source_table(target: &dyn Target, data: &Dataset, origin: Option<&str>) {
+async fn create_source_table(target: &dyn Target, data: &Dataset, source_origin: Option<&str>) {
     let definition = |name: &str| {
-        let mut definition = Value::from(data.schema().definition(|_| origin.is_none()));
+        let mut definition = Value::from(data.schema().definition(|_| source_origin.is_none()));
         definition["TableName"] = json!(name);
         definition["BillingMode"] = json!("PAY_PER_REQUEST");
         definition
     };
-    let (operation, request) = match origin {
+    let (operation, request) = match source_origin {
         None => ("CreateTable", definition("orders")),
         Some("re-creation") => {
             call_and_wait(target, "CreateTable", definition("orders")).await;
@@ -279,10 +280,10 @@ async fn create_and_back_up_source(
     target: &dyn Target,
     data: &Dataset,
     mechanism: &str,
-    origin: Option<&str>,
+    source_origin: Option<&str>,
 ) -> Value {
     target.buckets().unwrap().create("drills").await.unwrap();
-    create_source_table(target, data, origin).await;
+    create_source_table(target, data, source_origin).await;
     enable_recovery(target, "orders").await;
     // Items with a time to live that ends far in the future (in 2096).
     let writes_with_ttl = data

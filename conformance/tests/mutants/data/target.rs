@@ -13,7 +13,7 @@ use lookback_formats::{Format, Md5};
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 
-use crate::changed::{gunzip, gzip};
+use crate::modified_target::{gunzip, gzip};
 
 /// A way of corrupting recovered data.
 #[derive(Clone, Copy)]

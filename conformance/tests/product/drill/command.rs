@@ -6,7 +6,7 @@ use lookback_conformance::target::{Identities, Target, reference};
 use lookback_reference::Settings;
 use serde_json::json;
 
-use crate::orders::Orders;
+use crate::orders::OrdersFixture;
 use crate::program::lookback;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -16,7 +16,7 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
         .unwrap();
     let (url, orders) = (
         started.running.url(),
-        Orders::create_on(started.endpoint).await,
+        OrdersFixture::create_on(started.endpoint).await,
     );
     orders
         .target

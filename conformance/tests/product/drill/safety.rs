@@ -1,5 +1,6 @@
 //! A drill (a test restore into a copy of a table) changes only what it created, and leaves nothing that the clean-up
 //! command `lookback sweep` cannot find.
+//! `Choices` sets how the model behaves where the documentation allows several behaviours.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -44,6 +45,7 @@ async fn sweep(
         })
         .await
         .unwrap();
+    // No resource is left, and no listing has failed.
     assert!(
         report.left.is_empty() && report.unseen.is_empty(),
         "{report:?}"

@@ -1,5 +1,6 @@
 //! `verify-export` on chains of incremental exports that have no later full export to compare with (open chains). Also
 //! tests sharded comparisons, and the file of write requests that `--repair` produces.
+//! A report is `sound` if everything was verified and is correct.
 
 use std::fs;
 use std::path::Path;
@@ -8,12 +9,14 @@ use lookback_formats::Format;
 use serde_json::Value;
 use tempfile::tempdir;
 
-use super::exports::{Table, full_export, incremental_export, objects, options, run_verify, table};
+use super::fixtures::{
+    Table, full_export, incremental_export, objects, options, run_verify, table_of_size,
+};
 use crate::program::lookback;
 
 /// The table at the end of `day`. Each day adds one item and changes the value of key 3.
 fn table_on_day(day: u32) -> Table {
-    table(20 + day)
+    table_of_size(20 + day)
         .into_iter()
         .chain([(3, 1_000 + day)])
         .collect()
@@ -68,7 +71,7 @@ fn an_open_chain_is_checked_for_gaps_and_old_images() {
 #[test]
 fn shards_partition_the_repair_requests_and_a_damaged_export_yields_none() {
     let bucket = tempdir().unwrap();
-    let first = full_export(bucket.path(), 1, Format::Ion, 0, &table(100));
+    let first = full_export(bucket.path(), 1, Format::Ion, 0, &table_of_size(100));
     // Keys 0..20 are missing and 95..100 are changed (25 puts); keys 100..110 are extra (10 deletes).
     let last = full_export(
         bucket.path(),
@@ -142,6 +145,7 @@ fn findings_have_the_index_of_their_export_after_sorting() {
     assert!(
         report.findings[0]
             .object
+            // `place` is the location of the export.
             .starts_with(&report.exports[2].place)
     );
 }

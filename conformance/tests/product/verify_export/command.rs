@@ -7,7 +7,7 @@ use lookback_formats::Format;
 use serde_json::Value;
 use tempfile::tempdir;
 
-use super::exports::{full_export, incremental_export, objects, table};
+use super::fixtures::{full_export, incremental_export, objects, table_of_size};
 use crate::program::lookback;
 
 /// Runs `lookback verify-export`, and returns its exit status, standard output and standard error.
@@ -23,7 +23,13 @@ fn path_str(path: &Path) -> &str {
 #[test]
 fn a_valid_export_exits_with_0() {
     let bucket = tempdir().unwrap();
-    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(20));
+    let export = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(20),
+    );
     let (status, out, err) = verify(&[path_str(&export), "--key", "pk"]);
     assert_eq!((status, err.as_str()), (0, ""));
     assert!(
@@ -37,7 +43,13 @@ fn a_valid_export_exits_with_0() {
 #[test]
 fn a_damaged_export_exits_with_1_and_the_output_names_the_file() {
     let bucket = tempdir().unwrap();
-    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(20));
+    let export = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(20),
+    );
     let data = &objects(&export.join("data"))[0];
     let mut bytes = fs::read(data).unwrap();
     bytes.truncate(bytes.len() - 5);
@@ -56,7 +68,7 @@ fn a_damaged_export_exits_with_1_and_the_output_names_the_file() {
 fn differences_are_reported_and_exit_with_1() {
     let bucket = tempdir().unwrap();
     let bucket_path = bucket.path();
-    let (a, b, mut c) = (table(5), table(6), table(6));
+    let (a, b, mut c) = (table_of_size(5), table_of_size(6), table_of_size(6));
     c.insert(2, 99);
     let first = full_export(bucket_path, 1, Format::DynamoDbJson, 0, &a);
     let day = incremental_export(bucket_path, 2, "NEW_IMAGE", (0, 24), (&a, &b));
@@ -85,7 +97,13 @@ fn differences_are_reported_and_exit_with_1() {
 #[test]
 fn json_option_prints_the_report_as_json() {
     let bucket = tempdir().unwrap();
-    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(20));
+    let export = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(20),
+    );
     let (status, out, _) = verify(&[path_str(&export), "--json"]);
     let report: Value = serde_json::from_str(&out).unwrap();
     assert_eq!(status, 0);

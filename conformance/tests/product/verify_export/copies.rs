@@ -9,7 +9,7 @@ use lookback_formats::Format;
 use serde_json::Value;
 use tempfile::tempdir;
 
-use super::exports::{full_export, incremental_export, objects, table};
+use super::fixtures::{full_export, incremental_export, objects, table_of_size};
 use crate::program::lookback;
 
 /// Verifies the export in `folder`, and asserts the exit status and a part of the output.
@@ -25,7 +25,7 @@ fn assert_verify_output(folder: &Path, status: i32, text: &str) {
 fn reformatted_manifests_pass_unless_their_content_changed() {
     for name in ["manifest-summary.json", "manifest-files.json"] {
         let bucket = tempdir().unwrap();
-        let path = full_export(bucket.path(), 1, Format::Ion, 24, &table(9)).join(name);
+        let path = full_export(bucket.path(), 1, Format::Ion, 24, &table_of_size(9)).join(name);
         let text = fs::read_to_string(&path).unwrap();
         let pretty = |line: &str| format!("{:#}\n", line.parse::<Value>().unwrap());
         for (expected_note, changed) in [
@@ -45,13 +45,13 @@ fn reformatted_manifests_pass_unless_their_content_changed() {
 #[test]
 fn a_flattened_download_passes_unless_a_data_file_is_missing() {
     let buckets = [tempdir().unwrap(), tempdir().unwrap()];
-    full_export(buckets[0].path(), 1, Format::Ion, 24, &table(9));
+    full_export(buckets[0].path(), 1, Format::Ion, 24, &table_of_size(9));
     incremental_export(
         buckets[1].path(),
         1,
         "NEW_IMAGE",
         (0, 24),
-        (&table(1), &table(9)),
+        (&table_of_size(1), &table_of_size(9)),
     );
     for bucket in buckets {
         let flat = tempdir().unwrap();
@@ -81,7 +81,7 @@ fn decompressed_data_files_are_inconclusive_unless_damaged() {
         (Format::DynamoDbJson, "gz"),
     ] {
         let bucket = tempdir().unwrap();
-        let data = full_export(bucket.path(), 1, format, 24, &table(2)).join("data");
+        let data = full_export(bucket.path(), 1, format, 24, &table_of_size(2)).join("data");
         for path in objects(&data) {
             let text = std::io::read_to_string(GzDecoder::new(fs::File::open(&path).unwrap()));
             fs::remove_file(&path).unwrap();

@@ -1,4 +1,5 @@
 //! `verify-export` detects damaged exports, and reports the affected file and line.
+//! A report is `sound` if everything was verified and is correct.
 
 use std::fs;
 use std::io::Write;
@@ -12,15 +13,21 @@ use lookback_formats::{Format, Md5, part_etag};
 use proptest::prelude::*;
 use tempfile::{TempDir, tempdir};
 
-use super::exports::{
+use super::fixtures::{
     finding_locations, full_export, incremental_export_in_format, objects, options, run_verify,
-    table,
+    table_of_size,
 };
 
 /// A temporary bucket folder, and the path of a full export of `items` items in it.
 fn export(items: u32) -> (TempDir, PathBuf) {
     let bucket = tempdir().unwrap();
-    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(items));
+    let export = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(items),
+    );
     (bucket, export)
 }
 
@@ -163,7 +170,7 @@ fn a_key_that_only_some_items_lack_is_damage() {
 #[test]
 fn images_of_an_incremental_export_may_all_lack_the_key() {
     let change = |key: &str, attribute: &str| {
-        let micros = format!("{}000000", super::exports::FIRST_EXPORT_S);
+        let micros = format!("{}000000", super::fixtures::FIRST_EXPORT_S);
         let metadata = serde_json::json!({"WriteTimestampMicros": {"N": micros}});
         let record = serde_json::json!({"Metadata": metadata, "Keys": {"pk": {"S": key}}, "NewImage": {attribute: {"S": key}}});
         format!("{record}\n")
@@ -177,7 +184,7 @@ fn images_of_an_incremental_export_may_all_lack_the_key() {
             1,
             "NEW_IMAGE",
             (0, 24),
-            (&table(0), &table(0)),
+            (&table_of_size(0), &table_of_size(0)),
         );
         fs::rename(export.with_file_name("data"), export.join("data")).unwrap();
         rewrite_data_file(&export, 0, &(change("a", "v") + &change("b", attribute)), 2);
@@ -297,11 +304,11 @@ fn assert_damage_is_reported(
         Format::DynamoDbJson
     };
     let export = if incremental {
-        let tables = (&table(3), &table(40));
+        let tables = (&table_of_size(3), &table_of_size(40));
         let view = "NEW_AND_OLD_IMAGES";
         incremental_export_in_format(format, bucket.path(), 1, view, (0, 24), tables)
     } else {
-        full_export(bucket.path(), 1, format, 24, &table(40))
+        full_export(bucket.path(), 1, format, 24, &table_of_size(40))
     };
     let damaged = file_name(&damage(&objects(bucket.path())));
     let report = run_verify(&options(&export)).unwrap();

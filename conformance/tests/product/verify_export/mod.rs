@@ -1,12 +1,12 @@
 //! `lookback verify-export` on exports in a folder: intact ones, damaged ones, and comparisons of
 //! two.
-mod against;
 mod chains;
 mod command;
+mod comparison;
 mod copies;
 mod damage;
-mod exports;
+mod fixtures;
+mod intact;
 mod s3;
-mod sound;
 mod tables;
-mod unread;
+mod unverified;

@@ -1,4 +1,5 @@
 //! `verify-export` on exports stored in the reference server's S3.
+//! A report is `sound` if everything was verified and is correct.
 
 use std::path::Path;
 
@@ -13,7 +14,7 @@ use lookback_formats::Format;
 use tempfile::tempdir;
 use tokio::runtime::Handle;
 
-use super::exports::{finding_locations, full_export, objects, options, table};
+use super::fixtures::{finding_locations, full_export, objects, options, table_of_size};
 use crate::program::{program, run_to_end};
 
 /// A server, and an export in one of its buckets.
@@ -32,7 +33,13 @@ impl Fixture {
         let s3 = S3Client::new(&running.url(), &Identities::default()).unwrap();
         s3.create(bucket).await.unwrap();
         let folder = tempdir().unwrap();
-        full_export(folder.path(), 1, Format::DynamoDbJson, 24, &table(300));
+        full_export(
+            folder.path(),
+            1,
+            Format::DynamoDbJson,
+            24,
+            &table_of_size(300),
+        );
         for path in objects(folder.path()) {
             let key = path.strip_prefix(folder.path()).unwrap();
             let bytes = std::fs::read(&path).unwrap();
@@ -77,6 +84,7 @@ async fn a_copy_in_another_bucket_verifies() {
         assert!(report.sound, "{report:?}");
         assert_eq!(report.exports[0].read.as_ref().unwrap().records, 300);
         assert_eq!(
+            // `place` is the location at which the export was found.
             report.exports[0].place,
             format!("s3://copies/{EXPORT_PREFIX}")
         );

@@ -4,7 +4,7 @@ use lookback_conformance::target::{Identities, Target, reference};
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 
-use crate::orders::Orders;
+use crate::orders::OrdersFixture;
 use crate::program::lookback;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -14,7 +14,7 @@ async fn a_table_is_compared_and_repaired() {
         .unwrap();
     let (url, orders) = (
         started.running.url(),
-        Orders::create_on(started.endpoint).await,
+        OrdersFixture::create_on(started.endpoint).await,
     );
     orders
         .target

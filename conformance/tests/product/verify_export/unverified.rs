@@ -20,15 +20,21 @@ use lookback_reference::Settings;
 use tempfile::tempdir;
 use tokio::runtime::Runtime;
 
-use super::exports::{
-    FIRST_EXPORT_S, HOUR_S, full_export, incremental_export, objects, options, table,
+use super::fixtures::{
+    FIRST_EXPORT_S, HOUR_S, full_export, incremental_export, objects, options, table_of_size,
 };
-use crate::orders::Orders;
+use crate::orders::OrdersFixture;
 
 #[test]
 fn a_data_file_that_vanishes_after_the_listing_is_an_error() {
     let (bucket, runtime) = (tempdir().unwrap(), Runtime::new().unwrap());
-    let folder = full_export(bucket.path(), 1, Format::DynamoDbJson, 0, &table(20));
+    let folder = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        0,
+        &table_of_size(20),
+    );
     let location = folder.to_str().unwrap();
     let store = Objects {
         place: ExportLocation::find(location, &S3::default()).unwrap(),
@@ -40,6 +46,7 @@ fn a_data_file_that_vanishes_after_the_listing_is_an_error() {
         .unwrap()];
     fs::remove_file(&objects(&folder.join("data"))[0]).unwrap();
 
+    // A `Spill` collects the digests of the records; `PLAIN_BYTES` is the size of one entry.
     let (spill, bar) = (Spill::<PLAIN_BYTES>::new(None), ProgressBar::hidden());
     let scan = Scan::new(&exports, None, &spill, &findings, &bar);
     let error = pool::run(&scan, scan.files(), 1).unwrap_err();
@@ -51,7 +58,7 @@ fn differences_are_not_classified_by_an_export_whose_checksums_cannot_be_verifie
     let (bucket, changes) = (tempdir().unwrap(), tempdir().unwrap());
     let runtime = Runtime::new().unwrap();
     let live = runtime.block_on(async {
-        let orders = Orders::create_on(Model::new(Settings::default())).await;
+        let orders = OrdersFixture::create_on(Model::new(Settings::default())).await;
         TableScan::open(Arc::new(orders.target), "orders", NonZero::<u32>::MIN)
             .await
             .unwrap()
@@ -61,7 +68,7 @@ fn differences_are_not_classified_by_an_export_whose_checksums_cannot_be_verifie
         1,
         Format::DynamoDbJson,
         0,
-        &table(2),
+        &table_of_size(2),
     ));
     options.against = Some(live.location());
     let extras = Extras {
@@ -74,8 +81,9 @@ fn differences_are_not_classified_by_an_export_whose_checksums_cannot_be_verifie
         2,
         "NEW_AND_OLD_IMAGES",
         (0, 1),
-        (&table(2), &table(9)),
+        (&table_of_size(2), &table_of_size(9)),
     );
+    // Explains the differences by the incremental export, as for a restore to `end_us`. Its period starts at `base_us`.
     let classify = || {
         let end_us = (FIRST_EXPORT_S + HOUR_S) * 1_000_000;
         let window = RestoreWindow {

@@ -6,7 +6,7 @@ use lookback_command::{program, quote, relative};
 use lookback_runner::check::case_file_id;
 
 use crate::cli::args::CheckArgs;
-use crate::cli::at::REGION;
+use crate::cli::connection::REGION;
 
 use crate::report::Report;
 use crate::serve::ChoiceMode;
@@ -20,6 +20,7 @@ pub fn command(args: &CheckArgs) -> String {
             arguments.push(format!("--{name} {}", quote(value)));
         }
     };
+    // `args.at` holds the connection options: endpoint, keys and region.
     option("endpoint", args.at.endpoint.as_deref());
     option("target", args.target.as_deref());
     let path = |path: &PathBuf| relative(path).display().to_string();

@@ -5,13 +5,13 @@ use std::fs;
 use lookback_formats::Format;
 use tempfile::tempdir;
 
-use super::exports::{full_export, incremental_export, options, run_verify, table};
+use super::fixtures::{full_export, incremental_export, options, run_verify, table_of_size};
 
 #[test]
 fn a_full_export_passes_in_both_formats() {
     for format in [Format::DynamoDbJson, Format::Ion] {
         let bucket = tempdir().unwrap();
-        let export = full_export(bucket.path(), 1, format, 24, &table(500));
+        let export = full_export(bucket.path(), 1, format, 24, &table_of_size(500));
         let report = run_verify(&options(&export)).unwrap();
         assert!(report.sound, "{report:?}");
         let read = report.exports[0].read.as_ref().unwrap();
@@ -25,7 +25,13 @@ fn a_full_export_passes_in_both_formats() {
 fn the_key_is_inferred_from_an_incremental_export() {
     for view in ["NEW_AND_OLD_IMAGES", "NEW_IMAGE"] {
         let bucket = tempdir().unwrap();
-        let export = incremental_export(bucket.path(), 1, view, (0, 24), (&table(10), &table(200)));
+        let export = incremental_export(
+            bucket.path(),
+            1,
+            view,
+            (0, 24),
+            (&table_of_size(10), &table_of_size(200)),
+        );
         let mut options = options(&export);
         options.key = None;
         let report = run_verify(&options).unwrap();
@@ -38,14 +44,26 @@ fn the_key_is_inferred_from_an_incremental_export() {
 #[test]
 fn an_empty_export_passes() {
     let bucket = tempdir().unwrap();
-    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(0));
+    let export = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(0),
+    );
     assert!(run_verify(&options(&export)).unwrap().sound);
 }
 
 #[test]
 fn without_a_key_the_report_says_what_was_not_checked() {
     let bucket = tempdir().unwrap();
-    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(5));
+    let export = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(5),
+    );
     let mut options = options(&export);
     options.key = None;
     let report = run_verify(&options).unwrap();
@@ -56,7 +74,13 @@ fn without_a_key_the_report_says_what_was_not_checked() {
 #[test]
 fn an_export_is_found_from_a_parent_folder_or_its_summary() {
     let bucket = tempdir().unwrap();
-    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(5));
+    let export = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(5),
+    );
     let parent = export.parent().unwrap();
     for location in [
         parent,
@@ -71,7 +95,13 @@ fn an_export_is_found_from_a_parent_folder_or_its_summary() {
 #[test]
 fn a_full_export_passes_after_its_folder_is_moved_and_renamed() {
     let bucket = tempdir().unwrap();
-    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(5));
+    let export = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(5),
+    );
     let copy = bucket.path().join("copied here");
     fs::rename(export, &copy).unwrap();
     assert!(run_verify(&options(&copy)).unwrap().sound);
@@ -80,8 +110,20 @@ fn a_full_export_passes_after_its_folder_is_moved_and_renamed() {
 #[test]
 fn a_folder_with_several_exports_is_an_error_that_lists_them() {
     let bucket = tempdir().unwrap();
-    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(5));
-    full_export(bucket.path(), 2, Format::DynamoDbJson, 24, &table(5));
+    let export = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(5),
+    );
+    full_export(
+        bucket.path(),
+        2,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(5),
+    );
     let error_message = run_verify(&options(export.parent().unwrap()))
         .unwrap_err()
         .0;

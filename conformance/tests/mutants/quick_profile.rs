@@ -10,9 +10,9 @@ use lookback_conformance::run::Verdict;
 use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::server::{Config, Server};
 
-use crate::judge;
-use crate::model::{Behaviour, Mutated, unmodified};
+use crate::model::{Behaviour, MutatedBackend, unmodified};
 use crate::mutant::{Layer, Mutant};
+use crate::runner;
 use crate::trial;
 
 /// The mutant (deliberately faulty model) for each classic mistake, and the group of cases that must catch it.
@@ -39,7 +39,7 @@ fn classic_mutants(
 /// One test for each mistake, and one that the unmodified model passes.
 pub fn trials(mutants: &[Mutant], corpus: &'static Corpus) -> Vec<Trial> {
     let unmodified_trial = trial("the-quick-gate-passes-the-unmodified-model", || {
-        let mut runs = judge::run_quick_profile(&unmodified(), &corpus.cases);
+        let mut runs = runner::run_quick_profile(&unmodified(), &corpus.cases);
         runs.retain(|run| matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate));
         assert!(runs.is_empty(), "{runs:?}");
     });
@@ -50,7 +50,7 @@ pub fn trials(mutants: &[Mutant], corpus: &'static Corpus) -> Vec<Trial> {
                 .iter()
                 .filter(|case| case.id.starts_with(group));
             let cases: Vec<_> = group_cases.cloned().collect();
-            let failed = judge::failures(&judge::run_quick_profile(&behaviour, &cases));
+            let failed = runner::failures(&runner::run_quick_profile(&behaviour, &cases));
             assert!(failed.iter().any(|id| id.starts_with(group)), "{failed:?}");
         })
     });
@@ -73,7 +73,7 @@ pub fn run_in_real_time(mutants: &[Mutant]) {
             clock: ClockKind::Real,
             ..Config::default()
         };
-        let backend = Box::new(Mutated::new(behaviour));
+        let backend = Box::new(MutatedBackend::new(behaviour));
         let running = runtime
             .block_on(Server::start_with(config, backend))
             .unwrap();

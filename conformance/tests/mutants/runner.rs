@@ -9,8 +9,8 @@ use lookback_conformance::target::model::Model as ModelTarget;
 use lookback_conformance::target::{Identities, Target, reference};
 use lookback_reference::Settings;
 
-use crate::changed::ModifiedTarget;
-use crate::model::{Behaviour, Mutated, unmodified};
+use crate::model::{Behaviour, MutatedBackend, unmodified};
+use crate::modified_target::ModifiedTarget;
 use crate::mutant::Layer;
 
 /// Runs cases on the mutant that `layer` defines. Each case gets a new service, except over HTTP, where they share one.
@@ -95,7 +95,7 @@ fn run_cases(
 }
 
 fn model(behaviour: &Behaviour) -> Arc<dyn Target> {
-    Arc::new(ModelTarget::with(Box::new(Mutated::new(behaviour))))
+    Arc::new(ModelTarget::with(Box::new(MutatedBackend::new(behaviour))))
 }
 
 fn modified_target(

@@ -11,6 +11,7 @@ use crate::{findings, plan, record, serve, verdict, with_defect};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn injected_defects_are_found() {
+    // `ItemOrder` requires each item to be linearizable. `RestoreToSecond` is a point-in-time restore to a whole second.
     for (defect, operation, seconds, rule) in [
         // During the first minute, a backup may legally show the empty table.
         (Defect::ItemLost, Backup, 130.0, Rule::ItemOrder),

@@ -8,8 +8,8 @@ use std::time::Instant;
 
 use lookback_conformance::case::Case;
 
-use crate::judge;
 use crate::mutant::{Layer, Mutant};
+use crate::runner;
 
 /// The maximum number of case ids listed in one row of the printed table.
 const LISTED_CASES_MAX: usize = 4;
@@ -35,10 +35,13 @@ pub fn print(mutants: &[Mutant], cases: &[Case], case_scope: CaseScope) {
     println!("|---|---|---|---|---|");
     for (mutant, (citing_failures, other_failures)) in mutants.iter().zip(&outcomes) {
         let Mutant {
-            name, clause, does, ..
+            name,
+            clause,
+            description,
+            ..
         } = mutant;
         let (citing_failures, other_failures) = (format_ids(citing_failures), other_failures.len());
-        println!("| {name} | {clause} | {does} | {citing_failures} | {other_failures} |");
+        println!("| {name} | {clause} | {description} | {citing_failures} | {other_failures} |");
     }
     let caught = outcomes
         .iter()
@@ -91,11 +94,11 @@ fn failures(mutant: &Mutant, cases: &[Case], case_scope: CaseScope) -> Failures 
     // An HTTP mutant affects every case alike, so the citing cases are enough.
     let citing_only = case_scope == CaseScope::Citing || matches!(mutant.layer, Layer::Http(_));
     let runs = match citing_only {
-        true => judge::run(&mutant.layer, &cases_citing),
-        false => judge::run(&mutant.layer, &cases.iter().collect::<Vec<_>>()),
+        true => runner::run(&mutant.layer, &cases_citing),
+        false => runner::run(&mutant.layer, &cases.iter().collect::<Vec<_>>()),
     };
     let cites_clause = |id: &String| cases_citing.iter().any(|case| case.id == *id);
-    judge::failures(&runs).into_iter().partition(cites_clause)
+    runner::failures(&runs).into_iter().partition(cites_clause)
 }
 
 fn format_ids(ids: &[String]) -> String {

@@ -1,4 +1,5 @@
 //! Comparisons of exports, with `--against`.
+//! A report is `sound` if everything was verified and is correct.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +10,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 use tempfile::{TempDir, tempdir};
 
-use super::exports::{Table, full_export, incremental_export, options, run_verify, table};
+use super::fixtures::{Table, full_export, incremental_export, options, run_verify, table_of_size};
 
 const BOTH_IMAGES: &str = "NEW_AND_OLD_IMAGES";
 
@@ -70,12 +71,12 @@ fn key(number: u32) -> Value {
 
 #[test]
 fn a_full_export_plus_incrementals_equals_the_later_full_export() {
-    let mut evening = table(250);
+    let mut evening = table_of_size(250);
     evening.insert(7, 1);
     evening.remove(&8);
-    let noon = table(100);
+    let noon = table_of_size(100);
     for view in [BOTH_IMAGES, "NEW_IMAGE"] {
-        let day = export_day([&table(200), &noon, &evening], &evening, view);
+        let day = export_day([&table_of_size(200), &noon, &evening], &evening, view);
         // The order of the options does not matter: exports are sorted by period.
         for incrementals in [
             [&day.halves[0], &day.halves[1]],
@@ -96,12 +97,16 @@ fn a_full_export_plus_incrementals_equals_the_later_full_export() {
 
 #[test]
 fn differences_are_reported_by_key_and_attribute() {
-    let after = table(100);
+    let after = table_of_size(100);
     let mut evening = after.clone();
     evening.remove(&1);
     evening.insert(2, 999);
     evening.insert(500, 5);
-    let day = export_day([&table(50), &table(60), &after], &evening, BOTH_IMAGES);
+    let day = export_day(
+        [&table_of_size(50), &table_of_size(60), &after],
+        &evening,
+        BOTH_IMAGES,
+    );
     let incrementals = [&day.halves[0], &day.halves[1]];
     let report = run_verify(&comparison_options(
         &day.morning,
@@ -129,8 +134,20 @@ fn differences_are_reported_by_key_and_attribute() {
 #[test]
 fn differences_are_counted_and_the_first_ones_shown() {
     let bucket = tempdir().unwrap();
-    let expected_export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(300));
-    let actual_export = full_export(bucket.path(), 2, Format::DynamoDbJson, 24, &table(100));
+    let expected_export = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(300),
+    );
+    let actual_export = full_export(
+        bucket.path(),
+        2,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(100),
+    );
     let mut options = comparison_options(&expected_export, &[], &actual_export);
     options.key = Some("pk".parse().unwrap());
     options.differences_max = 5;
@@ -141,7 +158,7 @@ fn differences_are_counted_and_the_first_ones_shown() {
 
 #[test]
 fn an_old_image_that_contradicts_the_earlier_export_is_reported() {
-    let (a, b, c) = (table(10), table(20), table(30));
+    let (a, b, c) = (table_of_size(10), table_of_size(20), table_of_size(30));
     let mut wrong = a.clone();
     wrong.insert(3, 999);
     let bucket = tempdir().unwrap();
@@ -167,8 +184,14 @@ fn an_old_image_that_contradicts_the_earlier_export_is_reported() {
 #[test]
 fn json_and_ion_exports_of_one_instant_are_equal() {
     let bucket = tempdir().unwrap();
-    let json = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table(100));
-    let ion = full_export(bucket.path(), 2, Format::Ion, 24, &table(100));
+    let json = full_export(
+        bucket.path(),
+        1,
+        Format::DynamoDbJson,
+        24,
+        &table_of_size(100),
+    );
+    let ion = full_export(bucket.path(), 2, Format::Ion, 24, &table_of_size(100));
     // Even without a key: whole items are compared.
     assert!(
         run_verify(&comparison_options(&json, &[], &ion))
@@ -179,7 +202,7 @@ fn json_and_ion_exports_of_one_instant_are_equal() {
 
 #[test]
 fn two_consecutive_incremental_exports_equal_one_over_both_periods() {
-    let (a, b, c) = (table(10), table(200), table(100));
+    let (a, b, c) = (table_of_size(10), table_of_size(200), table_of_size(100));
     for view in [BOTH_IMAGES, "NEW_IMAGE"] {
         let bucket = tempdir().unwrap();
         let bucket_path = bucket.path();
@@ -239,7 +262,11 @@ fn periods_may_overlap() {
 
 #[test]
 fn a_gap_between_periods_is_an_error() {
-    let day = export_day([&table(1), &table(2), &table(3)], &table(3), BOTH_IMAGES);
+    let day = export_day(
+        [&table_of_size(1), &table_of_size(2), &table_of_size(3)],
+        &table_of_size(3),
+        BOTH_IMAGES,
+    );
     for (incrementals, gap) in [
         (
             vec![&day.halves[1]],
@@ -266,7 +293,11 @@ fn a_gap_between_periods_is_an_error() {
 
 #[test]
 fn exports_that_cannot_be_compared_are_reported() {
-    let day = export_day([&table(1), &table(2), &table(3)], &table(3), BOTH_IMAGES);
+    let day = export_day(
+        [&table_of_size(1), &table_of_size(2), &table_of_size(3)],
+        &table_of_size(3),
+        BOTH_IMAGES,
+    );
     let error_message = |first: &Path, incrementals: &[&PathBuf], last: &Path| {
         run_verify(&comparison_options(first, incrementals, last))
             .unwrap_err()

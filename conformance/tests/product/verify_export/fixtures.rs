@@ -160,7 +160,7 @@ pub fn incremental_export_in_format(
 }
 
 /// A table with the given number of items.
-pub fn table(items: u32) -> Table {
+pub fn table_of_size(items: u32) -> Table {
     (0..items).map(|key| (key, key * 10)).collect()
 }
 
