@@ -1,5 +1,8 @@
 //! A service under test, reached over HTTP. Requests are signed with SigV4. They are not retried, except once after
 //! expired credentials were renewed.
+//!
+//! An emulator may have a *movable clock*, which tests advance over HTTP instead of waiting. A [`Need`] is such an optional
+//! capability.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};

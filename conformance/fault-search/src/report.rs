@@ -194,7 +194,10 @@ fn write_output_and_hints(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {
     if matches!(run.ending, Ending::TimedOut(_)) {
         write_field(f, "hint", ["if the command is only slow, raise --timeout"])?;
     }
-    if run.clock != ClockKind::Real && run.activity.sent_time && !run.activity.used_clock {
+    if run.clock != ClockKind::Real
+        && run.activity.sent_timestamp
+        && !run.activity.used_server_clock
+    {
         let hint = [
             "the command sent a point in time. If it comes from this machine's clock, it is behind the server's:",
             "read $AWS_ENDPOINT_URL/_lookback/clock instead, or use --clock real",

@@ -69,6 +69,7 @@ impl Runner {
         *self.interrupted.borrow()
     }
 
+    /// Runs the command once. `session` selects the faults that the server injects, and records the calls.
     pub(crate) async fn run(&self, session: Arc<Session>) -> Result<Run, CommandError> {
         let (program, arguments) = self.argv.split_first().ok_or_else(|| {
             CommandError(

@@ -109,7 +109,7 @@ impl Search {
         runner: &Runner,
         on_progress: impl Fn(Event<'_>),
     ) -> Result<Verdict, CommandError> {
-        let baseline = Scenario::plain(*self.seeds.start());
+        let baseline = Scenario::empty(*self.seeds.start());
         let first = runner.run(Session::replay(&baseline)).await?;
         let baseline_did_not_pass = !first.passed();
         let (totals, not_passed) = if baseline_did_not_pass {
@@ -153,7 +153,7 @@ impl Search {
     ) -> Result<(Totals, Option<Run>), CommandError> {
         let should_stop = Cell::new(false);
         let seeds = self.seeds.clone().take_while(|_| !should_stop.get());
-        let runs = seeds.map(|seed| runner.run(Session::drawn(seed, &self.without)));
+        let runs = seeds.map(|seed| runner.run(Session::random(seed, &self.without)));
         let mut runs = stream::iter(runs).buffer_unordered(self.jobs.max(1));
         let (mut totals, mut not_passed) = (Totals::default(), Vec::new());
         // Runs in progress are allowed to finish: killing them could leave files behind that disturb the shrinking.
@@ -252,7 +252,7 @@ pub async fn replay(runner: &Runner, scenario: &Scenario) -> Result<Verdict, Com
     let mut runner = runner.clone();
     runner.captures_output = false;
     let run = runner.run(Session::replay(scenario)).await?;
-    let mut unreached = Scenario::plain(scenario.seed);
+    let mut unreached = Scenario::empty(scenario.seed);
     unreached.faults.clone_from(&scenario.faults);
     unreached
         .faults

@@ -90,7 +90,7 @@ mod tests {
     }
 
     fn scenario() -> Scenario {
-        let mut scenario = Session::drawn(1, &[]).activity().scenario;
+        let mut scenario = Session::random(1, &[]).activity().scenario;
         scenario.faults = vec![
             backup_fault(1, Fault::Throttle),
             backup_fault(3, Fault::LoseAnswer),

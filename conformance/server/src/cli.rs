@@ -211,6 +211,7 @@ pub async fn run_with(args: &Args, more: &MoreArgs) -> ExitCode {
         accounts: more.accounts.clone(),
         ..args.config()
     };
+    // A session injects the faults and worst-case behaviours of a saved scenario.
     let session = match more.replay.as_deref().map(Scenario::load).transpose() {
         Ok(scenario) => scenario.as_ref().map(Session::replay),
         Err(error) => return report_error(&error),

@@ -13,4 +13,5 @@ pub mod server;
 pub mod storage;
 pub mod trust;
 
+// Former names, kept for compatibility.
 pub use compat::{s3, serve};

@@ -110,7 +110,7 @@ impl TryFrom<Entry> for ValidFault {
 
 impl Scenario {
     /// A scenario with the simplest behaviour throughout and no faults.
-    pub fn plain(seed: u64) -> Self {
+    pub fn empty(seed: u64) -> Self {
         Self {
             seed,
             ..Self::default()
@@ -192,6 +192,7 @@ impl Scenario {
     /// The reference model's configuration for this scenario.
     pub(crate) fn model_choices(&self) -> Choices {
         Choices {
+            // Only these kinds of behaviour are adversarial; the others stay exact.
             applies_to: self.choices.iter().map(|choice| choice.kind).collect(),
             ..Choices::adversarial(self.seed)
         }

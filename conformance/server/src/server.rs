@@ -47,6 +47,7 @@ use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
+// Former names, kept for compatibility.
 pub use crate::compat::server_s3 as s3;
 use crate::scenario::Session;
 use crate::storage::folder::FolderStore;

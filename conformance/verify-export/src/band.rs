@@ -6,6 +6,9 @@
 //!
 //! A change that is undone within a period may leave no record (EXPORT-INCR-015, -018). So a difference without a record is
 //! only a violation if the table shows no sign of such changes.
+//!
+//! Records are compared by digest: `old` and `new` are those of a record's images, and `spot` is its position, in which
+//! `export` is the index of its input.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -105,8 +108,8 @@ impl Verified {
     ) -> Result<DifferenceClassification, CommandError> {
         let (Some(differing), Some(table), [_]) = (
             &self.differing,
-            &self.sides.last_table,
-            self.sides.exports.as_slice(),
+            &self.inputs.last_table,
+            self.inputs.exports.as_slice(),
         ) else {
             return Err(CommandError(
                 "only the differences between one export and a table can be judged".to_owned(),
@@ -120,6 +123,7 @@ impl Verified {
             ProgressBar::hidden(),
             Some(&table.scan.key),
         );
+        // `extras` has the further inputs of a verification, such as S3 credentials and the cancel flag.
         let loader = Loader {
             options,
             extras,
@@ -171,7 +175,7 @@ impl Verified {
         })?;
         let (mut classification, examples) = classifier.tallies.finish();
         classification.examples = lookup::describe(
-            &self.sides,
+            &self.inputs,
             key,
             &examples.into_iter().take(options.differences_max).collect(),
         )?;

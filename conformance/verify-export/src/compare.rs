@@ -1,4 +1,8 @@
 //! Compares the record digests that were spilled to disk, key by key, to find duplicate keys and differences between exports.
+//!
+//! The inputs (exports and live tables) are numbered in order. A record's `spot` is its position: the index of its input
+//! (`export`), its file and its line. `Relation::LaterFull` requires that the first input, with the incremental exports
+//! applied, equals the last.
 
 mod difference;
 mod relation;
@@ -18,9 +22,10 @@ use super::overlap::{self, Continuity};
 use super::spill::{
     IMAGES_BYTES, PARTS, PartitionContent, RecordDigests, RecordPosition, Spill, SpillError,
 };
-use crate::sides::ComparedInputs;
+use crate::compared_inputs::ComparedInputs;
 use relation::Image;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Found, Law, Stands};
 pub use difference::{DifferenceKind, Differences, ImagePosition, KeyDifference, Side};
@@ -41,18 +46,18 @@ pub fn compare<const N: usize>(
     differences_max: usize,
     findings: &Findings,
 ) -> Result<Differences, SpillError> {
-    let input = ComparisonInput {
-        sides: &ComparedInputs::of(exports),
+    let setup = ComparisonSetup {
+        inputs: &ComparedInputs::of(exports),
         has_key: true,
         relation,
         differing: None,
     };
-    compare_inputs(input, spill, threads, differences_max, findings)
+    compare_inputs(setup, spill, threads, differences_max, findings)
 }
 
 /// The exports and tables to compare, and how to compare them.
-pub(crate) struct ComparisonInput<'s> {
-    pub sides: &'s ComparedInputs,
+pub(crate) struct ComparisonSetup<'s> {
+    pub inputs: &'s ComparedInputs,
     /// Whether the key attributes are known. If not, full exports are compared as multisets of items, since a projection can
     /// make items equal.
     pub has_key: bool,
@@ -63,12 +68,12 @@ pub(crate) struct ComparisonInput<'s> {
 
 /// Like [`compare`], but the inputs may include live tables.
 pub(crate) fn compare_inputs<const N: usize>(
-    ComparisonInput {
-        sides,
+    ComparisonSetup {
+        inputs,
         has_key,
         relation,
         differing,
-    }: ComparisonInput<'_>,
+    }: ComparisonSetup<'_>,
     spill: &Spill<N>,
     threads: NonZero<usize>,
     differences_max: usize,
@@ -76,9 +81,9 @@ pub(crate) fn compare_inputs<const N: usize>(
 ) -> Result<Differences, SpillError> {
     let comparison = Comparison {
         has_key,
-        continuities: overlap::classify_periods(&sides.kinds()),
-        kinds: sides.kinds(),
-        sides,
+        continuities: overlap::classify_periods(&inputs.kinds()),
+        kinds: inputs.kinds(),
+        inputs,
         differing,
         spill_error: OnceLock::new(),
         relation,
@@ -91,6 +96,7 @@ pub(crate) fn compare_inputs<const N: usize>(
     let worker = || {
         loop {
             let partition = next_partition.fetch_add(1, Ordering::Relaxed);
+            // `PARTS` is the number of partitions of a spill store.
             if partition >= PARTS {
                 return Ok(());
             }
@@ -119,7 +125,7 @@ struct Comparison<'c> {
     has_key: bool,
     /// For each input, how its period relates to those before it.
     continuities: Vec<Continuity>,
-    sides: &'c ComparedInputs,
+    inputs: &'c ComparedInputs,
     /// The export type of each input.
     kinds: Vec<ExportKind>,
     /// Receives the expected and the actual image of every key whose final state differs.
@@ -251,7 +257,7 @@ impl Comparison<'_> {
         };
         if let (Some(relation), Some(first)) = (self.relation, records.first()) {
             for mismatch in relation.mismatches(&self.kinds, &self.continuities, records) {
-                if self.sides.ends_with_incremental_export
+                if self.inputs.ends_with_incremental_export
                     && !matches!(mismatch, Mismatch::OldImage { .. })
                 {
                     continue;
@@ -263,8 +269,8 @@ impl Comparison<'_> {
     }
 
     fn report_duplicate(&self, first: RecordPosition, duplicate: RecordPosition) {
-        let location_of = |position| self.sides.location_of(position);
-        let is_file = self.sides.table(duplicate.export).is_none();
+        let location_of = |position| self.inputs.location_of(position);
+        let is_file = self.inputs.table(duplicate.export).is_none();
         let first_location = if first.file == duplicate.file {
             "line".to_owned()
         } else {

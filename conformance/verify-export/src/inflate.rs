@@ -6,6 +6,7 @@ use std::mem;
 use flate2::bufread::MultiGzDecoder;
 use lookback_formats::{Md5, Md5Writer};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Ending, Piece};
 

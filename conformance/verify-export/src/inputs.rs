@@ -4,16 +4,17 @@ use lookback_command::CommandError;
 use lookback_formats::manifest::Summary;
 use tokio::runtime::Handle;
 
+use crate::compared_inputs::{ComparedInputs, LiveTable};
 use crate::finding::Findings;
-use crate::manifests::{self, Export, STARTED, SUMMARY, join_path};
+use crate::manifests::{self, Export, STARTED_MARKER, SUMMARY_MANIFEST, join_path};
 use crate::objects::Objects;
 use crate::place::ExportLocation;
-use crate::sides::{ComparedInputs, LiveTable};
 use crate::{Extras, Options, locate, reformatted};
 
 /// Resolves locations to exports and live tables, and reads the exports' manifests.
 pub struct Loader<'l> {
     pub options: &'l Options,
+    /// Supplies the live tables and the S3 credentials.
     pub extras: &'l Extras,
     pub runtime: &'l Handle,
     pub findings: &'l Findings,
@@ -40,23 +41,23 @@ impl Loader<'_> {
             against,
             ..
         } = self.options;
-        let mut sides = ComparedInputs {
+        let mut inputs = ComparedInputs {
             first_table: self.live_table(export),
             last_table: against.as_ref().and_then(|name| self.live_table(name)),
             ..ComparedInputs::default()
         };
-        if sides.first_table.is_some() && (against.is_none() || !incrementals.is_empty()) {
+        if inputs.first_table.is_some() && (against.is_none() || !incrementals.is_empty()) {
             return Err(CommandError(format!(
                 "{export} is a table: compare it with a full export or another table by --against, without --incremental"
             )));
         }
-        let first = sides
+        let first = inputs
             .first_table
             .is_none()
             .then_some((export, Selection::Chain));
         let last = against
             .iter()
-            .filter(|_| sides.last_table.is_none())
+            .filter(|_| inputs.last_table.is_none())
             .map(|name| (name, Selection::Single));
         let mut locations = Vec::new();
         for (name, selection) in first
@@ -69,15 +70,16 @@ impl Loader<'_> {
             .chain(last)
         {
             for objects in self.find_exports(name, selection)? {
-                let input_index = usize::from(sides.first_export_index()) + locations.len();
+                let input_index = usize::from(inputs.first_export_index()) + locations.len();
+                // `place` is the store and folder that `objects` reads, and `shown` formats a path for messages.
                 locations.push(objects.shown(&objects.place.folder));
-                sides
+                inputs
                     .exports
                     .extend(manifests::load(input_index, objects, name, self.findings)?);
             }
         }
-        Ok(if sides.exports.len() == locations.len() {
-            Ok(sides)
+        Ok(if inputs.exports.len() == locations.len() {
+            Ok(inputs)
         } else {
             Err(locations)
         })
@@ -144,12 +146,12 @@ impl Loader<'_> {
     ) -> Result<Option<Vec<String>>, CommandError> {
         let (mut full, mut incremental) = (Vec::new(), Vec::new());
         for folder in folders {
-            let bytes = objects.read_manifest(&join_path(folder, SUMMARY))?;
+            let bytes = objects.read_manifest(&join_path(folder, SUMMARY_MANIFEST))?;
             if bytes.is_none()
                 && objects
                     .list(folder)?
                     .into_keys()
-                    .eq([join_path(folder, STARTED)])
+                    .eq([join_path(folder, STARTED_MARKER)])
             {
                 self.findings.note(format!(
                     "{} is still running or has failed, and is left out",

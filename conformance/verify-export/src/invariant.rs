@@ -3,30 +3,34 @@
 use lookback_formats::manifest::View;
 
 use crate::compare::{DifferenceKind, Relation};
+use crate::compared_inputs::ComparedInputs;
 use crate::report::Comparison;
-use crate::sides::ComparedInputs;
 
 const WRONG_OLD_IMAGE: &str = "an old image differs from the item's state before the period";
 
 /// What a comparison checks.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Invariant {
+    /// The old images in a chain (a full export and its incremental exports) match the preceding state.
     OldImages,
+    /// A live table has the same items as a full export or another table.
     SameSides,
+    /// A chain, once applied, equals a live table.
     ChainEqualsTable,
     /// The number of incremental exports between the two full ones.
     ChainEqualsExport(usize),
+    /// Consecutive incremental exports, combined, agree with one export of the whole period.
     Composed(View),
 }
 
 impl Invariant {
-    pub(crate) fn of(relation: Relation, sides: &ComparedInputs) -> Self {
+    pub(crate) fn of(relation: Relation, inputs: &ComparedInputs) -> Self {
         // The first and the last input are the two that are compared.
-        let incremental_count = sides.kinds().len().saturating_sub(2);
+        let incremental_count = inputs.kinds().len().saturating_sub(2);
         match relation {
-            _ if sides.ends_with_incremental_export => Self::OldImages,
-            _ if incremental_count == 0 && sides.tables().next().is_some() => Self::SameSides,
-            _ if sides.last_table.is_some() => Self::ChainEqualsTable,
+            _ if inputs.ends_with_incremental_export => Self::OldImages,
+            _ if incremental_count == 0 && inputs.tables().next().is_some() => Self::SameSides,
+            _ if inputs.last_table.is_some() => Self::ChainEqualsTable,
             Relation::LaterFull => Self::ChainEqualsExport(incremental_count),
             Relation::Composed(view) => Self::Composed(view),
         }
@@ -95,6 +99,7 @@ impl Invariant {
 /// The result of a comparison of `input_count` exports and tables, as a statement.
 pub(crate) fn outcome(comparison: &Comparison, input_count: usize) -> String {
     let counts = &comparison.difference_counts;
+    // `law` is the statement of the invariant.
     if comparison.holds {
         comparison.law.clone()
     } else if counts.is_empty() {

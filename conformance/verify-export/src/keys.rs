@@ -5,21 +5,21 @@ use lookback_command::CommandError;
 use lookback_formats::laws::KeyNames;
 use lookback_protocol::export::ExportRecord;
 
+use crate::compared_inputs::ComparedInputs;
 use crate::inflate::{Inflater, Step};
 use crate::manifests::Export;
-use crate::sides::ComparedInputs;
 
 /// Determines the key attribute names. The names given by `--key` and those of any live tables must agree. Without either,
 /// the names are inferred from the exports.
 pub fn resolve(
-    sides: &ComparedInputs,
+    inputs: &ComparedInputs,
     user_key: Option<&KeyNames>,
 ) -> Result<Option<KeyNames>, CommandError> {
     let mut keys = user_key
         .into_iter()
-        .chain(sides.tables().map(|(_, table)| &table.scan.key));
+        .chain(inputs.tables().map(|(_, table)| &table.scan.key));
     let Some(key) = keys.next() else {
-        return infer_key(&sides.exports);
+        return infer_key(&inputs.exports);
     };
     let text = |key: &KeyNames| key.iter().collect::<Vec<_>>().join(",");
     match keys.find(|other| *other != key) {
@@ -68,6 +68,7 @@ fn find_map<T>(
     export: &Export,
     mut extract: impl FnMut(ExportRecord) -> Option<T>,
 ) -> Result<Option<T>, CommandError> {
+    // `listed` is `None` if the manifest names a file that does not exist.
     for file in export
         .files
         .iter()

@@ -14,6 +14,7 @@
 //! A record's digests take 32 bytes, or 64 when exports are compared. They overflow to disk, so memory use is bounded.
 
 mod cancel;
+mod compared_inputs;
 mod compat;
 mod inputs;
 mod invariant;
@@ -24,7 +25,6 @@ mod parts;
 mod periods;
 mod reformatted;
 mod repair;
-mod sides;
 
 pub mod access;
 pub mod band;

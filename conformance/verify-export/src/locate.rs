@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use lookback_command::CommandError;
 
-use crate::manifests::{STARTED, SUMMARY, join_path};
+use crate::manifests::{STARTED_MARKER, SUMMARY_MANIFEST, join_path};
 use crate::objects::Objects;
 
 /// How many exports the error for an ambiguous location lists.
@@ -41,6 +41,7 @@ fn search(
     exports_max: usize,
 ) -> Result<Vec<String>, CommandError> {
     let mut exports = Vec::new();
+    // `place` is the location that the user gave.
     let mut queue = VecDeque::from([(objects.place.folder.clone(), 0)]);
     let (mut folders_searched, mut has_direct_export) = (0, false);
     while let Some((folder, depth)) = queue.pop_front() {
@@ -80,6 +81,7 @@ fn search(
 
 /// The error for a location with several exports.
 pub fn ambiguous(objects: &Objects, location: &str, exports: &[String]) -> CommandError {
+    // `shown` formats a path for messages.
     let names: Vec<String> = exports
         .iter()
         .take(LISTED_EXPORTS_MAX)
@@ -106,7 +108,7 @@ pub fn not_found(location: &str) -> CommandError {
 }
 
 fn is_export(objects: &Objects, folder: &str) -> Result<bool, CommandError> {
-    for name in [SUMMARY, STARTED] {
+    for name in [SUMMARY_MANIFEST, STARTED_MARKER] {
         if objects.read_manifest(&join_path(folder, name))?.is_some() {
             return Ok(true);
         }

@@ -12,9 +12,10 @@ use super::compare::{DifferenceKind, ImagePosition, KeyDifference, Side};
 use super::inflate::{Inflater, Step};
 use super::manifests::Export;
 use super::spill::RecordPosition;
-use crate::sides::ComparedInputs;
+use crate::compared_inputs::ComparedInputs;
 use lookback_command::CommandError;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::tell;
 
@@ -72,7 +73,7 @@ pub fn describe_differences(
 
 /// Like [`describe_differences`], but the inputs may include live tables.
 pub(crate) fn describe(
-    sides: &ComparedInputs,
+    inputs: &ComparedInputs,
     key: Option<&KeyNames>,
     differences: &BTreeSet<KeyDifference>,
 ) -> Result<Vec<Difference>, CommandError> {
@@ -86,7 +87,8 @@ pub(crate) fn describe(
         let Some((position, _)) = position else {
             continue;
         };
-        if let Some(table) = sides.table(position.export) {
+        // `position.export` is the index of the input, which may be a live table.
+        if let Some(table) = inputs.table(position.export) {
             records.extend(
                 table
                     .item_or_key(position)?
@@ -100,13 +102,13 @@ pub(crate) fn describe(
         lines.insert(position.line);
     }
     for ((export, file), lines) in lines_by_file {
-        read_lines(sides, export, file, lines.into_iter(), |line, record| {
+        read_lines(inputs, export, file, lines.into_iter(), |line, record| {
             records.insert(RecordPosition { export, file, line }, record);
             Ok(())
         })?;
     }
     let lookup = Lookup {
-        sides,
+        inputs,
         key,
         records,
     };
@@ -118,18 +120,19 @@ pub(crate) fn describe(
 
 /// Visits the records on some lines of a data file, given in ascending order.
 pub(crate) fn read_lines(
-    sides: &ComparedInputs,
+    inputs: &ComparedInputs,
     input_index: u16,
     file: u32,
     lines: impl Iterator<Item = u64>,
     mut visit: impl FnMut(u64, ExportRecord) -> Result<(), CommandError>,
 ) -> Result<(), CommandError> {
-    let Some((export, data_file)) = sides
+    let Some((export, data_file)) = inputs
         .export(input_index)
         .and_then(|export| Some((export, export.files.get(file as usize)?)))
     else {
         return Ok(());
     };
+    // `shown` is the file's location, formatted for messages.
     let read_error = |cause: &dyn std::fmt::Display| {
         CommandError(format!(
             "reading {} broke off: {cause}; try again",
@@ -166,7 +169,7 @@ pub(crate) fn read_lines(
 }
 
 struct Lookup<'l> {
-    sides: &'l ComparedInputs,
+    inputs: &'l ComparedInputs,
     key: Option<&'l KeyNames>,
     records: BTreeMap<RecordPosition, ExportRecord>,
 }
@@ -212,9 +215,9 @@ impl Lookup<'_> {
 
     fn location(&self, (position, _): ImagePosition) -> Location {
         Location {
-            object: self.sides.location_of(position),
+            object: self.inputs.location_of(position),
             line: self
-                .sides
+                .inputs
                 .table(position.export)
                 .map_or(position.line, |_| 0),
         }

@@ -13,15 +13,15 @@ use crate::{locate, reformatted};
 use lookback_command::CommandError;
 
 /// The manifest that describes the export as a whole.
-pub(crate) const SUMMARY: &str = "manifest-summary.json";
+pub(crate) const SUMMARY_MANIFEST: &str = "manifest-summary.json";
 /// The manifest that lists the data files.
 const FILES: &str = "manifest-files.json";
 /// The empty marker file that DynamoDB writes when an export starts.
-pub(crate) const STARTED: &str = "_started";
+pub(crate) const STARTED_MARKER: &str = "_started";
 /// The files of an export other than data files (EXPORT-FORMAT-002).
 const METADATA_FILES: [&str; 5] = [
-    STARTED,
-    SUMMARY,
+    STARTED_MARKER,
+    SUMMARY_MANIFEST,
     "manifest-summary.md5",
     FILES,
     "manifest-files.md5",
@@ -81,7 +81,8 @@ pub fn load(
     let Some((summary, files)) = loader.read_manifests()? else {
         return Ok(None);
     };
-    let report = |message: String| loader.add_finding(SUMMARY, None, Check::Manifest, message);
+    let report =
+        |message: String| loader.add_finding(SUMMARY_MANIFEST, None, Check::Manifest, message);
     for fault in summary_faults(&summary) {
         report(fault);
     }
@@ -137,6 +138,7 @@ impl ManifestLoader<'_> {
             line,
             offset: None,
             check,
+            // `shown` formats a path for messages.
             object: self.objects.shown(&self.path(name)),
             what: message,
         });
@@ -192,13 +194,13 @@ impl ManifestLoader<'_> {
 
     fn read_manifests(&self) -> Result<Option<(Summary, Vec<FileEntry>)>, CommandError> {
         // A missing `_started` is fine: it may be deleted once the export has begun.
-        if let Some(started) = self.listed.get(&self.path(STARTED))
+        if let Some(started) = self.listed.get(&self.path(STARTED_MARKER))
             && started.size > 0
         {
             let message = format!("has {} bytes, and should be empty", started.size);
-            self.add_finding(STARTED, None, Check::Layout, message);
+            self.add_finding(STARTED_MARKER, None, Check::Layout, message);
         }
-        let summary = self.read_verified(SUMMARY)?;
+        let summary = self.read_verified(SUMMARY_MANIFEST)?;
         let files = self.read_verified(FILES)?;
         let (Some(summary), Some(files)) = (summary, files) else {
             return Ok(None);
@@ -206,7 +208,7 @@ impl ManifestLoader<'_> {
         let summary = match Summary::read(&summary) {
             Ok(summary) => summary,
             Err(error) => {
-                self.add_finding(SUMMARY, None, Check::Manifest, error.to_string());
+                self.add_finding(SUMMARY_MANIFEST, None, Check::Manifest, error.to_string());
                 return Ok(None);
             }
         };
@@ -242,7 +244,7 @@ impl ManifestLoader<'_> {
         if kind.is_incremental() {
             existing.extend(self.objects.list(&folder)?);
         }
-        // A copy in another bucket has ETags of its own.
+        // A copy in another bucket has ETags of its own. `place` is the location that is being read.
         let is_original = self.objects.place.bucket.as_ref() == Some(&summary.s3_bucket);
         let mut manifest_keys = BTreeSet::new();
         let mut files = Vec::new();
@@ -293,7 +295,7 @@ impl ManifestLoader<'_> {
                 "itemCount is {}, and those of {FILES} are {items} together",
                 summary.item_count
             );
-            self.add_finding(SUMMARY, None, Check::Count, message);
+            self.add_finding(SUMMARY_MANIFEST, None, Check::Count, message);
         }
         if !kind.is_incremental() {
             self.check_unlisted_files(&files);

@@ -15,6 +15,7 @@ use super::place::ExportLocation;
 use lookback_command::CommandError;
 use lookback_command::chain;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Listed;
 
@@ -44,6 +45,7 @@ pub struct ListedFile {
 impl Objects {
     /// Formats a store path for messages.
     pub fn shown(&self, path: &str) -> String {
+        // `place.shown` is the prefix: `/` or `s3://BUCKET/`.
         format!("{}{path}", self.place.shown)
     }
 

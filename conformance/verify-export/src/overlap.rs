@@ -52,7 +52,7 @@ pub fn may_explain<V>(
 ) -> bool {
     let export_without_item = match mismatch {
         Mismatch::Missing { .. } => continuities.len().saturating_sub(1),
-        // The record has no old image. `change` counts the incremental exports, which follow the first export.
+        // The record has no old image (`told`). `change` counts the incremental exports, which follow the first export.
         Mismatch::OldImage {
             change, told: None, ..
         } => change + 1,

@@ -14,8 +14,8 @@ use lookback_formats::laws::KeyNames;
 use lookback_formats::manifest::ManifestTime;
 use serde::{Deserialize, Serialize};
 
+use crate::compared_inputs::ComparedInputs;
 use crate::report::ExportReport;
-use crate::sides::ComparedInputs;
 use crate::spill::{PARTS, Spill, Writer};
 
 /// The format version. Increase it when the digests or their encoding change.
@@ -46,7 +46,7 @@ struct ShardMetadata {
 /// Saves and loads the shards' results in the shared folder. `N` is the size of an entry in bytes.
 pub struct ShardResults<'p, const N: usize> {
     pub folder: &'p Path,
-    pub sides: &'p ComparedInputs,
+    pub inputs: &'p ComparedInputs,
     pub key: Option<&'p KeyNames>,
     pub spill: &'p Spill<N>,
 }
@@ -79,13 +79,13 @@ impl<const N: usize> ShardResults<'_, N> {
     /// mixed.
     fn fingerprint(&self) -> String {
         let exports: Vec<_> = self
-            .sides
+            .inputs
             .exports
             .iter()
             .map(|export| &export.summary.export_arn)
             .collect();
         let tables: Vec<_> = self
-            .sides
+            .inputs
             .tables()
             .map(|(table_index, table)| {
                 (
@@ -114,11 +114,13 @@ impl<const N: usize> ShardResults<'_, N> {
     /// Saves this shard's digests, table keys and totals.
     pub fn save(&self, shard: Shard, reports: &[ExportReport]) -> Result<(), CommandError> {
         let (part, parts) = (shard.index(), shard.count());
+        // `read` has the statistics of an input; `plain_bytes` is its decompressed size.
         let totals = reports
             .iter()
             .filter_map(|it| it.read.as_ref())
             .map(|it| [it.records, it.stored_bytes, it.plain_bytes])
             .collect();
+        // `PARTS` is the number of partitions of the digest store (`spill`), not the number of shards.
         let entries = (0..PARTS)
             .map(|partition| self.spill.entries(partition))
             .sum();
@@ -146,7 +148,7 @@ impl<const N: usize> ShardResults<'_, N> {
                 .map_err(|error| error.0)?;
         }
         digests.sync_all()?;
-        for (input_index, table) in self.sides.tables() {
+        for (input_index, table) in self.inputs.tables() {
             for (segment, keys) in table.key_files().iter_mut() {
                 keys.rewind()?;
                 io::copy(
@@ -192,7 +194,7 @@ impl<const N: usize> ShardResults<'_, N> {
                 break;
             }
         }
-        if self.sides.tables().next().is_none() {
+        if self.inputs.tables().next().is_none() {
             return Ok(None);
         }
         self.reject_mixed_runs(&stored_us)?;
@@ -264,7 +266,7 @@ impl<const N: usize> ShardResults<'_, N> {
         }
         writer.finish().map_err(io::Error::other)?;
         for (input_index, segment) in &metadata.segments {
-            if let Some(table) = self.sides.table(*input_index) {
+            if let Some(table) = self.inputs.table(*input_index) {
                 table.key_files().insert(
                     *segment,
                     File::open(self.keys_path(*input_index, *segment))?,

@@ -1,13 +1,16 @@
 //! Orders the exports of a comparison, and checks that their periods fit together.
+//!
+//! `Relation::LaterFull` compares a full export, with the incremental exports applied, to a later full export or a table.
+//! `Relation::Composed` compares consecutive incremental exports to one export of the whole period.
 
 use lookback_command::CommandError;
 use lookback_formats::manifest::{ExportKind, ManifestTime, View};
 
 use crate::compare::Relation;
+use crate::compared_inputs::ComparedInputs;
 use crate::finding::{Check, Finding, Findings};
 use crate::manifests::Export;
 use crate::overlap::{self, Continuity};
-use crate::sides::ComparedInputs;
 
 /// The allowed mismatch between the ends of periods: users give whole seconds, whereas manifests have fractions.
 const TOLERANCE_US: i64 = lookback_protocol::time::SECOND_US;
@@ -15,33 +18,33 @@ const TOLERANCE_US: i64 = lookback_protocol::time::SECOND_US;
 /// Sorts the incremental exports, and returns the relation to check, if any, with notes for the report. `has_against` says
 /// whether `--against` names an export or table to compare with.
 pub fn sort_and_choose_comparison(
-    sides: &mut ComparedInputs,
+    inputs: &mut ComparedInputs,
     has_against: bool,
     findings: &Findings,
 ) -> Result<(Option<Relation>, Vec<String>), CommandError> {
-    if !has_against && sides.exports.len() < 2 {
+    if !has_against && inputs.exports.len() < 2 {
         return Ok((None, Vec::new()));
     }
-    let ends_with_export = has_against && sides.last_table.is_none();
-    let end = sides
+    let ends_with_export = has_against && inputs.last_table.is_none();
+    let end = inputs
         .exports
         .len()
         .saturating_sub(usize::from(ends_with_export));
-    sides
+    inputs
         .exports
         .get_mut(1..end)
         .unwrap_or_default()
         .sort_by_key(|export| export.kind.ends());
     // The report lists the exports in the new order.
-    let new_indexes = (usize::from(sides.first_export_index())..)
-        .zip(&mut sides.exports)
+    let new_indexes = (usize::from(inputs.first_export_index())..)
+        .zip(&mut inputs.exports)
         .map(|(index, export)| (std::mem::replace(&mut export.number, index), index));
     findings.renumber_exports(&new_indexes.collect());
-    if ends_with_export && sides.first_table.is_none() {
-        let relation = Relation::of(&sides.exports).map_err(CommandError)?;
-        return Ok((Some(relation), check_periods(sides, relation)?));
+    if ends_with_export && inputs.first_table.is_none() {
+        let relation = Relation::of(&inputs.exports).map_err(CommandError)?;
+        return Ok((Some(relation), check_periods(inputs, relation)?));
     }
-    if !sides
+    if !inputs
         .exports
         .iter()
         .enumerate()
@@ -60,23 +63,24 @@ pub fn sort_and_choose_comparison(
             )),
         };
     }
-    sides.ends_with_incremental_export = !has_against;
-    check_chain_without_final_export(sides, findings)
+    inputs.ends_with_incremental_export = !has_against;
+    check_chain_without_final_export(inputs, findings)
 }
 
 /// Checks a chain of a full export and incremental ones that is compared with a live table, or with nothing.
 fn check_chain_without_final_export(
-    sides: &ComparedInputs,
+    inputs: &ComparedInputs,
     findings: &Findings,
 ) -> Result<(Option<Relation>, Vec<String>), CommandError> {
-    let Some(first) = sides.exports.first() else {
+    let Some(first) = inputs.exports.first() else {
         return Ok((
             Some(Relation::LaterFull),
             vec!["a Scan is no snapshot: writes to either table make them differ".to_owned()],
         ));
     };
+    // `shown` formats a path for messages.
     let location_of = |export: &Export| export.objects.shown(&export.folder);
-    if let Some(other) = sides
+    if let Some(other) = inputs
         .exports
         .iter()
         .find(|export| export.summary.table_id != first.summary.table_id)
@@ -91,10 +95,10 @@ fn check_chain_without_final_export(
         covered_until,
         gaps,
         mut notes,
-    } = Coverage::of(sides, first, sides.exports.len());
+    } = Coverage::of(inputs, first, inputs.exports.len());
     let mut relation = Some(Relation::LaterFull);
     for (export, from, to) in gaps {
-        if sides.ends_with_incremental_export {
+        if inputs.ends_with_incremental_export {
             relation = None;
             findings.note("old images are not compared in a chain with a gap".to_owned());
             let message = format!("follows a gap: no export covers {from} to {to}");
@@ -111,7 +115,7 @@ fn check_chain_without_final_export(
             return Err(gap_error(from, to));
         }
     }
-    if !sides.ends_with_incremental_export {
+    if !inputs.ends_with_incremental_export {
         notes.push(format!(
             "the exported state is that of {covered_until}: later writes to the table make them differ"
         ));
@@ -120,7 +124,7 @@ fn check_chain_without_final_export(
     notes.push(format!(
         "the chain ends at {covered_until}; a lost last change of an item only shows with --against"
     ));
-    if sides.exports.iter().any(|export| {
+    if inputs.exports.iter().any(|export| {
         matches!(
             export.kind,
             ExportKind::Incremental {
@@ -143,13 +147,13 @@ struct Coverage<'s> {
 }
 
 impl<'s> Coverage<'s> {
-    /// Computes the coverage of `sides.exports[..end]`, of which `first` is the first.
-    fn of(sides: &'s ComparedInputs, first: &Export, end: usize) -> Self {
+    /// Computes the coverage of `inputs.exports[..end]`, of which `first` is the first.
+    fn of(inputs: &'s ComparedInputs, first: &Export, end: usize) -> Self {
         let (mut covered_until, mut gaps, mut notes) = (first.kind.ends(), Vec::new(), Vec::new());
-        for (export, continuity) in sides
+        for (export, continuity) in inputs
             .exports
             .iter()
-            .zip(overlap::classify_periods(&sides.kinds()))
+            .zip(overlap::classify_periods(&inputs.kinds()))
             .take(end)
             .skip(1)
         {
@@ -179,8 +183,8 @@ impl<'s> Coverage<'s> {
 
 /// Checks that the periods cover the time from the first export to the last without a gap of more than [`TOLERANCE_US`].
 /// Two full exports with no incremental one between them may be of any times. Returns notes for the report.
-fn check_periods(sides: &ComparedInputs, relation: Relation) -> Result<Vec<String>, CommandError> {
-    let exports = &sides.exports;
+fn check_periods(inputs: &ComparedInputs, relation: Relation) -> Result<Vec<String>, CommandError> {
+    let exports = &inputs.exports;
     let mut notes = Vec::new();
     let (Some(first), Some(last)) = (exports.first(), exports.last()) else {
         return Ok(notes);
@@ -200,7 +204,7 @@ fn check_periods(sides: &ComparedInputs, relation: Relation) -> Result<Vec<Strin
         covered_until,
         gaps,
         mut notes,
-    } = Coverage::of(sides, first, exports.len() - 1);
+    } = Coverage::of(inputs, first, exports.len() - 1);
     if let Some((_, from, to)) = gaps
         .into_iter()
         .find(|(_, from, to)| to.0 - from.0 > TOLERANCE_US)

@@ -11,6 +11,7 @@ use object_store::path::Path;
 use object_store::{ObjectStore, StaticCredentialProvider};
 use url::Url;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Place;
 

@@ -9,6 +9,7 @@ use super::inflate::{FileTotals, Inflater, LineBatch, Step};
 use super::objects::Object;
 use lookback_command::CommandError;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Work;
 

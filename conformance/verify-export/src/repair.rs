@@ -11,8 +11,8 @@ use lookback_protocol::value::Item;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
+use crate::compared_inputs::ComparedInputs;
 use crate::lookup;
-use crate::sides::ComparedInputs;
 use crate::spill::{IMAGES_BYTES, Spill};
 
 /// The output file of `--repair`. It is written as a temporary file and renamed when complete. It holds table data, so only
@@ -57,20 +57,21 @@ impl<'p> RepairFile<'p> {
     /// note for the report.
     pub fn write(
         mut self,
-        sides: &ComparedInputs,
+        inputs: &ComparedInputs,
         key: &KeyNames,
         differing: &Spill<IMAGES_BYTES>,
     ) -> Result<String, CommandError> {
-        let repaired_input = sides.kinds().len().saturating_sub(1) as u16;
+        let repaired_input = inputs.kinds().len().saturating_sub(1) as u16;
         // The lines to reread, as a bitmap for each input index and file index, so that every file is read once.
         let mut line_bitmaps: BTreeMap<(u16, u32), Vec<u64>> = BTreeMap::new();
         differing.for_each_key(&mut |records| {
             // The expected image sorts first. If the first record is from the input being repaired, no image is expected,
             // and the item must be deleted.
+            // `position.export` is the index of the input, which may be a live table.
             let Some(position) = records.first().map(|record| record.spot) else {
                 return Ok(());
             };
-            match sides.table(position.export) {
+            match inputs.table(position.export) {
                 Some(table) if position.export == repaired_input => {
                     self.delete(&table.key(position)?)
                 }
@@ -100,7 +101,7 @@ impl<'p> RepairFile<'p> {
                     .is_some_and(|word| word >> (line % 64) & 1 == 1)
             };
             let lines = (0..bitmap.len() as u64 * 64).filter(is_wanted);
-            lookup::read_lines(sides, input_index, file, lines, |_, record| match record {
+            lookup::read_lines(inputs, input_index, file, lines, |_, record| match record {
                 ExportRecord::Item(item) if input_index == repaired_input => {
                     self.delete(&lookup::json(&key.of_item(&item).map_err(CommandError)?))
                 }

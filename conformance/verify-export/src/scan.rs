@@ -70,6 +70,7 @@ impl<'s, const N: usize> Scan<'s, N> {
             (0..export.files.len()).map(move |file| (export_index, file))
         });
         let mut files: Vec<(usize, usize)> = files.collect();
+        // `listed` is the file's entry in the store's listing, or `None` if the file is missing.
         let size = |(export, file): &(usize, usize)| {
             let export = exports.get(*export);
             let file = export.and_then(|export| export.files.get(*file));
@@ -82,6 +83,7 @@ impl<'s, const N: usize> Scan<'s, N> {
             format: export.format,
             shape: Shape::from(export.kind),
             key: key.cloned(),
+            // Only the larger encoding has room for the digests of item images.
             images: N == IMAGES_BYTES,
         });
         Self {
@@ -146,6 +148,7 @@ impl<'s, const N: usize> Scan<'s, N> {
             line,
             offset,
             check,
+            // `shown` is the file's location, formatted for messages.
             object: data_file.shown.clone(),
             what: message,
         });
@@ -239,6 +242,7 @@ impl From<SpillError> for CommandError {
 }
 
 impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
+    // The state of one thread: its buffered writer to the digest store.
     type Own = Writer<'s, N>;
 
     fn own(&self) -> Self::Own {

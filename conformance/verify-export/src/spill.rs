@@ -12,6 +12,7 @@ pub use record::{IMAGES_BYTES, PLAIN_BYTES, RecordDigests, RecordPosition};
 use lookback_command::CommandError;
 use record::take;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Kept, NoRoom, Spot, Taken};
 
@@ -312,7 +313,8 @@ mod tests {
         }
     }
 
-    /// Collects all entries into `found`, and returns how many were left out.
+    /// Collects all entries into `found`, and returns how many were left out. `PLAIN_BYTES` is the size of an entry without
+    /// image digests.
     fn collect_all(
         spill: &Spill<PLAIN_BYTES>,
         entries_max: u64,

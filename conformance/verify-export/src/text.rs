@@ -52,12 +52,13 @@ pub fn text(report: &Report) -> String {
 }
 
 fn write_export(text: &mut String, export: &ExportReport) {
-    let _ = writeln!(text, "{}", export.place);
+    let location = &export.place;
+    let _ = writeln!(text, "{location}");
     let Some(stats) = &export.read else {
         let _ = writeln!(text, "            its manifests cannot be used");
         return;
     };
-    if export.place.starts_with(crate::table::SCHEME) {
+    if location.starts_with(crate::table::SCHEME) {
         let _ = writeln!(
             text,
             "            table, {}",
@@ -161,7 +162,8 @@ fn format_value(value: Option<&Value>) -> String {
 
 /// The last line: whether the verification passed, with the numbers of findings and differences.
 fn verdict(report: &Report, finding_count: u64) -> String {
-    if !report.sound && !report.is_damaged() {
+    let has_passed = report.sound;
+    if !has_passed && !report.is_damaged() {
         return "not fully verified: no damage was found; the notes say what could not be checked"
             .to_owned();
     }
@@ -182,7 +184,7 @@ fn verdict(report: &Report, finding_count: u64) -> String {
             _ => counted(total, "difference"),
         });
     }
-    let outcome = if report.sound { "sound" } else { "NOT SOUND" };
+    let outcome = if has_passed { "sound" } else { "NOT SOUND" };
     if parts.is_empty() {
         outcome.to_owned()
     } else {

@@ -11,12 +11,12 @@ use object_store::aws::AwsCredentialProvider;
 use tokio::runtime::Handle;
 
 use crate::compare::Relation;
+use crate::compared_inputs::ComparedInputs;
 use crate::finding::Findings;
 use crate::inputs::Loader;
 use crate::place::S3;
 use crate::repair::RepairFile;
 use crate::report::{ExportReport, Report};
-use crate::sides::ComparedInputs;
 use crate::spill::{IMAGES_BYTES, PLAIN_BYTES, Spill};
 use crate::table::TableScan;
 use crate::{Cancel, keys, parts, periods};
@@ -91,7 +91,7 @@ pub struct Verified {
     /// The findings and the result of the comparison.
     pub report: Report,
     /// The exports and live tables that were read.
-    pub(crate) sides: ComparedInputs,
+    pub(crate) inputs: ComparedInputs,
     /// The digests of the items that differ, if [`Extras::keeps_differences`] is set.
     pub(crate) differing: Option<Spill<IMAGES_BYTES>>,
 }
@@ -139,7 +139,7 @@ pub fn verify_with(
         parts::clear_shard_result(folder, extras.shard)?;
     }
     let findings = Findings::new(options.findings_max);
-    let mut sides = match (Loader {
+    let mut inputs = match (Loader {
         options,
         extras,
         runtime,
@@ -147,22 +147,23 @@ pub fn verify_with(
     })
     .load_all()?
     {
-        Ok(sides) => sides,
+        Ok(inputs) => inputs,
         Err(locations) => {
             return Ok(Verified {
                 report: unreadable_report(locations, options.key.as_ref(), findings),
-                sides: ComparedInputs::default(),
+                inputs: ComparedInputs::default(),
                 differing: None,
             });
         }
     };
     let (relation, mut notes) =
-        periods::sort_and_choose_comparison(&mut sides, options.against.is_some(), &findings)?;
-    let key = keys::resolve(&sides, options.key.as_ref())?;
+        periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
+    let key = keys::resolve(&inputs, options.key.as_ref())?;
     if let Some(path) = &extras.repair {
+        // `LaterFull`: the last input is compared with the first, after the incremental exports are applied.
         if key.is_none()
             || relation != Some(Relation::LaterFull)
-            || sides.ends_with_incremental_export
+            || inputs.ends_with_incremental_export
         {
             return Err(CommandError("--repair needs a table or a full export as --against, and the key: between full exports, give --key".to_owned()));
         }
@@ -178,7 +179,7 @@ pub fn verify_with(
     let run = Run {
         options,
         extras,
-        sides,
+        inputs,
         key,
         relation,
         notes,
@@ -207,15 +208,15 @@ pub fn check_manifests(
 ) -> Result<(), CommandError> {
     // Only the first defect is reported.
     let findings = Findings::new(1);
-    let sides = Loader {
+    let inputs = Loader {
         options,
         extras,
         runtime,
         findings: &findings,
     }
     .load_all()?;
-    if let Ok(mut sides) = sides {
-        periods::sort_and_choose_comparison(&mut sides, options.against.is_some(), &findings)?;
+    if let Ok(mut inputs) = inputs {
+        periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
     }
     match findings.finish().1.first() {
         Some(finding) => Err(CommandError(format!(
@@ -226,7 +227,7 @@ pub fn check_manifests(
     }
 }
 
-/// The report for the case that some export's manifests are unusable.
+/// The failing (not `sound`) report for the case that some export's manifests are unusable.
 fn unreadable_report(locations: Vec<String>, key: Option<&KeyNames>, findings: Findings) -> Report {
     let (finding_counts, findings) = findings.finish();
     Report {

@@ -34,9 +34,9 @@ pub struct Activity {
     /// The scenario that repeats the session: its choices, and the faults that were injected.
     pub scenario: Scenario,
     /// Whether a request contained a timestamp, such as RestoreDateTime.
-    pub sent_time: bool,
+    pub sent_timestamp: bool,
     /// Whether a client read or moved the server's clock.
-    pub used_clock: bool,
+    pub used_server_clock: bool,
 }
 
 /// One run of a scenario.
@@ -75,7 +75,7 @@ impl Session {
     }
 
     /// A session whose faults and choices are generated at random from a seed.
-    pub fn drawn(seed: u64, exclusions: &[Exclusion]) -> Arc<Self> {
+    pub fn random(seed: u64, exclusions: &[Exclusion]) -> Arc<Self> {
         let mut choices = Choice::random_subset(seed);
         choices.retain(|choice| exclusions.iter().all(|it| it.name() != choice.name));
         Self::new(
@@ -90,7 +90,7 @@ impl Session {
     fn new(seed: u64, choices: Vec<Choice>, source: FaultSource) -> Arc<Self> {
         let scenario = Scenario {
             choices,
-            ..Scenario::plain(seed)
+            ..Scenario::empty(seed)
         };
         let state = Mutex::new(State {
             activity: Activity {
@@ -162,7 +162,7 @@ impl Session {
 
     /// Records that a client uses the clock route, and first adds the elapsed real time to the automatic clock.
     pub(crate) async fn before_clock_request(&self, scheduler: &Scheduler, body: &[u8]) {
-        self.state().activity.used_clock = true;
+        self.state().activity.used_server_clock = true;
         // Advancing the clock now could take it past the time that the client is about to set.
         if !String::from_utf8_lossy(body).contains("\"set\"") {
             self.advance_auto_clock(scheduler, None).await;
@@ -176,7 +176,7 @@ impl Session {
         let request = hasher.finish();
         let state = &mut *self.state();
         state.activity.calls += 1;
-        state.activity.sent_time |= contains_timestamp(operation, content);
+        state.activity.sent_timestamp |= contains_timestamp(operation, content);
         let nth = state
             .calls_by_operation
             .entry(operation.to_owned())
@@ -273,7 +273,7 @@ mod tests {
     #[test]
     fn one_request_gets_at_most_two_random_faults() {
         let faults = |seed| {
-            let session = Session::drawn(seed, &[]);
+            let session = Session::random(seed, &[]);
             (0..10)
                 .filter_map(|_| session.record("PutItem", b"{}").0)
                 .count()
@@ -286,7 +286,7 @@ mod tests {
         let exclusions = ["Scan", "lose_answer", "backup_cut"].map(|name| name.parse().unwrap());
         let mut text = String::new();
         for seed in 0..200 {
-            let session = Session::drawn(seed, &exclusions);
+            let session = Session::random(seed, &exclusions);
             session.record("Scan", b"");
             session.record("Query", b"");
             text.extend(session.activity().scenario.describe());
@@ -302,7 +302,7 @@ mod tests {
         let faults = vec![PlacedFault::new("Scan", 1, Fault::LoseAnswer)];
         let session = Session::replay(&Scenario {
             faults,
-            ..Scenario::plain(1)
+            ..Scenario::empty(1)
         });
         let polls = ["Scan", "Scan", "Scan", "PutItem", "PutItem", "Scan"]
             .map(|name| session.record(name, b"").1);

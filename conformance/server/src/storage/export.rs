@@ -26,14 +26,15 @@ pub fn begin(store: &Store, new_export: &BegunExport, runtime: &Handle) -> Resul
         runtime,
     };
     let owner = new_export.bucket_owner.as_deref();
+    let marker_key = &new_export.started;
     check_bucket_owner(
         store,
         &new_export.bucket,
         account_of_arn(&new_export.arn),
         owner,
     )
-    .and_then(|()| writer.check_marker_is_absent(&new_export.started))
-    .and_then(|()| writer.put(&new_export.started, |_| Ok(())).map(drop))
+    .and_then(|()| writer.check_marker_is_absent(marker_key))
+    .and_then(|()| writer.put(marker_key, |_| Ok(())).map(drop))
     .map_err(|error| error.failure())
 }
 
@@ -163,6 +164,7 @@ impl ExportWriter<'_> {
         plan: &ExportPlan,
         due_export: &DueExport,
     ) -> Result<Vec<FileEntry>, StoreError> {
+        // One range of record indexes for each data file.
         let ranges = plan.parts(due_export);
         let next_file_number = AtomicUsize::new(0);
         let cores = thread::available_parallelism().map_or(1, NonZero::get);

@@ -28,6 +28,7 @@ pub fn read(store: &Store, due: &DueImport, model: &impl ModelHandle, runtime: &
     let result = match list_source(store, due, runtime) {
         // An unreadable source creates no table (IMPORT-023).
         Err(error) => Err(error.failure()),
+        // `enter` locks the model. `open_import` creates the table, and returns false if the import cannot proceed.
         Ok(source) => match model.enter(|service, _| service.open_import(arn)) {
             Some(true) => source.import_items(store, arn, model, runtime),
             _ => return,

@@ -67,6 +67,7 @@ pub fn run_due_transfers(model: &impl ModelHandle, store: &Store, runtime: &Hand
 fn collect_records(model: &impl ModelHandle, mut partial: PartialExport) -> Option<DueExport> {
     loop {
         match model.enter(|service, _| service.gather_export(partial, KEYS_PER_BATCH))? {
+            // `Part`: records remain. `Whole`: all are collected. `Gone`: the export no longer exists.
             ExportProgress::Part(updated) => partial = updated,
             ExportProgress::Whole(due) => return Some(*due),
             ExportProgress::Gone => return None,

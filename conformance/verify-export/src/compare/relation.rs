@@ -5,9 +5,9 @@ use lookback_formats::manifest::{ExportKind, View};
 use lookback_formats::verify::Digest;
 
 use super::difference::Side;
+use crate::compared_inputs::ComparedInputs;
 use crate::manifests::Export;
 use crate::overlap::{self, Continuity};
-use crate::sides::ComparedInputs;
 use crate::spill::{RecordDigests, RecordPosition};
 
 /// An image's digest and position. Equality ignores the position.
@@ -81,6 +81,7 @@ impl Relation {
         continuities: &[Continuity],
         records: &[RecordDigests],
     ) -> Vec<Mismatch<Image>> {
+        // `old` and `new` are the digests of a record's images. `spot` is its position, in which `export` is the input index.
         let image = |entry: &RecordDigests, side| {
             let digest = match side {
                 Side::Old => entry.old?,
@@ -110,6 +111,7 @@ impl Relation {
                     |input_index| record(input_index).and_then(|entry| image(entry, Side::New));
                 let changes: Vec<_> = (1..last).map(change).collect();
                 let chain = kinds.iter().zip(continuities).skip(1);
+                // Old images are checked only if the period does not overlap an earlier one (`Adjacent`).
                 let views = chain.map(|(kind, continuity)| match (*kind, continuity) {
                     (ExportKind::Incremental { view, .. }, Continuity::Adjacent) => view,
                     _ => View::NewImage,

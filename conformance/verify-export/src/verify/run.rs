@@ -1,4 +1,4 @@
-//! Reads and compares the inputs (exports and live tables, called *sides*), and assembles the report.
+//! Reads and compares the inputs (exports and live tables), and assembles the report.
 
 use std::num::NonZero;
 use std::sync::atomic::Ordering;
@@ -8,14 +8,14 @@ use lookback_command::CommandError;
 use lookback_formats::laws::KeyNames;
 
 use super::{Extras, Options, Verified};
-use crate::compare::{self, ComparisonInput, DifferenceKind, Differences, Relation};
+use crate::compare::{self, ComparisonSetup, DifferenceKind, Differences, Relation};
+use crate::compared_inputs::ComparedInputs;
 use crate::finding::Findings;
 use crate::invariant::Invariant;
 use crate::parts::ShardResults;
 use crate::repair::RepairFile;
 use crate::report::{Comparison, ExportRead, ExportReport, Report};
 use crate::scan::Scan;
-use crate::sides::ComparedInputs;
 use crate::spill::Spill;
 use crate::{keys, lookup, pool};
 
@@ -25,8 +25,9 @@ const TABLE_SORT_THREADS: NonZero<usize> = NonZero::<usize>::MIN.saturating_add(
 /// A verification whose manifests have been loaded.
 pub struct Run<'r> {
     pub options: &'r Options,
+    /// Further options: the shard, the folder in which sharded jobs save their results (`parts`), and the repair file.
     pub extras: &'r Extras,
-    pub sides: ComparedInputs,
+    pub inputs: ComparedInputs,
     pub key: Option<KeyNames>,
     /// The invariant to check between the inputs. `None` if each is only validated on its own.
     pub relation: Option<Relation>,
@@ -45,24 +46,25 @@ impl Run<'_> {
         let Self {
             options,
             extras,
-            sides,
+            inputs,
             ..
         } = &*self;
         let mut scan = Scan::new(
-            &sides.exports,
+            &inputs.exports,
             self.key.as_ref(),
             spill,
             &self.findings,
             self.progress_bar,
         )
-        .for_comparison(sides.first_export_index(), extras);
+        .for_comparison(inputs.first_export_index(), extras);
         scan.projected = projected;
+        // `stores_part` is `Some` in a sharded job, which saves its digests, and `None` in the final run, which loads them.
         let saved_results_folder = extras
             .parts
             .as_deref()
             .filter(|_| extras.stores_part().is_none());
         // One job per live table, and one (`None`) for all exports. A final run loads the saved digests instead.
-        let read_jobs = sides
+        let read_jobs = inputs
             .tables()
             .map(Some)
             .chain([None])
@@ -73,11 +75,12 @@ impl Run<'_> {
             }
             None => pool::run(&scan, scan.files(), options.threads.get()),
         })?;
-        let reports = sides
+        let reports = inputs
             .exports
             .iter()
             .zip(scan.totals())
             .map(|(export, totals)| ExportReport {
+                // The export's location, formatted for display.
                 place: export.objects.shown(&export.folder),
                 read: Some(ExportRead {
                     export_arn: export.summary.export_arn.clone(),
@@ -90,7 +93,7 @@ impl Run<'_> {
                 }),
             });
         let mut reports: Vec<ExportReport> = reports.collect();
-        for (input_index, table) in sides.tables() {
+        for (input_index, table) in inputs.tables() {
             let read = ExportRead {
                 kind: "table".to_owned(),
                 records: table.scan.items_read.load(Ordering::Relaxed),
@@ -107,7 +110,7 @@ impl Run<'_> {
         if let Some(folder) = saved_results_folder {
             let shard_results = ShardResults {
                 folder,
-                sides,
+                inputs,
                 key: self.key.as_ref(),
                 spill,
             };
@@ -128,6 +131,7 @@ impl Run<'_> {
     ) -> Result<Verified, CommandError> {
         let collected_notes = self.findings.take_remarks();
         let (finding_counts, findings) = self.findings.finish();
+        // `sound` is the report's field for a passed verification.
         let (sound, shard) = (
             finding_counts.is_empty() && !collected_notes.is_incomplete,
             self.extras.shard,
@@ -136,7 +140,7 @@ impl Run<'_> {
         if sound {
             ShardResults {
                 folder,
-                sides: &self.sides,
+                inputs: &self.inputs,
                 key: self.key.as_ref(),
                 spill,
             }
@@ -155,7 +159,7 @@ impl Run<'_> {
         };
         Ok(Verified {
             report,
-            sides: self.sides,
+            inputs: self.inputs,
             differing: None,
         })
     }
@@ -171,18 +175,18 @@ impl Run<'_> {
         self.progress_bar.set_message("comparing");
         let differing = (self.extras.keeps_differences || self.extras.repair.is_some())
             .then(|| Spill::new(folder));
-        let input = ComparisonInput {
-            sides: &self.sides,
+        let setup = ComparisonSetup {
+            inputs: &self.inputs,
             has_key: self.key.is_some(),
             relation: self.relation,
             differing: differing.as_ref(),
         };
-        let threads = match self.sides.tables().next() {
+        let threads = match self.inputs.tables().next() {
             Some(_) => self.options.threads.min(TABLE_SORT_THREADS),
             None => self.options.threads,
         };
         let differences = compare::compare_inputs(
-            input,
+            setup,
             &spill,
             threads,
             self.options.differences_max,
@@ -194,7 +198,7 @@ impl Run<'_> {
             None => None,
         };
         let has_full_export = self
-            .sides
+            .inputs
             .exports
             .iter()
             .any(|export| !export.kind.is_incremental());
@@ -217,7 +221,7 @@ impl Run<'_> {
             let is_safe = is_intact && !differences.counts.contains_key(&DifferenceKind::OldImage);
             self.notes
                 .push(match self.key.as_ref().filter(|_| is_safe) {
-                    Some(key) => RepairFile::create(path)?.write(&self.sides, key, differing)?,
+                    Some(key) => RepairFile::create(path)?.write(&self.inputs, key, differing)?,
                     None => format!(
                         "{} was NOT written: the exports are damaged or not fully verified",
                         path.display()
@@ -235,7 +239,7 @@ impl Run<'_> {
         };
         Ok(Verified {
             report,
-            sides: self.sides,
+            inputs: self.inputs,
             differing,
         })
     }
@@ -248,7 +252,7 @@ impl Run<'_> {
             return Ok(projected);
         };
         let names = key.iter().collect::<Vec<_>>().join(",");
-        for (export_index, export) in self.sides.exports.iter().enumerate() {
+        for (export_index, export) in self.inputs.exports.iter().enumerate() {
             let location = export.objects.shown(&export.folder);
             if !keys::is_projected(export, &key)? {
                 continue;
@@ -261,14 +265,14 @@ impl Run<'_> {
                 self.findings.note(cause);
                 continue;
             }
-            if self.sides.tables().next().is_some() {
+            if self.inputs.tables().next().is_some() {
                 return Err(CommandError(format!(
                     "{cause}; compare the table with an export that has its key"
                 )));
             }
             self.key = None;
             let consequence = if !self
-                .sides
+                .inputs
                 .exports
                 .iter()
                 .any(|export| export.kind.is_incremental())
@@ -304,7 +308,7 @@ impl Run<'_> {
             ));
         }
         let first_undecided = differences.undecided_first.into_iter().collect();
-        for example in lookup::describe(&self.sides, self.key.as_ref(), &first_undecided)? {
+        for example in lookup::describe(&self.inputs, self.key.as_ref(), &first_undecided)? {
             self.findings.unverified(&format!(
                 "items that vanish without a record: {undecided}, such as {}. They are lost, or were created where periods \
                  overlap and then deleted; periods that adjoin exactly would show which",
@@ -321,11 +325,11 @@ impl Run<'_> {
         differences: &Differences,
     ) -> Result<Comparison, CommandError> {
         Ok(Comparison {
-            law: Invariant::of(relation, &self.sides).statement(),
+            law: Invariant::of(relation, &self.inputs).statement(),
             holds: differences.counts.is_empty()
                 && differences.undecided + differences.uncompared == 0,
             difference_counts: differences.counts.clone(),
-            differences: lookup::describe(&self.sides, self.key.as_ref(), &differences.kept)?,
+            differences: lookup::describe(&self.inputs, self.key.as_ref(), &differences.kept)?,
         })
     }
 }

@@ -1,4 +1,6 @@
 //! The `/_lookback/clock` endpoint, over HTTP.
+//!
+//! The backend is a test double with made-up operations: `Echo` returns the server's time, and `Refuse` returns HTTP 400.
 
 use std::net::SocketAddr;
 

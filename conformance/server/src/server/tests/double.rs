@@ -87,8 +87,7 @@ impl Backend for Double {
                 status: 7,
                 body: Vec::new(),
             },
-            // `let_go` is true if the gate was opened, and false if the wait timed out.
-            Some("Slow") => answer(200, json!({ "let_go": self.gate.wait() })),
+            Some("Slow") => answer(200, json!({ "gate_opened": self.gate.wait() })),
             Some("Begin") => {
                 self.due_at_us = Some(now_us + PENDING_US);
                 answer(200, json!({}))

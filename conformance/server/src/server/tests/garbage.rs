@@ -1,4 +1,6 @@
 //! Randomly corrupted requests never cause a 5xx response or stop the server.
+//!
+//! The backend is a test double whose made-up operation `Echo` accepts any body.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! Request and response headers.
+//!
+//! The backend is a test double with made-up operations: `Echo` returns what it received, `Refuse` returns HTTP 400, `Empty` no
+//! body and `Nonsense` an invalid status code, and `Panic` panics.
 
 use lookback_reference::Caller;
 use serde_json::json;

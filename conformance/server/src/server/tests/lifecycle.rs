@@ -1,4 +1,7 @@
 //! Connections, starting and stopping.
+//!
+//! The backend is a test double with made-up operations: `Echo` succeeds, `Refuse` returns HTTP 400, `Empty` returns no body,
+//! `Panic` panics, and `Slow` blocks until the test opens a gate.
 
 use std::time::{Duration, Instant};
 
@@ -42,8 +45,7 @@ async fn a_slow_operation_does_not_block_the_runtime() {
         gate.open();
     };
     let (raw, ()) = tokio::join!(round_trip(server.addr(), &slow), open_gate);
-    // `let_go` is false if `Slow` timed out before the gate opened.
-    assert_eq!((raw.status, raw.json()["let_go"] == true), (200, true));
+    assert_eq!((raw.status, raw.json()["gate_opened"] == true), (200, true));
 }
 
 #[tokio::test]

@@ -1,4 +1,6 @@
 //! Size limits (WIRE-015).
+//!
+//! The backend is a test double whose made-up operation `Echo` returns the size of the request body.
 
 use super::client::{Client, authorization, operation, request, round_trip};
 use super::start;

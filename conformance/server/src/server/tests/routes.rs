@@ -19,6 +19,7 @@ async fn get_on_the_root_reports_healthy() {
 
 #[tokio::test]
 async fn the_health_check_does_not_wait_for_the_model() {
+    // The backend is a test double whose made-up operation `Slow` blocks until the gate opens.
     let (server, gate) = super::start_gated(ClockKind::Manual).await;
     let slow = super::client::operation("Slow", b"{}");
     let check_health = async {

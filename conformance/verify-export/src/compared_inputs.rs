@@ -91,6 +91,7 @@ impl ComparedInputs {
             self.table(position.export)
                 .map(|table| table.scan.location())
         };
+        // `shown` is the file's location, formatted for messages.
         file.map(|file| file.shown.clone())
             .or_else(table)
             .unwrap_or_default()
@@ -116,7 +117,7 @@ impl LiveTable {
     }
 
     /// Scans the table, adding each item's digests to `spill` and its key to a temporary file in `folder`. `input_index` is
-    /// the table's index among the inputs.
+    /// the table's index among the inputs. `extras` supplies this job's shard and the cancel flag.
     pub fn read_into<const N: usize>(
         &self,
         spill: &Spill<N>,
