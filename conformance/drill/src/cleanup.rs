@@ -10,8 +10,8 @@ use lookback_runner::aws::clean::CleanupReport;
 use serde_json::{Value, json};
 
 use crate::exports;
-use crate::json::Pointers;
-use crate::service::{Service, success};
+use crate::json::JsonPointerExt;
+use crate::service::{Service, require_success};
 
 /// How long to wait before trusting a "not found": DescribeTable may miss a table that was just created (TABLE-002).
 pub const VISIBILITY_DELAY: Duration = Duration::from_secs(5);
@@ -82,7 +82,8 @@ impl Resources {
         for folder in &self.folders {
             results.push(self.delete_folder(service, folder).await);
         }
-        for (label, result) in self.labels(&service.name).into_iter().zip(results) {
+        for (label, result) in self.labels(&service.copy_name).into_iter().zip(results) {
+            // `left` lists the resources that remain, each with the reason.
             match result {
                 Ok(()) => report.deleted.push(label),
                 Err(error) => report.left.push(format!("{label}: {error}")),
@@ -112,17 +113,17 @@ impl Resources {
 }
 
 async fn delete_copy(service: &Service) -> Result<(), CommandError> {
-    if service.table(&service.name).await?.is_none() {
+    if service.table(&service.copy_name).await?.is_none() {
         service.wait(VISIBILITY_DELAY).await?;
     }
     service
         .poll("the deletion of the copy", async || {
-            let Some(copy) = service.table(&service.name).await? else {
+            let Some(copy) = service.table(&service.copy_name).await? else {
                 return Ok(Some(()));
             };
             if !matches!(copy.text("/TableStatus"), "CREATING" | "DELETING") {
                 let answer = service
-                    .send("DeleteTable", &json!({ "TableName": service.name }))
+                    .send("DeleteTable", &json!({ "TableName": service.copy_name }))
                     .await?;
                 if !matches!(
                     answer.error(),
@@ -132,7 +133,7 @@ async fn delete_copy(service: &Service) -> Result<(), CommandError> {
                             | "ResourceNotFoundException"
                     )
                 ) {
-                    success("DeleteTable", answer)?;
+                    require_success("DeleteTable", answer)?;
                 }
             }
             Ok(None)

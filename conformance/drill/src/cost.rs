@@ -2,8 +2,8 @@
 
 use lookback_client::prices::{self, gigabytes};
 
-use crate::json::Pointers;
-use crate::plan::{Plan, Reference};
+use crate::json::JsonPointerExt;
+use crate::plan::{ComparedWith, Plan};
 use crate::{export_periods, indexes};
 
 /// How long the copy and the exports are assumed to exist.
@@ -17,18 +17,17 @@ pub fn line_items(plan: &Plan) -> Vec<(&'static str, f64)> {
         .sum();
     let table_and_indexes = std::iter::once(&plan.source_description)
         .chain(indexes::descriptions(&plan.source_description));
-    let hourly_capacity_costs =
-        table_and_indexes
-            .filter(|_| !plan.overrides_billing())
-            .map(|description| {
-                description.count("/ProvisionedThroughput/ReadCapacityUnits") as f64
-                    * prices::READ_CAPACITY_UNIT_HOUR
-                    + description.count("/ProvisionedThroughput/WriteCapacityUnits") as f64
-                        * prices::WRITE_CAPACITY_UNIT_HOUR
-            });
+    let hourly_capacity_costs = table_and_indexes
+        .filter(|_| !plan.restores_as_on_demand())
+        .map(|description| {
+            description.count("/ProvisionedThroughput/ReadCapacityUnits") as f64
+                * prices::READ_CAPACITY_UNIT_HOUR
+                + description.count("/ProvisionedThroughput/WriteCapacityUnits") as f64
+                    * prices::WRITE_CAPACITY_UNIT_HOUR
+        });
     let hourly_cost = hourly_capacity_costs.sum::<f64>()
         + (table_gb + indexes_gb) * prices::STORAGE_GB_MONTH / prices::MONTH_HOURS;
-    let live_table_gb = if matches!(plan.reference, Reference::Live(_)) {
+    let live_table_gb = if matches!(plan.compared_with, ComparedWith::Live(_)) {
         table_gb
     } else {
         0.0
@@ -41,7 +40,7 @@ pub fn line_items(plan: &Plan) -> Vec<(&'static str, f64)> {
         ("two hours of the copy", hourly_cost * LIFETIME_HOURS),
         ("reads", read_units * prices::READ_REQUEST_UNIT),
     ];
-    if matches!(plan.reference, Reference::NewExport(_)) {
+    if matches!(plan.compared_with, ComparedWith::NewExport(_)) {
         // The start of the recovery window is given as 0, so that it does not limit the number of exports.
         let incremental_export_count =
             export_periods::ExportPeriods::new(plan.instant_us, plan.backup_arn().is_some(), 0)

@@ -19,18 +19,19 @@ use lookback_verify_export::table::TableScan;
 use lookback_verify_export::{self as verify, Extras, Verified};
 use serde_json::Value;
 
-use crate::drill::{Drill, blocking};
+use crate::drill::{Drill, run_blocking};
 use crate::export_periods::ExportPeriods;
 use crate::exports;
 use crate::json::seconds;
 use crate::options::{Bucket, Options, Origin};
-use crate::plan::Reference;
+use crate::plan::ComparedWith;
 use crate::report::{Check, Data, Report, Status};
 
 /// The arguments of the export verifier, which performs the comparison.
 type VerifierInputs = (verify::Options, Extras);
 
 fn verifier_inputs(options: &Options, location: &str) -> VerifierInputs {
+    // `against` is the location to compare the export with. Findings are defects of the inputs, not differences.
     let verification = verify::Options {
         export: location.to_owned(),
         incrementals: Vec::new(),
@@ -55,7 +56,7 @@ fn verifier_inputs(options: &Options, location: &str) -> VerifierInputs {
 /// Checks that there is an export at a location.
 pub async fn check_location(options: &Options, location: &str) -> Result<(), CommandError> {
     let (options, extras) = verifier_inputs(options, location);
-    blocking(move |runtime| verify::check_manifests(&options, &extras, runtime)).await
+    run_blocking(move |runtime| verify::check_manifests(&options, &extras, runtime)).await
 }
 
 /// Scans the whole copy once, compares it with the plan's reference (an export or the live table), and adds the result to
@@ -71,8 +72,8 @@ pub async fn compare(
     let shard = plan.options.shard;
     let items_in_shard = (shard != Shard::default()).then(|| count_in_shard(&mut copy, shard));
     let mut tables = vec![copy.clone()];
-    let (location, reference) = match &plan.reference {
-        Reference::NewExport(bucket) => {
+    let (location, reference) = match &plan.compared_with {
+        ComparedWith::NewExport(bucket) => {
             drill.progress.set("waiting for the export");
             let arn = match export_arn {
                 Some(arn) => arn,
@@ -83,8 +84,8 @@ pub async fn compare(
                 "the export of the same instant",
             )
         }
-        Reference::GivenExport(location) => (location.clone(), "the given export"),
-        Reference::Live(rate) => {
+        ComparedWith::GivenExport(location) => (location.clone(), "the given export"),
+        ComparedWith::Live(rate) => {
             let mut live = TableScan::open(
                 Arc::clone(&service.target),
                 &plan.table,
@@ -95,7 +96,7 @@ pub async fn compare(
             tables.push(live.clone());
             (live.location(), "the live table")
         }
-        Reference::Nothing => return scan_without_comparing(drill, copy, report).await,
+        ComparedWith::Nothing => return scan_without_comparing(drill, copy, report).await,
     };
     drill.progress.set_with_counter(
         &format!("comparing the copy with {reference}"),
@@ -113,7 +114,7 @@ pub async fn compare(
         },
     );
     let (started, (options, extras)) = (Instant::now(), inputs.clone());
-    let verified = blocking(move |runtime| {
+    let verified = run_blocking(move |runtime| {
         verify::verify_with(&options, &extras, runtime, &ProgressBar::hidden())
     })
     .await?;
@@ -138,12 +139,13 @@ pub async fn compare(
     )?;
     data.items_in_shard = items_in_shard.map(|count| count.load(Ordering::Relaxed));
     let mut classification_result = Ok(());
-    match &plan.reference {
-        Reference::Live(_) => {
+    match &plan.compared_with {
+        ComparedWith::Live(_) => {
             data.is_live_comparison = true;
+            // Later writes may explain any difference from the live table, so all count as drift.
             data.drifted = std::mem::take(&mut data.undecided);
         }
-        Reference::NewExport(bucket) if data.undecided > 0 => {
+        ComparedWith::NewExport(bucket) if data.undecided > 0 => {
             classification_result = classify_differences(
                 drill,
                 bucket,
@@ -190,7 +192,7 @@ async fn scan_without_comparing(
 ) -> Result<(), CommandError> {
     let (items, cancel) = (Arc::clone(&copy.items_read), drill.cancel.clone());
     drill.progress.set_with_counter("reading the copy", &items);
-    blocking(move |runtime| copy.observe(runtime, &cancel)).await?;
+    run_blocking(move |runtime| copy.observe(runtime, &cancel)).await?;
     let detail = format!(
         "the copy has {}, but the table no longer exists; --export names an export to compare with",
         counted(items.load(Ordering::Relaxed), "item")
@@ -216,6 +218,7 @@ fn unclassified_result(
             finding.check.name()
         )));
     }
+    // `sound` means that the verification passed.
     let comparison = verification
         .comparison
         .as_ref()
@@ -259,6 +262,7 @@ async fn classify_differences(
         counted(periods.sample_times_us.len(), "incremental export")
     ));
     exports::wait_until_exportable(drill, periods.end_us()).await?;
+    // Each export covers the period between `base_us`, which all of them share, and one sample time.
     let mut started_exports = Vec::new();
     for sample_us in periods.sample_times_us {
         started_exports.push((
@@ -284,10 +288,11 @@ async fn classify_differences(
             exports::wait_for_location(&plan.service, bucket, &arn).await?,
         ));
     }
-    let classified = blocking(move |runtime| {
+    let classified = run_blocking(move |runtime| {
         verified.classify_differences(restore_window, &options, &extras, runtime)
     })
     .await?;
+    // `unrecorded` counts the violations that are inferred only from the absence of a change record.
     if classified.unrecorded > 0 {
         not_proved.push(format!(
             "For {} with no recorded write, that no write was made and exactly undone within {} s. Exports may omit such a \
@@ -408,11 +413,11 @@ fn verdict(data: &Data, options: &Options) -> Check {
 /// What this comparison cannot prove, as sentences for the "not proved" section of the report.
 fn limitations(data: &Data, drill: &Drill) -> Vec<String> {
     let shard = drill.plan.options.shard;
-    let general = match drill.plan.reference {
-        Reference::NewExport(_) => {
+    let general = match drill.plan.compared_with {
+        ComparedWith::NewExport(_) => {
             "That the service kept every acknowledged write: one that both the restore and the export lack does not show."
         }
-        Reference::Live(_) => {
+        ComparedWith::Live(_) => {
             "That the copy is the table as of the instant: later writes and a faulty restore look alike. --bucket tells them apart."
         }
         _ => {

@@ -14,7 +14,7 @@ use tokio::runtime::Handle;
 use crate::cleanup::{Folder, Resources};
 use crate::indexes::{self, ExpectedIndexes};
 use crate::lookups::ItemSample;
-use crate::plan::{Plan, Reference};
+use crate::plan::{ComparedWith, Plan};
 use crate::report::{Check, Report, Status};
 use crate::{data, exports, heartbeat, restore, settings};
 
@@ -50,7 +50,7 @@ pub struct Drill {
 }
 
 /// Runs blocking work outside the runtime's worker threads.
-pub(crate) async fn blocking<T: Send + 'static>(
+pub(crate) async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce(&Handle) -> Result<T, CommandError> + Send + 'static,
 ) -> Result<T, CommandError> {
     let result = tokio::task::spawn_blocking(|| work(&Handle::current())).await;
@@ -142,10 +142,10 @@ impl Drill {
         let started_s = restore::start(self).await?;
         // The export runs concurrently with the restore, unless the instant cannot be exported yet: waiting for that would
         // distort the measured restore time.
-        let export_arn = match &plan.reference {
-            Reference::NewExport(bucket)
+        let export_arn = match &plan.compared_with {
+            ComparedWith::NewExport(bucket)
                 if plan
-                    .window
+                    .recovery_window
                     .is_some_and(|window| window.latest_us >= plan.instant_us) =>
             {
                 Some(exports::start_full(self, bucket).await)

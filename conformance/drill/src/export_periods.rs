@@ -40,6 +40,7 @@ impl ExportPeriods {
         let contract = Contract::dynamodb();
         // A sample excludes the writes at its own instant, so the last one is taken after the window's end.
         let tolerance_window = |kind: &str| {
+            // The documented margins before and after the requested time, for this kind of backup, restore or export.
             let margins_us = contract.artefacts.get(kind)?.band_us;
             Some((
                 floor_to_second(instant_us - margins_us.before),

@@ -4,10 +4,10 @@ use lookback_command::CommandError;
 use serde_json::{Value, json};
 
 use crate::drill::Drill;
-use crate::json::{Pointers, seconds, with};
+use crate::json::{JsonPointerExt, seconds, with_member};
 use crate::options::Bucket;
 use crate::plan::RecoveryWindow;
-use crate::service::{Service, success};
+use crate::service::{Service, require_success};
 
 /// Waits until an instant can be exported, and returns the point-in-time recovery window as it then is.
 pub async fn wait_until_exportable(
@@ -79,9 +79,9 @@ async fn start(
     let request = members
         .into_iter()
         .fold(time_members, |request, (member, value)| {
-            with(request, member, value)
+            with_member(request, member, value)
         });
-    let started = success(OPERATION, drill.create_resource(OPERATION, request).await?)?;
+    let started = require_success(OPERATION, drill.create_resource(OPERATION, request).await?)?;
     Ok(started.text("/ExportDescription/ExportArn").to_owned())
 }
 
@@ -107,6 +107,7 @@ pub async fn wait_for_location(
     let export = wait_until_finished(service, arn).await?;
     match (export.text("/ExportStatus"), export.text("/ExportManifest")) {
         ("COMPLETED", "") => Err(CommandError("the service's export has no manifest; leave out --bucket to compare with the live table".to_owned())),
+        // `root` is `s3://BUCKET`, or a local folder that holds the bucket's objects.
         ("COMPLETED", manifest) => Ok(format!("{}/{manifest}", bucket.root)),
         (status, _) => Err(CommandError(format!(
             "the export is {status} ({}: {}); check the permissions on the bucket (docs/drill.md)",

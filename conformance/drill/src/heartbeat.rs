@@ -8,7 +8,7 @@ use lookback_command::{CommandError, print_diagnostic};
 use lookback_runner::aws::names::now_ms;
 use serde_json::{Value, json};
 
-use crate::json::Pointers;
+use crate::json::JsonPointerExt;
 use crate::service::Service;
 
 /// The tag's key. Its value is the drill's current time, in milliseconds since the Unix epoch.

@@ -13,8 +13,8 @@ use lookback_protocol::key::KeyType;
 use lookback_verify_export::table::TableScan;
 use serde_json::{Map, Value, json};
 
-use crate::drill::{Drill, blocking};
-use crate::json::Pointers;
+use crate::drill::{Drill, run_blocking};
+use crate::json::JsonPointerExt;
 use crate::report::{Check, Status};
 use crate::service::Service;
 
@@ -133,7 +133,7 @@ impl ExpectedIndex {
             .enumerate()
             .map(|(n, value)| (format!(":k{n}"), value.clone()));
         let request = json!({
-            "TableName": service.name,
+            "TableName": service.copy_name,
             "IndexName": self.name,
             "KeyConditionExpression": conditions.join(" AND "),
             "ExpressionAttributeNames": Value::from_iter(names),
@@ -182,6 +182,7 @@ impl ExpectedIndexes {
     /// Adds an item of the table to the expected checksum of each index that should contain it.
     pub fn add(&self, item: &JsonItem<'_>) {
         for index in &self.0 {
+            // `key_shape` is the type and the size in bytes of an attribute that can be a key.
             let is_member = index.keys.iter().all(|(name, expected_type, bytes_max)| {
                 item.get(name)
                     .and_then(|it| it.key_shape)
@@ -273,7 +274,7 @@ async fn scan_checksum(
     drill
         .progress
         .set_with_counter(&format!("reading the index {index}"), &scan.items_read);
-    blocking(move |runtime| scan.observe(runtime, &cancel)).await?;
+    run_blocking(move |runtime| scan.observe(runtime, &cancel)).await?;
     Ok(checksum.get())
 }
 

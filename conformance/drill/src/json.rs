@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 /// Lenient accessors by JSON pointer: an absent or mistyped value reads as null, empty or zero.
-pub trait Pointers {
+pub trait JsonPointerExt {
     fn at(&self, pointer: &str) -> &Value;
 
     fn text(&self, pointer: &str) -> &str {
@@ -29,7 +29,7 @@ pub trait Pointers {
     }
 }
 
-impl Pointers for Value {
+impl JsonPointerExt for Value {
     fn at(&self, pointer: &str) -> &Value {
         self.pointer(pointer).unwrap_or(&Value::Null)
     }
@@ -41,7 +41,7 @@ pub fn seconds(instant_us: i64) -> f64 {
 }
 
 /// Returns the JSON object with the member `name` set to `value`.
-pub fn with(mut object: Value, name: &str, value: impl Into<Value>) -> Value {
+pub fn with_member(mut object: Value, name: &str, value: impl Into<Value>) -> Value {
     if let Some(members) = object.as_object_mut() {
         members.insert(name.to_owned(), value.into());
     }

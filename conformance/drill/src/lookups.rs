@@ -13,7 +13,7 @@ use lookback_protocol::wire::item_from_wire;
 use lookback_verify_export::table::TableScan;
 use serde_json::{Value, json};
 
-use crate::json::Pointers;
+use crate::json::JsonPointerExt;
 use crate::report::{Check, Status};
 use crate::service::Service;
 
@@ -100,7 +100,7 @@ impl ItemSample {
     /// Queries the partition of `key`, and returns the first page of items, starting at that key.
     async fn query_from(&self, service: &Service, key: &Value) -> Result<Vec<Item>, CommandError> {
         let request = json!({
-            "TableName": service.name,
+            "TableName": service.copy_name,
             "KeyConditionExpression": if self.key.range.is_some() { "#h = :h AND #r >= :r" } else { "#h = :h" },
             "ExpressionAttributeNames": Value::from_iter(["#h", "#r"].into_iter().zip(self.key.iter())),
             "ExpressionAttributeValues": Value::from_iter([":h", ":r"].into_iter().zip(self.key.iter().map(|name| key.get(name).cloned()))),

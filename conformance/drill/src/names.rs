@@ -17,7 +17,7 @@ pub fn generate() -> String {
 }
 
 /// Applies a clean-up filter to a table or folder name. A name that no drill generated, or that lacks the filter's
-/// prefix, is `Foreign`.
+/// prefix, is `Foreign` (never deleted). `Wanted` means that the resource is to be deleted.
 pub fn classify(filter: &ResourceFilter, name: &str) -> Disposition {
     let is_suffix =
         |digits: &str| digits.len() == 9 && digits.bytes().all(|byte| byte.is_ascii_digit());

@@ -11,7 +11,7 @@ use lookback_formats::manifest::ManifestTime;
 use lookback_protocol::time::SECOND_US;
 use serde_json::{Value, json};
 
-use crate::json::{Pointers, seconds, with};
+use crate::json::{JsonPointerExt, seconds, with_member};
 use crate::options::{Bucket, Options, Origin};
 use crate::report::row;
 use crate::service::Service;
@@ -47,7 +47,7 @@ impl RecoveryWindow {
 }
 
 /// What the copy is compared with.
-pub(crate) enum Reference {
+pub(crate) enum ComparedWith {
     /// An export of the restored instant, which the drill writes to this bucket.
     NewExport(Bucket),
     /// The existing export at this location.
@@ -64,16 +64,16 @@ pub struct Plan {
     pub(crate) options: Options,
     pub(crate) table: String,
     /// The description of the source table, unless it has been deleted.
-    pub(crate) live: Option<Value>,
+    pub(crate) live_description: Option<Value>,
     /// The table description that the copy is restored with: that of the live table, or the one that the backup recorded.
     pub(crate) source_description: Value,
     /// The instant to restore, in microseconds since the Unix epoch.
     pub(crate) instant_us: i64,
     /// The source table's point-in-time recovery window, if recovery is enabled.
-    pub(crate) window: Option<RecoveryWindow>,
+    pub(crate) recovery_window: Option<RecoveryWindow>,
     /// The service's time when the plan was made, in seconds since the Unix epoch.
-    pub(crate) planned_s: f64,
-    pub(crate) reference: Reference,
+    pub(crate) planned_at_s: f64,
+    pub(crate) compared_with: ComparedWith,
 }
 
 impl Plan {
@@ -84,7 +84,7 @@ impl Plan {
     pub async fn new(target: Arc<dyn Target>, options: Options) -> Result<Self, CommandError> {
         let service = Service {
             target,
-            name: names::generate(),
+            copy_name: names::generate(),
             wait_max: options.wait_max,
         };
         let backup = match &options.origin {
@@ -134,26 +134,26 @@ impl Plan {
                 )));
             }
         };
-        let reference = match (&options.bucket, &options.export, &live) {
-            (Some(bucket), ..) => Reference::NewExport(bucket.clone()),
-            (None, Some(export), _) => Reference::GivenExport(export.clone()),
-            (None, None, Some(live)) => Reference::Live(
+        let compared_with = match (&options.bucket, &options.export, &live) {
+            (Some(bucket), ..) => ComparedWith::NewExport(bucket.clone()),
+            (None, Some(export), _) => ComparedWith::GivenExport(export.clone()),
+            (None, None, Some(live)) => ComparedWith::Live(
                 options
                     .read_units_per_s
                     .unwrap_or_else(|| default_read_rate(live)),
             ),
-            (None, None, None) => Reference::Nothing,
+            (None, None, None) => ComparedWith::Nothing,
         };
         let plan = Self {
-            planned_s: service.now().await?,
+            planned_at_s: service.now().await?,
             service,
             options,
             table,
-            live,
+            live_description: live,
             source_description,
             instant_us,
-            window,
-            reference,
+            recovery_window: window,
+            compared_with,
         };
         plan.check_reference().await?;
         Ok(plan)
@@ -172,10 +172,10 @@ impl Plan {
                 folder.display()
             )));
         }
-        match &self.reference {
-            Reference::NewExport(_)
+        match &self.compared_with {
+            ComparedWith::NewExport(_)
                 if self
-                    .window
+                    .recovery_window
                     .is_none_or(|window| self.instant_us < window.earliest_us) =>
             {
                 Err(CommandError(format!(
@@ -185,7 +185,7 @@ impl Plan {
                     ManifestTime(self.instant_us)
                 )))
             }
-            Reference::NewExport(Bucket { name, prefix, .. }) => {
+            ComparedWith::NewExport(Bucket { name, prefix, .. }) => {
                 let listed = self
                     .service
                     .buckets()?
@@ -193,14 +193,16 @@ impl Plan {
                     .await;
                 listed.map(drop).map_err(|error| CommandError(format!("cannot list the bucket {name}: {error}; give --bucket an existing bucket in the table's region")))
             }
-            Reference::GivenExport(location) => data::check_location(&self.options, location).await,
-            Reference::Live(_) | Reference::Nothing => Ok(()),
+            ComparedWith::GivenExport(location) => {
+                data::check_location(&self.options, location).await
+            }
+            ComparedWith::Live(_) | ComparedWith::Nothing => Ok(()),
         }
     }
 
     /// The name of the copy, and of the drill's folder in the bucket.
     pub fn name(&self) -> &str {
-        &self.service.name
+        &self.service.copy_name
     }
 
     pub(crate) fn backup_arn(&self) -> Option<&str> {
@@ -220,7 +222,7 @@ impl Plan {
     }
 
     /// Whether to restore the copy as an on-demand table, because the inherited capacity is too small to scan it.
-    pub(crate) fn overrides_billing(&self) -> bool {
+    pub(crate) fn restores_as_on_demand(&self) -> bool {
         std::iter::once(&self.source_description)
             .chain(indexes::descriptions(&self.source_description))
             .any(|table_or_index| {
@@ -251,24 +253,24 @@ impl Plan {
             .map_or("point-in-time recovery".to_owned(), |arn| {
                 format!("the backup {arn}")
             });
-        let billing = if self.overrides_billing() {
+        let billing = if self.restores_as_on_demand() {
             ", on demand, because the provisioned capacity is too small to read it"
         } else {
             ""
         };
-        let reference = match &self.reference {
-            Reference::NewExport(Bucket { name, prefix, .. }) => format!(
+        let reference = match &self.compared_with {
+            ComparedWith::NewExport(Bucket { name, prefix, .. }) => format!(
                 "with an export of the same instant, in s3://{name}/{prefix}{}/",
                 self.name()
             ),
-            Reference::GivenExport(location) => format!("with the export {location}"),
-            Reference::Live(rate) => format!(
+            ComparedWith::GivenExport(location) => format!("with the export {location}"),
+            ComparedWith::Live(rate) => format!(
                 "with the live table, at {rate} read units per second (about {}). Differences are drift; --bucket would judge them",
                 crate::report::duration(
                     (bytes / prices::READ_UNIT_BYTES) as f64 / f64::from(rate.get())
                 )
             ),
-            Reference::Nothing => {
+            ComparedWith::Nothing => {
                 "with nothing: the table no longer exists. --export names an export to compare with"
                     .to_owned()
             }
@@ -307,9 +309,9 @@ impl Plan {
     }
 
     /// The age of the newest restorable instant, in seconds.
-    pub(crate) fn latest_age_s(&self) -> Option<f64> {
-        self.window
-            .map(|window| (self.planned_s - seconds(window.latest_us)).max(0.0))
+    pub(crate) fn latest_restorable_age_s(&self) -> Option<f64> {
+        self.recovery_window
+            .map(|window| (self.planned_at_s - seconds(window.latest_us)).max(0.0))
     }
 }
 
@@ -352,13 +354,13 @@ async fn describe_backup(
         .flatten();
     let source_description = features.fold(
         backup.at("/SourceTableDetails").clone(),
-        |all, (name, value)| with(all, name, value.clone()),
+        |all, (name, value)| with_member(all, name, value.clone()),
     );
     let bytes = source_description
         .count("/TableSizeBytes")
         .max(backup.count("/BackupDetails/BackupSizeBytes"));
     Ok((
-        with(source_description, "TableSizeBytes", bytes),
+        with_member(source_description, "TableSizeBytes", bytes),
         instant_us,
     ))
 }

@@ -12,7 +12,7 @@ use lookback_verify_export::lookup::Difference;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::json::{seconds, with};
+use crate::json::{seconds, with_member};
 use crate::plan::Plan;
 
 pub(crate) use text::{duration, row};
@@ -220,8 +220,8 @@ impl Report {
                 .then(|| plan.options.shard.to_string()),
             checks: Vec::new(),
             times: Times {
-                latest_restorable_age_s: plan.latest_age_s(),
-                restored_age_s: (plan.planned_s - seconds(plan.instant_us)).max(0.0),
+                latest_restorable_age_s: plan.latest_restorable_age_s(),
+                restored_age_s: (plan.planned_at_s - seconds(plan.instant_us)).max(0.0),
                 ..Times::default()
             },
             data: None,
@@ -242,10 +242,10 @@ impl Report {
 
     /// The report as JSON, with `version` and `verdict`.
     pub fn json(&self) -> String {
-        let report = with(serde_json::to_value(self).unwrap_or_default(), "version", 1);
+        let report = with_member(serde_json::to_value(self).unwrap_or_default(), "version", 1);
         format!(
             "{:#}\n",
-            with(
+            with_member(
                 report,
                 "verdict",
                 serde_json::to_value(self.verdict()).unwrap_or_default()

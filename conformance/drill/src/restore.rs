@@ -4,9 +4,9 @@ use lookback_command::CommandError;
 use serde_json::{Value, json};
 
 use crate::drill::Drill;
-use crate::json::{Pointers, seconds, with};
+use crate::json::{JsonPointerExt, seconds, with_member};
 use crate::report::{Check, Report, Status, duration};
-use crate::service::success;
+use crate::service::require_success;
 
 /// DescribeTable may briefly fail to find a new table (TABLE-002). A copy that is missing this long after the restore request
 /// counts as gone.
@@ -22,19 +22,23 @@ pub async fn start(drill: &Drill) -> Result<f64, CommandError> {
             json!({ "SourceTableName": plan.table, "RestoreDateTime": seconds(plan.instant_us) }),
         ),
     };
-    if plan.overrides_billing() {
-        request = with(request, "BillingModeOverride", "PAY_PER_REQUEST");
+    if plan.restores_as_on_demand() {
+        request = with_member(request, "BillingModeOverride", "PAY_PER_REQUEST");
     }
     let started_s = plan.service.now().await?;
+    // `plan.name()` is the name of the copy.
     let answer = drill
-        .create_resource(operation, with(request, "TargetTableName", plan.name()))
+        .create_resource(
+            operation,
+            with_member(request, "TargetTableName", plan.name()),
+        )
         .await?;
     if !answer.is_ok() {
         // The copy's name is unique. If the table exists despite the error, an earlier attempt succeeded and its response was
         // lost.
         plan.service.wait(crate::cleanup::VISIBILITY_DELAY).await?;
         if plan.service.table(plan.name()).await?.is_none() {
-            success(operation, answer)?;
+            require_success(operation, answer)?;
         }
     }
     Ok(started_s)
@@ -61,7 +65,7 @@ pub async fn wait(
     let (service, times, mut elapsed_s) = (&drill.plan.service, &mut report.times, 0.0);
     let copy = service
         .poll("the restore", async || {
-            let copy = service.table(&service.name).await?;
+            let copy = service.table(&service.copy_name).await?;
             elapsed_s = service.now().await? - started_s;
             match &copy {
                 None if elapsed_s > VISIBILITY_DELAY_S_MAX => {

@@ -11,7 +11,7 @@ use lookback_command::CommandError;
 use lookback_verify_export::table::send;
 use serde_json::{Value, json};
 
-use crate::json::{Pointers, with};
+use crate::json::{JsonPointerExt, with_member};
 
 /// The pause between polls, as a fraction of the time waited so far. This bounds the relative error of a measured duration.
 const PAUSE_FRACTION: f64 = 0.05;
@@ -27,7 +27,7 @@ const POLL_FAILURES_MAX: u32 = 3;
 pub struct Service {
     pub target: Arc<dyn Target>,
     /// The name of the drill and of its copy.
-    pub name: String,
+    pub copy_name: String,
     /// The timeout of [`Self::poll`].
     pub wait_max: Duration,
 }
@@ -49,7 +49,7 @@ fn is_allowed(name: &str, operation: &str, body: &Value) -> bool {
 }
 
 /// Returns the body of a successful response, and turns any other response into an error.
-pub fn success(operation: &str, answer: Answer) -> Result<Value, CommandError> {
+pub fn require_success(operation: &str, answer: Answer) -> Result<Value, CommandError> {
     match answer.json {
         Some(body) if answer.raw.status == 200 => Ok(body),
         _ if answer.not_implemented().is_some() => Err(CommandError(format!(
@@ -65,7 +65,7 @@ pub fn success(operation: &str, answer: Answer) -> Result<Value, CommandError> {
 impl Service {
     /// Sends a request if it is allowed, and returns the response, even an error response.
     pub async fn send(&self, operation: &str, body: &Value) -> Result<Answer, CommandError> {
-        if !is_allowed(&self.name, operation, body) {
+        if !is_allowed(&self.copy_name, operation, body) {
             return Err(CommandError(format!(
                 "{operation} was not sent, because it would change something other than the drill's copy"
             )));
@@ -77,7 +77,7 @@ impl Service {
 
     /// Like [`Self::send`], but returns the body, and fails on an error response.
     pub async fn call(&self, operation: &str, body: Value) -> Result<Value, CommandError> {
-        success(operation, self.send(operation, &body).await?)
+        require_success(operation, self.send(operation, &body).await?)
     }
 
     /// As [`Self::call`], but the error `not_found_code` gives `None`.
@@ -89,7 +89,7 @@ impl Service {
     ) -> Result<Option<Value>, CommandError> {
         let answer = self.send(operation, &body).await?;
         (answer.error() != Some(not_found_code))
-            .then(|| success(operation, answer))
+            .then(|| require_success(operation, answer))
             .transpose()
     }
 
@@ -123,7 +123,7 @@ impl Service {
             if answer.not_implemented().is_some() {
                 return Ok(None);
             }
-            let page = success(operation, answer)?;
+            let page = require_success(operation, answer)?;
             all.extend_from_slice(page.list(elements));
             if page.at(cursor_pointer).is_null() || page.at(cursor_pointer) == "" {
                 return Ok(Some(all));
@@ -133,7 +133,7 @@ impl Service {
                 .map_err(|pagination_error| {
                     CommandError(format!("{operation} returns {pagination_error}"))
                 })?;
-            body = with(body, cursor_parameter, page.at(cursor_pointer).clone());
+            body = with_member(body, cursor_parameter, page.at(cursor_pointer).clone());
         }
     }
 

@@ -5,27 +5,22 @@ mod values;
 
 use serde_json::Value;
 
-use crate::json::Pointers;
+use crate::json::JsonPointerExt;
 use crate::plan::Plan;
 use crate::report::{Setting, SettingState};
 
 /// A table setting that is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum SettingKind {
     TimeToLive,
     Tags,
     Stream,
-    /// Point-in-time recovery.
-    Recovery,
+    PointInTimeRecovery,
     DeletionProtection,
-    /// The resource-based policy.
-    Policy,
-    /// Kinesis streaming destinations.
-    Destinations,
-    /// Contributor Insights.
-    Insights,
-    /// The table class.
-    Class,
+    ResourcePolicy,
+    KinesisDestinations,
+    ContributorInsights,
+    TableClass,
     Encryption,
     /// The billing mode and the provisioned capacity.
     Capacity,
@@ -37,22 +32,22 @@ enum Kind {
 
 /// The settings and their display names, in an order in which the commands that reapply them can run. The policy is last,
 /// because it may deny the other commands.
-const KINDS: [(Kind, &str); 15] = [
-    (Kind::Recovery, "point-in-time recovery"),
-    (Kind::Tags, "tags"),
-    (Kind::Stream, "stream"),
-    (Kind::Destinations, "Kinesis destinations"),
-    (Kind::TimeToLive, "time to live"),
-    (Kind::DeletionProtection, "deletion protection"),
-    (Kind::Class, "table class"),
-    (Kind::Encryption, "encryption"),
-    (Kind::Capacity, "billing and capacity"),
-    (Kind::OnDemandLimits, "on-demand limits"),
-    (Kind::WarmThroughput, "warm throughput"),
-    (Kind::Indexes, "global indexes"),
-    (Kind::Insights, "contributor insights"),
-    (Kind::Replicas, "replicas"),
-    (Kind::Policy, "resource policy"),
+const KINDS: [(SettingKind, &str); 15] = [
+    (SettingKind::PointInTimeRecovery, "point-in-time recovery"),
+    (SettingKind::Tags, "tags"),
+    (SettingKind::Stream, "stream"),
+    (SettingKind::KinesisDestinations, "Kinesis destinations"),
+    (SettingKind::TimeToLive, "time to live"),
+    (SettingKind::DeletionProtection, "deletion protection"),
+    (SettingKind::TableClass, "table class"),
+    (SettingKind::Encryption, "encryption"),
+    (SettingKind::Capacity, "billing and capacity"),
+    (SettingKind::OnDemandLimits, "on-demand limits"),
+    (SettingKind::WarmThroughput, "warm throughput"),
+    (SettingKind::Indexes, "global indexes"),
+    (SettingKind::ContributorInsights, "contributor insights"),
+    (SettingKind::Replicas, "replicas"),
+    (SettingKind::ResourcePolicy, "resource policy"),
 ];
 
 /// Compares each setting of the source table with that of the copy, whose table description is `copy`.
@@ -73,13 +68,15 @@ pub async fn compare(plan: &Plan, copy: &Value) -> Vec<Setting> {
 /// Compares one setting. The error is the reason why it could not be compared.
 async fn compare_setting(
     plan: &Plan,
-    kind: Kind,
+    kind: SettingKind,
     copy_table: &Value,
 ) -> Result<SettingState, String> {
-    if plan.overrides_billing() && matches!(kind, Kind::Capacity | Kind::WarmThroughput) {
+    if plan.restores_as_on_demand()
+        && matches!(kind, SettingKind::Capacity | SettingKind::WarmThroughput)
+    {
         return Err("the drill restored the copy as an on-demand table".to_owned());
     }
-    let source = match &plan.live {
+    let source = match &plan.live_description {
         Some(live) => values::read(&plan.service, kind, live)
             .await
             .map_err(|error| error.0)?,
@@ -90,7 +87,7 @@ async fn compare_setting(
         .await
         .map_err(|error| error.0)?;
     // Warm throughput cannot be lowered, so a higher value on the copy counts as the same.
-    let has_enough_warm_throughput = kind == Kind::WarmThroughput
+    let has_enough_warm_throughput = kind == SettingKind::WarmThroughput
         && ["/ReadUnitsPerSecond", "/WriteUnitsPerSecond"]
             .iter()
             .all(|rate| copy.count(rate) >= source.count(rate));
@@ -99,7 +96,10 @@ async fn compare_setting(
     }
     let difference = commands::SettingDifference {
         region: &plan.service.target.describe().identities.region,
-        source_table: plan.live.as_ref().unwrap_or(&plan.source_description),
+        source_table: plan
+            .live_description
+            .as_ref()
+            .unwrap_or(&plan.source_description),
         copy_table,
         source_value: &source,
         copy_value: &copy,

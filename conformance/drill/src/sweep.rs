@@ -14,7 +14,7 @@ use lookback_runner::aws::names::{Disposition, ResourceFilter, started_ms};
 use serde_json::json;
 
 use crate::cleanup::{Folder, Resources};
-use crate::json::Pointers;
+use crate::json::JsonPointerExt;
 use crate::service::Service;
 use crate::{heartbeat, names, restore};
 
@@ -55,13 +55,14 @@ impl Sweep {
     ) -> Result<(), CommandError> {
         let reader = Service {
             target,
-            name: String::new(),
+            copy_name: String::new(),
             wait_max: self.wait_max,
         };
         let mut drills = BTreeMap::new();
         // List exports before tables. A drill creates its copy first, so whenever a running drill's exports are found, its copy,
         // which carries the heartbeat, is found too.
         if let Err(error) = self.find_exports(&reader, &mut drills).await {
+            // `unseen` lists the listings that failed.
             report
                 .unseen
                 .push(format!("files of drills may have been missed: {error}"));
@@ -71,6 +72,7 @@ impl Sweep {
             .await?
             .unwrap_or_default()
         {
+            // `Foreign` names are of no selected drill; `Wanted` ones are to be deleted.
             if names::classify(&self.filter, name.text("")) != Disposition::Foreign {
                 drills.entry(name.text("").to_owned()).or_default().has_copy = true;
             }
@@ -80,11 +82,12 @@ impl Sweep {
             match names::classify(&self.filter, &name) {
                 Disposition::Wanted => candidates.push((
                     Service {
-                        name,
+                        copy_name: name,
                         ..reader.clone()
                     },
                     resources,
                 )),
+                // `young` counts the resources that are kept because their drill started too recently.
                 _ => report.young += resources.labels(&name).len(),
             }
         }
@@ -95,10 +98,10 @@ impl Sweep {
         )
         .await;
         for ((service, resources), reason) in candidates.iter().zip(reasons) {
-            let labels = resources.labels(&service.name);
+            let labels = resources.labels(&service.copy_name);
             match reason {
                 Ok(Some(reason)) => {
-                    on_progress(&format!("kept: the drill {} {reason}", service.name))
+                    on_progress(&format!("kept: the drill {} {reason}", service.copy_name))
                 }
                 Ok(None) if self.is_dry_run => labels
                     .iter()
@@ -111,7 +114,7 @@ impl Sweep {
                 }
                 Err(error) => report.left.push(format!(
                     "table {}: its drill may still be running: {error}",
-                    service.name
+                    service.copy_name
                 )),
             }
         }
@@ -194,7 +197,7 @@ impl Sweep {
         service: &Service,
         on_progress: &dyn Fn(&str),
     ) -> Result<Option<&'static str>, CommandError> {
-        let name = &service.name;
+        let name = &service.copy_name;
         let describe_copy = async || {
             Ok::<_, CommandError>(
                 service

@@ -26,7 +26,7 @@ impl Report {
             let status = match check.status {
                 Status::Passed => TestCaseStatus::success(),
                 Status::Failed => TestCaseStatus::non_success(NonSuccessKind::Failure),
-                // An unproved check is an error rather than skipped, because CI systems count a skipped test as green.
+                // An unproved (inconclusive) check is an error, because CI systems count a skipped test as green.
                 Status::Unproved | Status::Error => {
                     TestCaseStatus::non_success(NonSuccessKind::Error)
                 }

@@ -1,4 +1,6 @@
 //! The report of a restore drill as text for the terminal, and the phrases that all formats share.
+//!
+//! The *copy* is the restored table. *Unproved* means inconclusive: shown neither to be right nor to be wrong.
 
 use lookback_client::shortened;
 use lookback_command::counted;
@@ -100,6 +102,7 @@ impl Report {
             .iter()
             .filter(|check| check.status == verdict)
             .map(|check| check.name.as_str());
+        // Differing keys that the exports cannot classify (`undecided`), or that later writes may explain (`drifted`).
         let unproved = self
             .data
             .as_ref()
@@ -225,6 +228,7 @@ impl Report {
                 duration(self.times.restored_age_s)
             ),
         );
+        // `band` is the time window in which the restore may have read each item.
         checks.extend(
             self.data
                 .iter()
@@ -257,6 +261,7 @@ impl Report {
             [] => String::new(),
             commands => format!("{COMMANDS_HINT}\n  {}\n", commands.join("\n  ")),
         };
+        // `left` lists what the drill created and did not delete.
         let caveats = self
             .not_proved
             .iter()

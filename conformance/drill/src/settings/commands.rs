@@ -4,9 +4,9 @@
 use lookback_command::quote;
 use serde_json::{Value, json};
 
-use super::Kind;
+use super::SettingKind;
 use super::values::{TABLE_ARN_PLACEHOLDER, capacity};
-use crate::json::{Pointers, with};
+use crate::json::{JsonPointerExt, with_member};
 
 /// A setting that differs between the source table and its restored copy.
 pub struct SettingDifference<'c> {
@@ -62,11 +62,11 @@ impl SettingDifference<'_> {
     }
 
     /// The commands that restore a setting. Empty if the copy only has more than the source: nothing is ever removed.
-    pub fn commands(&self, kind: Kind) -> Vec<String> {
+    pub fn commands(&self, kind: SettingKind) -> Vec<String> {
         let source_value = self.source_value;
         match kind {
             _ if source_value.is_null() => Vec::new(),
-            Kind::TimeToLive => {
+            SettingKind::TimeToLive => {
                 let specification =
                     json_argument(&json!({ "Enabled": true, "AttributeName": source_value }));
                 vec![self.command_by_name(
@@ -74,7 +74,7 @@ impl SettingDifference<'_> {
                     &format!("--time-to-live-specification {specification}"),
                 )]
             }
-            Kind::Tags => {
+            SettingKind::Tags => {
                 let tags = members(source_value)
                     .map(|(key, value)| json!({ "Key": key, "Value": value }))
                     .collect();
@@ -85,8 +85,8 @@ impl SettingDifference<'_> {
                     ),
                 ]
             }
-            Kind::Recovery => {
-                let specification = json_argument(&with(
+            SettingKind::PointInTimeRecovery => {
+                let specification = json_argument(&with_member(
                     source_value.clone(),
                     "PointInTimeRecoveryEnabled",
                     true,
@@ -96,7 +96,7 @@ impl SettingDifference<'_> {
                     &format!("--point-in-time-recovery-specification {specification}"),
                 )]
             }
-            Kind::Policy => {
+            SettingKind::ResourcePolicy => {
                 let parts: Vec<String> = source_value
                     .to_string()
                     .split(TABLE_ARN_PLACEHOLDER)
@@ -110,34 +110,34 @@ impl SettingDifference<'_> {
                     ),
                 )]
             }
-            Kind::Destinations => members(source_value)
+            SettingKind::KinesisDestinations => members(source_value)
                 .map(|(arn, precision)| self.enable_kinesis_destination(arn, precision))
                 .collect(),
-            Kind::Insights => self.enable_contributor_insights(),
-            Kind::Stream => self.update_table(&format!(
+            SettingKind::ContributorInsights => self.enable_contributor_insights(),
+            SettingKind::Stream => self.update_table(&format!(
                 "--stream-specification {}",
                 json_argument(&json!({ "StreamEnabled": true, "StreamViewType": source_value }))
             )),
-            Kind::DeletionProtection => self.update_table("--deletion-protection-enabled"),
-            Kind::Class => {
+            SettingKind::DeletionProtection => self.update_table("--deletion-protection-enabled"),
+            SettingKind::TableClass => {
                 self.update_table(&format!("--table-class {}", quote(source_value.text(""))))
             }
-            Kind::Encryption => self.update_table(&format!(
+            SettingKind::Encryption => self.update_table(&format!(
                 "--sse-specification {}",
                 json_argument(
                     &json!({ "Enabled": true, "SSEType": "KMS", "KMSMasterKeyId": source_value })
                 )
             )),
             // The value is the string "PAY_PER_REQUEST" for an on-demand table, and an object for a provisioned one.
-            Kind::Capacity if source_value.is_string() => {
+            SettingKind::Capacity if source_value.is_string() => {
                 self.update_table("--billing-mode PAY_PER_REQUEST")
             }
-            Kind::Capacity => self.set_provisioned_capacity(),
-            Kind::OnDemandLimits => self.update_table(&format!(
+            SettingKind::Capacity => self.set_provisioned_capacity(),
+            SettingKind::OnDemandLimits => self.update_table(&format!(
                 "--on-demand-throughput {}",
                 json_argument(source_value)
             )),
-            Kind::WarmThroughput => {
+            SettingKind::WarmThroughput => {
                 let rates = members(source_value).map(|(name, rate)| {
                     (
                         name,
@@ -150,12 +150,12 @@ impl SettingDifference<'_> {
                     json_argument(&rates.collect())
                 ))
             }
-            Kind::Indexes => self
+            SettingKind::Indexes => self
                 .missing_from_copy()
                 .filter_map(|name| find_global_index(self.source_table, name.text("")))
                 .flat_map(|index| self.create_index(index))
                 .collect(),
-            Kind::Replicas => {
+            SettingKind::Replicas => {
                 let creations = self
                     .missing_from_copy()
                     .map(|region| json_argument(&json!([{ "Create": { "RegionName": region } }])));

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use lookback_command::CommandError;
 use serde_json::{Map, Value, json};
 
-use super::Kind;
+use super::SettingKind;
 use crate::heartbeat;
-use crate::json::{Pointers, with};
+use crate::json::{JsonPointerExt, with_member};
 use crate::service::Service;
 
 /// Stands for the table's own ARN in a policy.
@@ -67,41 +67,47 @@ fn stream(specification: &Value) -> Value {
 
 /// Reads a setting from the table description in a backup. `None` if backups do not record that setting.
 /// [`read`] also uses this for the settings that a live table's description holds in the same form.
-pub fn from_backup_description(kind: Kind, table: &Value) -> Option<Value> {
+pub fn from_backup_description(kind: SettingKind, table: &Value) -> Option<Value> {
     let indexes = table
         .list("/GlobalSecondaryIndexes")
         .iter()
         .filter(|index| index.text("/IndexStatus") != "DELETING");
     Some(match kind {
-        Kind::TimeToLive => time_to_live(table),
-        Kind::Stream => stream(table.at("/StreamDescription")),
-        Kind::Encryption => is_on(table.text("/SSEDescription/Status"))
+        SettingKind::TimeToLive => time_to_live(table),
+        SettingKind::Stream => stream(table.at("/StreamDescription")),
+        SettingKind::Encryption => is_on(table.text("/SSEDescription/Status"))
             .then(|| table.text("/SSEDescription/KMSMasterKeyArn"))
             .into(),
-        Kind::Capacity if capacity(table).is_null() => json!("PAY_PER_REQUEST"),
-        Kind::Capacity => object_or_null([
+        SettingKind::Capacity if capacity(table).is_null() => json!("PAY_PER_REQUEST"),
+        SettingKind::Capacity => object_or_null([
             ("table", capacity(table)),
             (
                 "indexes",
                 object_or_null(indexes.map(|index| (index.text("/IndexName"), capacity(index)))),
             ),
         ]),
-        Kind::OnDemandLimits => rates(
+        SettingKind::OnDemandLimits => rates(
             table.at("/OnDemandThroughput"),
             ["MaxReadRequestUnits", "MaxWriteRequestUnits"],
         ),
-        Kind::Indexes => set_or_null(indexes.map(|index| index.text("/IndexName"))),
+        SettingKind::Indexes => set_or_null(indexes.map(|index| index.text("/IndexName"))),
         _ => return None,
     })
 }
 
 /// Reads a setting of a live table, whose description is `table`.
-pub async fn read(service: &Service, kind: Kind, table: &Value) -> Result<Value, CommandError> {
+pub async fn read(
+    service: &Service,
+    kind: SettingKind,
+    table: &Value,
+) -> Result<Value, CommandError> {
     let by_name = json!({ "TableName": table.at("/TableName") });
     Ok(match kind {
-        Kind::TimeToLive => time_to_live(&service.call("DescribeTimeToLive", by_name).await?),
-        Kind::Stream => stream(table.at("/StreamSpecification")),
-        Kind::Tags => {
+        SettingKind::TimeToLive => {
+            time_to_live(&service.call("DescribeTimeToLive", by_name).await?)
+        }
+        SettingKind::Stream => stream(table.at("/StreamSpecification")),
+        SettingKind::Tags => {
             let tags = service.tags(table).await?.ok_or_else(|| {
                 CommandError("the service does not implement ListTagsOfResource".to_owned())
             })?;
@@ -113,7 +119,7 @@ pub async fn read(service: &Service, kind: Kind, table: &Value) -> Result<Value,
                 tags.filter(|(key, _)| *key != heartbeat::TAG && !key.starts_with("aws:")),
             )
         }
-        Kind::Recovery => {
+        SettingKind::PointInTimeRecovery => {
             let response = service.call("DescribeContinuousBackups", by_name).await?;
             let recovery =
                 response.at("/ContinuousBackupsDescription/PointInTimeRecoveryDescription");
@@ -123,11 +129,11 @@ pub async fn read(service: &Service, kind: Kind, table: &Value) -> Result<Value,
                 .then(|| json!({ "RecoveryPeriodInDays": days }))
                 .into()
         }
-        Kind::DeletionProtection => (table.at("/DeletionProtectionEnabled") == true)
+        SettingKind::DeletionProtection => (table.at("/DeletionProtectionEnabled") == true)
             .then_some("on")
             .into(),
-        Kind::Policy => policy(service, table.text("/TableArn")).await?,
-        Kind::Destinations => {
+        SettingKind::ResourcePolicy => policy(service, table.text("/TableArn")).await?,
+        SettingKind::KinesisDestinations => {
             let response = service
                 .call("DescribeKinesisStreamingDestination", by_name)
                 .await?;
@@ -145,7 +151,7 @@ pub async fn read(service: &Service, kind: Kind, table: &Value) -> Result<Value,
                 )
             }))
         }
-        Kind::Insights => {
+        SettingKind::ContributorInsights => {
             let mut indexes = Vec::new();
             for name in table
                 .list("/GlobalSecondaryIndexes")
@@ -154,7 +160,7 @@ pub async fn read(service: &Service, kind: Kind, table: &Value) -> Result<Value,
             {
                 indexes.push((
                     name,
-                    insights(service, with(by_name.clone(), "IndexName", name)).await?,
+                    insights(service, with_member(by_name.clone(), "IndexName", name)).await?,
                 ));
             }
             object_or_null([
@@ -162,16 +168,16 @@ pub async fn read(service: &Service, kind: Kind, table: &Value) -> Result<Value,
                 ("indexes", object_or_null(indexes)),
             ])
         }
-        Kind::Class => table
+        SettingKind::TableClass => table
             .at("/TableClassSummary/TableClass")
             .as_str()
             .unwrap_or("STANDARD")
             .into(),
-        Kind::WarmThroughput => rates(
+        SettingKind::WarmThroughput => rates(
             table.at("/WarmThroughput"),
             ["ReadUnitsPerSecond", "WriteUnitsPerSecond"],
         ),
-        Kind::Replicas => {
+        SettingKind::Replicas => {
             let regions = table
                 .list("/Replicas")
                 .iter()
@@ -180,9 +186,10 @@ pub async fn read(service: &Service, kind: Kind, table: &Value) -> Result<Value,
                 regions.filter(|region| *region != service.target.describe().identities.region),
             )
         }
-        Kind::Encryption | Kind::Capacity | Kind::OnDemandLimits | Kind::Indexes => {
-            from_backup_description(kind, table).into()
-        }
+        SettingKind::Encryption
+        | SettingKind::Capacity
+        | SettingKind::OnDemandLimits
+        | SettingKind::Indexes => from_backup_description(kind, table).into(),
     })
 }
 
