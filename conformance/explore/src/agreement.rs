@@ -1,5 +1,7 @@
 //! Finds responses on which several services agree with each other but not with the reference model. These are the most
 //! likely defects of the model. The services (targets) must have run the same random request sequences (programs).
+//!
+//! A [`Cause`] is a class of differences. A [`Class`] is the kind of evidence that shows which side is right.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,8 +65,10 @@ pub fn agreements(
     for mut report in reports {
         let target_causes = known.iter().find(|known| known.target == report.target);
         let target_causes = target_causes.unwrap_or(&no_causes);
+        // Reclassifies the report's differences.
         report.judge(&Matchers::new(target_causes)?);
         for cause_report in report.causes {
+            // `judged` is the index of the known difference that matches, if any.
             let classification = cause_report
                 .judged
                 .and_then(|index| target_causes.causes.get(index));
@@ -196,6 +200,7 @@ mod tests {
             accepted: 5,
             took_s: 1.0,
             indeterminate: 0,
+            // No outages of the target (`deaths`), and no reason to stop early (`lost`).
             deaths: 0,
             missing: Vec::new(),
             differences: 1,

@@ -24,6 +24,8 @@ const CONDITION_FAILED: &str = "ConditionalCheckFailedException";
 /// The text of a case that passes on the model and fails on the target. `None` if no documented requirement supports the
 /// assertion, or if running the case does not give those two results.
 pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Option<String> {
+    // `cause` describes the difference. Its kind is `Accepted` or `Refused` if only one service rejected the request, `at` is
+    // its path in the response, and `Tier::Data` is the severity of wrong items.
     let cause = &shrunk.difference.cause;
     let differs_in_condition_check = matches!(cause.kind, Kind::Accepted | Kind::Refused)
         && [&cause.expected, &cause.found]
@@ -51,6 +53,7 @@ pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Opti
     let mut case: Value =
         serde_json::from_str(&case_file::text(&shrunk, "The service", command)).ok()?;
     let members = case.as_object_mut()?;
+    // `unspecified` marks a case that asserts nothing.
     members.remove("unspecified");
     members.insert("title".to_owned(), json!(cause.to_string()));
     for (step, outcome) in members

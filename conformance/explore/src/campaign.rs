@@ -18,6 +18,7 @@ use super::execute::{Difference, ProgramResult, execute};
 use super::known::Matchers;
 use super::message::EquivalentMessages;
 use super::side::Side;
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Found, Make, Seen, Watch};
 use lookback_runner::target::{Request, Target};
@@ -165,6 +166,7 @@ pub async fn explore_shard(
             let (pair, plan) = (pair.clone(), plan.clone());
             // Generating a program costs as much as running it, so both happen in the task.
             let run = tokio::spawn(async move {
+                // `program` returns a shrinkable value, and `current` its unshrunk form.
                 let generated = program(plan.programs, plan.seed, number).current();
                 pair.run(&generated, &number.to_string()).await
             });

@@ -1,5 +1,5 @@
 //! Loads, updates and tabulates the known differences between each service and the reference model, which are kept in
-//! `corpus/exploration`.
+//! `corpus/exploration`. A [`Source`] is where the corpus is read from: a folder, or the copy built into the program.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -65,7 +65,8 @@ pub fn update(
         accepted: report.accepted,
         differences: report.differences,
     };
-    known.update(measured, &report.seen());
+    let occurrence_counts = report.seen();
+    known.update(measured, &occurrence_counts);
     lookback_command::write(&root.join(KnownCauses::path(&known.target)), &known.text())
 }
 

@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::side::Outcome;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Counted;
 

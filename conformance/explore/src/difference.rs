@@ -107,9 +107,11 @@ pub fn between(
             .collect()
     };
     let kind = match (expected, found) {
+        // `Nothing` means that the call got no response.
         (Outcome::Nothing(_), _) | (_, Outcome::Nothing(_)) => Kind::Unanswered,
         _ => match (expected.is_ok(), found.is_ok()) {
             (true, true) => {
+                // For such a step, correct services may return different bodies, so only its acceptance is compared.
                 if step.reading == Reading::Outcome {
                     return Vec::new();
                 }

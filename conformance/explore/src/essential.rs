@@ -16,7 +16,8 @@ impl Report {
         if self.steps == 0 {
             reasons.push("no call was made".to_owned());
         }
-        if self.indeterminate + self.deaths > 0 {
+        let (throttled_calls, outages) = (self.indeterminate, self.deaths);
+        if throttled_calls + outages > 0 {
             reasons.push(
                 "the rest of each program in which the target throttled or was gone".to_owned(),
             );
@@ -27,6 +28,7 @@ impl Report {
                 .operations
                 .get(operation)
                 .map_or(0, |it| it.accepted);
+            // `causes` groups the differences from the reference service. `Refused`: only the target rejected the call.
             let failures = self.causes.iter().filter(|cause_report| {
                 cause_report.cause.operation == operation
                     && matches!(cause_report.cause.kind, Kind::Refused | Kind::Unanswered)

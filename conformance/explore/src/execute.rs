@@ -1,5 +1,5 @@
 //! Runs one random sequence of item operations (a program) on the target and on the reference service, and compares their
-//! responses.
+//! responses. Each service, with the program's tables on it, is a [`Side`].
 
 use std::collections::BTreeSet;
 
@@ -12,6 +12,7 @@ use super::message::EquivalentMessages;
 use super::side::{Outcome, Side};
 use lookback_runner::target::Unreachable;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Executed;
 
@@ -61,6 +62,7 @@ pub async fn execute(
 ) -> ProgramResult {
     let mut result = ProgramResult::default();
     let (expected, found) = futures::join!(reference.prepare(program), target.prepare(program));
+    // No wait precedes these steps (`gap_s`), and their whole responses are compared.
     let creations = program.tables.iter().map(|table| ProgramStep {
         gap_s: 0,
         operation: "CreateTable".to_owned(),
@@ -106,8 +108,8 @@ pub async fn execute(
                             at: format!("{READ_BACK_PREFIX}{}", cause.at),
                             ..cause
                         },
-                        expected: target.unnamed(&expected.shown()),
-                        found: target.unnamed(&found.shown()),
+                        expected: describe_outcome(target, &expected),
+                        found: describe_outcome(target, &found),
                     });
                 }
             }
@@ -120,6 +122,11 @@ pub async fn execute(
         }
     }
     result
+}
+
+/// An outcome as one line of text, with placeholders for the table names and ARNs of `service`.
+fn describe_outcome(service: &Side, outcome: &Outcome) -> String {
+    service.unnamed(&outcome.shown())
 }
 
 /// GetItem requests for the items that a step updates. They attribute a wrongly stored item to the step that wrote it.
@@ -193,6 +200,7 @@ impl ProgramResult {
         self.different += u64::from(!causes.is_empty());
         let mut in_sync = true;
         for cause in causes {
+            // `Accepted` and `Refused`: only the target accepted, or rejected, the request.
             in_sync &= match cause.kind {
                 Kind::Message | Kind::Error => true,
                 Kind::Body => !(is_write(&step.operation) && implies_diverged_state(&cause)),
@@ -202,8 +210,8 @@ impl ProgramResult {
                 step: step_index,
                 request: step.text(),
                 cause,
-                expected: target.unnamed(&expected.shown()),
-                found: target.unnamed(&found.shown()),
+                expected: describe_outcome(target, expected),
+                found: describe_outcome(target, found),
             });
         }
         in_sync

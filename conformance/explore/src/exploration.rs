@@ -49,6 +49,7 @@ impl Exploration {
     pub fn classify(&mut self, matchers: &Matchers) {
         self.items.judge(matchers);
         for finding in &mut self.recovery.findings {
+            // The gate decides by severity (`tier`) and by `--expectations` whether a finding fails the run.
             finding.is_new = matchers.0.gate.fails(finding.tier, &finding.cause);
         }
     }
@@ -61,12 +62,16 @@ impl Exploration {
     /// The exit status and the name of the verdict.
     fn outcome(&self) -> (u8, &'static str) {
         let (items, recovery) = (&self.items, &self.recovery);
-        if items.lost.is_some() || recovery.lost.is_some() {
+        // `lost` is the reason why a run ended early.
+        let has_ended_early = items.lost.is_some() || recovery.lost.is_some();
+        let has_new_item_differences = items.unjudged().next().is_some();
+        let has_coverage_gaps = !items.gaps.is_empty();
+        if has_ended_early {
             (2, "error")
-        } else if items.unjudged().next().is_some() || recovery.has_new_findings() {
+        } else if has_new_item_differences || recovery.has_new_findings() {
             (1, "difference")
         } else if items.interrupted
-            || !items.gaps.is_empty()
+            || has_coverage_gaps
             || !recovery.not_compared.is_empty()
             || !self.not_compared().is_empty()
         {

@@ -1,6 +1,7 @@
 //! The known differences between a target and the model, classified by evidence: `corpus/exploration/NAME.json`.
 //!
-//! A *cause* is a class of differences: the same operation, differing in the same way.
+//! A *cause* is a class of differences: the same operation, differing in the same way. A [`Source`] is where the corpus
+//! is read from: a folder, or the copy built into the program.
 
 use std::collections::BTreeMap;
 
@@ -11,6 +12,7 @@ use super::difference::{Cause, Kind};
 use super::expectations::Gate;
 use lookback_runner::corpus::{CorpusError, Source};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Judged, Known, Measured};
 

@@ -11,6 +11,7 @@ use serde::Deserialize;
 
 use lookback_runner::corpus::{CorpusError, Source};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Permitted;
 
@@ -38,7 +39,7 @@ struct Set {
 }
 
 impl EquivalentMessages {
-    /// Reads `exploration/messages.json`; a missing file means no sets.
+    /// Reads `exploration/messages.json` from the corpus at `source`; a missing file means no sets.
     ///
     /// # Errors
     /// The file is malformed.

@@ -14,6 +14,7 @@ use super::coverage::Coverage;
 use super::difference::Cause;
 use super::known::{KnownCauses, Matchers};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{About, Line};
 

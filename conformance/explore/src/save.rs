@@ -103,6 +103,7 @@ impl<'a> Saver<'a> {
         } else {
             1
         };
+        // `unjudged` yields the differences that are not already known.
         Self {
             options,
             run,

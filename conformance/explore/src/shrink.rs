@@ -21,7 +21,7 @@ pub struct Shrunk {
 }
 
 /// Regenerates the failing program from its number, and tries up to `tries_max` smaller ones. Returns `None` if no
-/// difference of the class `cause` occurs again.
+/// difference of the class `cause` occurs again. `pair` holds the two services, and `plan` the generator's settings.
 pub async fn shrink(
     pair: &Pair,
     plan: &Plan,

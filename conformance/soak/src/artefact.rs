@@ -111,7 +111,7 @@ impl Bands {
 }
 
 impl Driver {
-    /// A driver for the tables of `traffic`. Its calls use client ids from `first_client_id` upwards.
+    /// A driver for the tables of the generated load, `traffic`. Its calls use client ids from `first_client_id` upwards.
     pub fn new(
         caller: Caller,
         traffic: Traffic,
@@ -294,7 +294,7 @@ impl Driver {
         operation: &str,
         body: &Value,
     ) -> Result<Answer, AdminError> {
-        self.require(operation)?;
+        self.require_capability(operation)?;
         if let Some(name) = self
             .options
             .lacks
@@ -310,7 +310,7 @@ impl Driver {
     }
 
     /// Fails if the target was found or declared not to support this operation or feature.
-    fn require(&self, operation: &str) -> Result<(), AdminError> {
+    fn require_capability(&self, operation: &str) -> Result<(), AdminError> {
         if self.lock_notes().lacks.contains(operation) {
             return Err(AdminError::Unsupported(operation.to_owned()));
         }

@@ -17,7 +17,8 @@ const RESTART_PAUSE: Duration = Duration::from_millis(200);
 /// On a real clock, the longest wait for the end of the time window in which a backup may capture items.
 const WINDOW_END_WAIT_US_MAX: i64 = 2 * SECOND_US;
 
-/// Runs a client's steps until `end_us`, or until the run stops.
+/// Runs a client's steps until `end_us`, or until the run stops. `backup_windows` holds the ends of the time windows in
+/// which backups may capture items.
 pub async fn run(
     caller: &Caller,
     client_id: u32,

@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Told;
 

@@ -107,6 +107,7 @@ impl Pacer<'_> {
         let duration = Duration::from_micros(u64::try_from(target_step_us).unwrap_or(0));
         caller.target.wait(duration).await.map_err(drop)?;
         if step_us > 0 {
+            // Records the step, and advances the recorder's clock by it.
             caller.recorder.moved(step_us);
         }
         Ok(())

@@ -16,6 +16,7 @@ use serde_json::value::RawValue;
 
 use super::time::Time;
 
+// Former names, kept for compatibility.
 pub use crate::compat::Ended;
 
 /// A history that is being written.
@@ -114,6 +115,7 @@ impl Recorder {
             output,
             error,
             uncertain,
+            // DynamoDB does not report the position of a write in its log.
             position: None,
         }));
     }

@@ -87,7 +87,7 @@ impl Report {
     pub fn conclusion(&self) -> Conclusion {
         let Recorded {
             notes,
-            lost,
+            lost: lost_tables,
             interrupted,
             ..
         } = &self.recorded;
@@ -106,7 +106,8 @@ impl Report {
             )),
         }
         violated.extend(
-            lost.iter()
+            lost_tables
+                .iter()
                 .map(|table| format!("{table} is gone, though it was never deleted")),
         );
         // `oddities` counts the errors that kept an operation from completing.
@@ -115,6 +116,7 @@ impl Report {
             let checks = counted(incomplete_checks, "check");
             unjudged.push(format!("{checks} could not be completed"));
         }
+        // An artefact is a backup, restore or export whose items were read.
         if self.stats.artefacts.is_empty() {
             unjudged.push("no backup, restore or export was read".to_owned());
         } else if self.stats.artefact_items == 0 {
@@ -162,6 +164,7 @@ impl Report {
             ("RestoreTableToPointInTime", PITR),
             ("ExportTableToPointInTime", EXPORTS),
         ];
+        // `notes.lacks` holds what is already known to be unsupported. `answered` counts successes, `refused` errors.
         let rejected = features.into_iter().filter(|(operation, _)| {
             let calls = self.stats.operations.get(*operation);
             !notes.oddities.is_empty()

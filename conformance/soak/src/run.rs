@@ -150,6 +150,7 @@ pub async fn soak_with(
         recorder: recorder.clone(),
         time: time.clone(),
         estimator: Arc::new(Mutex::new(Estimator::new(0))),
+        // Set while the run restarts the target.
         away: Arc::default(),
     };
     let mut is_frozen = false;
@@ -179,6 +180,7 @@ pub async fn soak_with(
     if let Some((_, proxy)) = &fault_proxy {
         proxy.record_to(recorder.clone());
     }
+    // Advances a movable clock by random steps (`draws`). `followed_us` is the real time of its last step.
     let pacer = Pacer {
         caller: &caller,
         loading: &run.loading,
@@ -192,8 +194,9 @@ pub async fn soak_with(
         never = update_progress(&recorder, &time, progress) => match never {},
         never = stop_on_signal(stop, &time) => match never {},
     };
-    let (notes, lost) = result?;
+    let (notes, lost_tables) = result?;
     if let Some((_, proxy)) = &fault_proxy {
+        // Waits for the requests that are still in flight.
         proxy.settled().await;
     }
     let interrupted = time.is_stopped();
@@ -204,7 +207,7 @@ pub async fn soak_with(
     Ok(Recorded {
         history: recorder.take()?,
         notes,
-        lost,
+        lost: lost_tables,
         interrupted,
     })
 }
@@ -257,6 +260,7 @@ impl Run<'_> {
         } else {
             (self.plan.wait_s_max * 1e6) as i64
         };
+        // The time windows in which backups may capture items. Clients aim writes at their ends.
         let backup_windows = Arc::new(Bands::default());
         let driver = Arc::new(
             Driver::new(
@@ -287,14 +291,14 @@ impl Run<'_> {
         driver.set_deadline(end_us + drain_us);
         tokio::join!(clients, driver.run_random_operations(end_us), restarting);
         driver.set_deadline(time.now_us() + drain_us);
-        let lost = driver.final_scans().await;
+        let lost_tables = driver.final_scans().await;
         // Only the built-in workloads (random and steady) get the final operations. A custom one runs only what it lists.
         let built_in = [Profile::drawn(self.plan.seed), Profile::steady()];
-        if built_in.contains(&self.plan.profile) && lost.is_empty() && !time.is_stopped() {
+        if built_in.contains(&self.plan.profile) && lost_tables.is_empty() && !time.is_stopped() {
             driver.run_final_operations().await;
         }
         driver.remove_bucket().await;
-        Ok((driver.notes(), lost))
+        Ok((driver.notes(), lost_tables))
     }
 
     async fn run_clients(&self, driver: &Driver, backup_windows: &Arc<Bands>, end_us: i64) {

@@ -9,6 +9,7 @@ use crate::field::{POLL, Participant};
 use crate::report::Duration;
 use crate::wire;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::taken;
 

@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::service::Service;
 use crate::wire::{self, Connection};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::fault;
 

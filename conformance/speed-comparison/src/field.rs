@@ -12,6 +12,7 @@ use crate::service::Service;
 use crate::wire;
 use crate::work::{BATCH, fill};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Player;
 
@@ -38,7 +39,7 @@ pub struct Participant {
     /// Why filling a table failed, by its intended item count.
     pub(crate) fill_failures: BTreeMap<usize, Failure>,
     /// The operations that timed out, with the number of connections at which they did.
-    pub(crate) overloaded: BTreeMap<&'static str, usize>,
+    pub(crate) timed_out_workloads: BTreeMap<&'static str, usize>,
     /// The prefix of its table names.
     prefix: String,
     /// The tables to delete at the end.
@@ -55,7 +56,7 @@ impl Participant {
             recovers: false,
             sizes: BTreeMap::new(),
             fill_failures: BTreeMap::new(),
-            overloaded: BTreeMap::new(),
+            timed_out_workloads: BTreeMap::new(),
             prefix: prefix.to_owned(),
             tables: Vec::new(),
         }
@@ -128,6 +129,7 @@ impl Participant {
         while next_item < to && started.elapsed() < limit {
             let end = to.min(next_item + PREPARED_BATCHES_MAX * BATCH);
             let batches = (next_item..end).step_by(BATCH);
+            // `fill` builds one BatchWriteItem request of `BATCH` items.
             let bodies = batches.map(|first| fill(&name, first, version).to_string());
             let requests: Vec<Vec<u8>> = bodies
                 .map(|body| wire::operation(&host, "BatchWriteItem", body.as_bytes()))

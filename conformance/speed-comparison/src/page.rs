@@ -1,4 +1,6 @@
 //! Renders a report as a self-contained HTML page: charts, then all tables.
+//!
+//! Each chart shows a [`Curve`]: the durations of one operation at growing sizes, with one cell per service at each size.
 
 use lookback_runner::report::page::document;
 use maud::{Markup, html};
@@ -20,11 +22,12 @@ pub(crate) fn render(report: &Report) -> String {
         .iter()
         .filter(|curve| Axes::of(curve).is_some())
         .collect();
+    let measurement_conditions = table::measured(report);
     let body = html! {
         main {
             header {
                 h1 { "Services side by side" }
-                p.quiet { (table::measured(report)) }
+                p.quiet { (measurement_conditions) }
             }
             @if !plottable_curves.is_empty() {
                 section aria-labelledby="curves" {
@@ -115,6 +118,7 @@ fn chart(curve: &Curve, report: &Report) -> Markup {
     let grid_lines_ms = (axes.ms.0 as i32..=axes.ms.1 as i32).map(|power| 10_f64.powi(power));
     html! {
         figure {
+            // `work` is the name of the operation, and `axis` says what its size counts.
             figcaption { (curve.work) }
             svg.curve viewBox=(format!("0 0 {WIDTH} {HEIGHT}")) role="img" aria-label={ (curve.work) " against " (curve.axis) ": the table below has the figures" } {
                 @for ms in grid_lines_ms {

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use serde::Deserialize;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Recipe;
 

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ratio::{Finding, Ratio};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Subject;
 

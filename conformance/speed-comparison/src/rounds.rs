@@ -40,6 +40,7 @@ impl Samples {
         self.per_s.push(slice.per_s);
         self.latencies_us.extend(slice.latencies_us);
         self.failures += slice.failures;
+        // `is_stuck` means that a request timed out.
         if slice.is_stuck {
             self.excluded.clone_from(&slice.failure);
         }
@@ -70,6 +71,7 @@ impl Samples {
             cpu_us: self
                 .cpu_ms
                 .map(|cpu_ms| cpu_ms as f64 * 1e3 / request_count.max(1) as f64),
+            // Whether the ratio is significantly above or below 1.
             finding: ratio.zip(noise).map(|(ratio, noise)| ratio.finding(noise)),
             ratio,
             failed_pct: self.failures as f64 * 100.0 / request_count.max(1) as f64,
@@ -106,7 +108,9 @@ pub async fn measure(
             }
             let slice = run_slice(participant, samples, connections).await;
             if slice.is_stuck {
-                participant.overloaded.insert(workload.name, connections);
+                participant
+                    .timed_out_workloads
+                    .insert(workload.name, connections);
             }
             let per_s = slice.per_s;
             samples.add(slice);
@@ -164,7 +168,7 @@ async fn prepare(
     let mut samples = Samples::default();
     // A service that timed out with fewer connections would only build up a backlog that it cannot finish in time.
     if participant
-        .overloaded
+        .timed_out_workloads
         .get(workload.name)
         .is_some_and(|timed_out_at_connections| *timed_out_at_connections < connections)
     {
@@ -172,7 +176,8 @@ async fn prepare(
         return samples;
     }
     // Both tables hold 10,000 items. Only the one named "10000" has point-in-time recovery enabled.
-    let table = participant.table(if workload.recovers { "10000" } else { "items" });
+    let needs_recovery = workload.recovers;
+    let table = participant.table(if needs_recovery { "10000" } else { "items" });
     let host = participant.service.host();
     let bodies = workload.bodies(&table);
     if let Some(body) = bodies.first() {
@@ -187,7 +192,7 @@ async fn prepare(
         }
     }
     // The workload needs point-in-time recovery, but the service did not enable it.
-    if workload.recovers && !participant.recovers {
+    if needs_recovery && !participant.recovers {
         samples.excluded = Some("no recovery".to_owned());
         return samples;
     }
@@ -204,7 +209,9 @@ async fn prepare(
     );
     let warm_up = warm_up.await;
     if warm_up.is_stuck {
-        participant.overloaded.insert(workload.name, connections);
+        participant
+            .timed_out_workloads
+            .insert(workload.name, connections);
         samples.excluded = warm_up.failure;
     }
     samples

@@ -14,6 +14,7 @@ use crate::usage;
 use crate::wire;
 use crate::work::{self, Workload};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Found;
 
@@ -109,6 +110,7 @@ pub async fn compare(
     // Time left over from filling and from backups, restores and exports goes to the throughput measurements.
     let fill_deadline = begun + plan.limit.mul_f64(FILL_SHARE);
     let backup_deadline = fill_deadline + plan.limit.mul_f64(BACKUP_SHARE);
+    // Filling also yields each service's startup time and memory.
     measurements.subjects = fill(&mut participants, fill_deadline, progress).await;
     let backup_operations = plan.backup_operations();
     if !backup_operations.is_empty() {
@@ -261,6 +263,7 @@ async fn measure_by_versions(
             Kind::Rewind.name(),
             counted(versions, "time")
         ));
+        // `recovers` means that the service has enabled point-in-time recovery.
         for participant in participants
             .iter_mut()
             .filter(|participant| participant.recovers)
@@ -317,6 +320,7 @@ async fn measure_interleaved(
             {
                 continue;
             }
+            // `sizes` maps the intended item count of each table to the number that was written.
             attempts.push(match participant.sizes.get(&size) {
                 Some(items) if *items == size && !is_late => {
                     kind.once(participant, &size.to_string()).await

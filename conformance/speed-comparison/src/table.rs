@@ -1,4 +1,7 @@
 //! Builds the tables that the terminal, HTML and Markdown outputs share.
+//!
+//! In a report, a *row* holds the throughput of one operation, and a *curve* the durations of one operation at growing sizes.
+//! Both name their operation in `work`, and have one *cell* of results per service.
 
 use crate::artefacts::Kind;
 use crate::ratio::Finding;
@@ -168,6 +171,7 @@ fn throughput(report: &Report) -> Section {
             format_ratio(ratio.low),
             format_ratio(ratio.high),
         );
+        // `finding` says whether the ratio is significant.
         Some(match cell.finding {
             Some(Finding::None) | None => format!("no difference shown ({low}–{high})"),
             Some(_) => format!("{median} ({low}–{high})"),

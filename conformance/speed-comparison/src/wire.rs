@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::of_s3;
 

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::item::{GROUP, album, item, key};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Work;
 
@@ -126,6 +127,7 @@ fn update(rng: &mut Rand64, table: &str, number: usize) -> Value {
     })
 }
 
+/// Reads the start of a random partition. `album` is the partition key, which `GROUP` consecutive items share.
 fn query(rng: &mut Rand64, table: &str, _: usize) -> Value {
     json!({
         "TableName": table,

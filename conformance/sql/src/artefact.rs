@@ -1,4 +1,6 @@
 //! Takes and restores backups during the load. The rows of each restored copy are recorded in the history.
+//!
+//! An *artefact* is a kind of backup in a profile, and the restored rows of one table in the history.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
@@ -21,6 +23,7 @@ use crate::isolation;
 use crate::profile::{ArtefactCommands, Profile};
 use crate::store::Store;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Errand, errands, text_of};
 
@@ -49,8 +52,9 @@ pub fn plan_restores(seed: u64, profile: &Profile) -> Vec<PlannedRestore> {
     let mut rng = Rand64::new(u128::from(seed) << 64);
     let mut restores = Vec::new();
     for (kind, commands) in profile.artefacts.iter().enumerate() {
-        for repetition in 1..=commands.times {
-            let at = if repetition == commands.times {
+        let restore_count = commands.times;
+        for repetition in 1..=restore_count {
+            let at = if repetition == restore_count {
                 1.0
             } else {
                 rng.rand_float()
@@ -245,6 +249,7 @@ impl Driver {
                     table: self.store.names.get(table).cloned().unwrap_or_default(),
                     call: Some(take_call.unwrap_or(call)),
                     anchor_us,
+                    // The position in the database's log is unknown. Tables of one `group` share a snapshot.
                     position: None,
                     group: Some(
                         job.number * GROUP_IDS_PER_RESTORE
@@ -302,6 +307,7 @@ impl Driver {
             .replace(&*self.folder.to_string_lossy(), "$LB_DIR");
         let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
         let counts = match failure {
+            // `contradictions` counts the violations that the history does not show.
             Failure::Violation(_) => &mut notes.contradictions,
             // `oddities` counts the errors that kept an operation from completing.
             Failure::Inconclusive(_) | Failure::HarmsSource(_) => &mut notes.oddities,

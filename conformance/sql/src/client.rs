@@ -37,7 +37,7 @@ impl From<Error> for CallError {
     }
 }
 
-/// Runs a client until `until_us`, or until the run stops.
+/// Runs a client until `until_us`, or until the run stops. `driver` provides the databases (`store`) and the recorder.
 pub async fn run(
     client_id: u32,
     mut generator: Calls,
@@ -199,6 +199,7 @@ async fn perform(
             };
             transaction(client, begin, reading).await
         }
+        // Writes several rows in one transaction, which pauses for `held_us` after the first.
         Operation::Write(
             rows,
             TransactionOptions {

@@ -22,6 +22,7 @@ use tokio::process::Command;
 use crate::connection::secrets::redact_for;
 use crate::failure::Failure;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Told;
 

@@ -64,16 +64,18 @@ pub fn commands(profile: &Profile) -> Vec<(String, &str)> {
     let mut all = Vec::new();
     let server = profile.server.as_ref();
     all.extend(server.map(|it| ("start of the server".to_owned(), it.start.as_str())));
-    for it in &profile.artefacts {
+    // One entry for each kind of backup. `take` creates the backup, and `drop` removes the restored copy.
+    for backup in &profile.artefacts {
         let parts = [
-            ("prepare", it.prepare.as_deref()),
-            ("take", it.take.as_deref()),
-            ("restore", Some(it.restore.as_str())),
-            ("drop", it.drop.as_deref()),
+            ("prepare", backup.prepare.as_deref()),
+            ("take", backup.take.as_deref()),
+            ("restore", Some(backup.restore.as_str())),
+            ("drop", backup.drop.as_deref()),
         ];
         let parts = parts.into_iter();
         all.extend(
-            parts.filter_map(|(verb, script)| Some((format!("{verb} of {}", it.kind), script?))),
+            parts
+                .filter_map(|(verb, script)| Some((format!("{verb} of {}", backup.kind), script?))),
         );
     }
     all.extend(server.map(|it| ("stop of the server".to_owned(), it.stop.as_str())));

@@ -30,6 +30,7 @@ impl From<ConnectError> for Failure {
     fn from(connect_error: ConnectError) -> Self {
         let cause = connect_error.cause;
         let why = StoreError::from(connect_error).to_string();
+        // `Absent`: the server or database is not there. `Access`: a problem of address, credentials, TLS or limits.
         match cause {
             Cause::Absent => Self::Violation(why),
             Cause::Access | Cause::Starting => Self::Inconclusive(why),

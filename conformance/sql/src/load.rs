@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::row::{self, Row};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Deed, How, Place};
 

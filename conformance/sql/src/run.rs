@@ -268,6 +268,7 @@ async fn run_and_record(
         shell,
         folder: folder.to_owned(),
         notes: Mutex::default(),
+        // Lets an in-place restore exclude all other restores.
         alone: tokio::sync::RwLock::new(()),
     });
     let result = LoadPhase {
@@ -300,6 +301,7 @@ async fn run_and_record(
     Ok(Recorded {
         history: driver.recorder.take()?,
         notes,
+        // The tables that disappeared; a SQL run does not track them.
         lost: Vec::new(),
         interrupted,
     })
@@ -328,6 +330,7 @@ impl LoadPhase<'_> {
                 .returned(call_id, CallOutcome::Answered(b"{}".to_vec()));
         }
         let first_url = driver.store.url_of(0).to_owned();
+        // Takes a first reading of the server's clock, then keeps polling it.
         driver
             .clock
             .ask(&connect(&first_url).await?, &driver.recorder, time)

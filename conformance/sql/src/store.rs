@@ -11,6 +11,7 @@ use crate::failure::Failure;
 use crate::isolation;
 use crate::row::{COLUMNS, Row};
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::words;
 

@@ -90,6 +90,7 @@ async fn commands_use_the_documented_arguments() {
     );
 
     let failing = shell.with([("RESTORATION".to_owned(), "FAILED".to_owned())]);
+    // The profile's last kind of backup is the in-place restore.
     let rewind = Profile::load("yugabyte").unwrap().artefacts.pop().unwrap();
     let error = failing
         .run("rewind", &rewind.restore, dir)

@@ -21,6 +21,7 @@ impl Explorer {
     /// with a new finding.
     pub async fn explore(&self, summary: &mut Summary) {
         let started = Instant::now();
+        // `lost` is the reason why the run ended early, if it did.
         summary.lost = self
             .run_batches(summary)
             .await
@@ -95,6 +96,7 @@ impl Explorer {
             .iter()
             .zip(self.execute(probes, PROBE_WAIT_S_MAX, |_| {}).await?)
         {
+            // `leftovers` are the resources that the clean-up could not delete.
             summary.leftovers.extend_from_slice(&probe.run.leftovers);
             // A probe may wait only briefly. If it needs longer but `--max-wait` allows that for the real programs, its
             // "unsupported" verdict does not show that the feature is missing.
@@ -109,6 +111,7 @@ impl Explorer {
             {
                 missing.insert(feature);
                 summary.left_out.insert(name.to_owned(), reason.to_owned());
+                // If the feature was offered when the expectations were recorded, its absence has the highest severity.
                 if let Some(cause) = self.settings.gate.withdrawn_feature_cause(name) {
                     summary.add(
                         Finding::new(Tier::Data, cause, reason.to_owned()),

@@ -18,7 +18,7 @@ use super::{Explorer, Finding};
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Abort {
     #[error(transparent)]
-    Lost(#[from] TargetLost),
+    TargetUnreachable(#[from] TargetLost),
     #[error("a generated case is invalid, which is a defect of Lookback: {0}")]
     InvalidCase(String),
 }
@@ -26,6 +26,7 @@ pub(super) enum Abort {
 /// A program, the test case generated from it, and the result of running that case.
 pub(super) struct Execution {
     pub program: Program,
+    /// The steps of the test case, each with the program step that it came from (its origin).
     pub script: Script,
     pub case: Case,
     pub run: CaseRun,
@@ -52,7 +53,8 @@ impl Explorer {
             ),
             wait_s_max: wait_s_max as f64,
             shared: Arc::clone(&self.settings.shared),
-            // Never rerun a failed case to confirm it: shrinking repeats it anyway.
+            // Never rerun a failed case to confirm it: shrinking repeats it anyway. This policy accepts every result, and
+            // allows no confirmations (`proofs`).
             expecting: Some(RerunPolicy {
                 expects: Arc::new(|_| true),
                 proofs: 0,
@@ -108,7 +110,7 @@ pub(super) async fn model_failure(case: &Case) -> Option<String> {
     match run_case(&Model::new(Default::default()), case, 0, &Options::new()).await {
         Ok(run) if run.verdict == Verdict::Pass => None,
         Ok(run) => Some(explanation(&run)),
-        Err(lost) => Some(lost.to_string()),
+        Err(error) => Some(error.to_string()),
     }
 }
 
@@ -157,6 +159,7 @@ impl Execution {
             } else {
                 "preparation"
             };
+            // `clause` is the id of the documented requirement that the step checks.
             findings.push(Finding {
                 program: Some(self.program.ending_at(origin.step)),
                 clause: origin.clause.to_owned(),

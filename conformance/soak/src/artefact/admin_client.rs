@@ -50,7 +50,7 @@ impl Admin for AdminClient<'_> {
     async fn done(&self, request: Request) -> Result<AdminResponse, AdminError> {
         let (_table_guard, backup_requested_us) = match &request {
             Request::CreateBackup(input) => {
-                self.require("RestoreTableFromBackup")?;
+                self.require_capability("RestoreTableFromBackup")?;
                 let table_guard = self.prevent_deletion(&input.table_name).await;
                 (table_guard, Some(self.caller.time.now_us()))
             }
@@ -161,9 +161,10 @@ impl<'a> AdminClient<'a> {
     pub(super) fn export_seed(&self, operation: AdminOperation) -> Option<u64> {
         let can_export = self.caller.target.buckets().is_some()
             && self
-                .require("ExportTableToPointInTime")
-                .and(self.require(EXPORTS))
+                .require_capability("ExportTableToPointInTime")
+                .and(self.require_capability(EXPORTS))
                 .is_ok();
+        // `draw` is the operation's random number.
         (can_export && operation.draw.is_multiple_of(EXPORT_EVERY))
             .then_some(operation.draw / EXPORT_EVERY)
     }

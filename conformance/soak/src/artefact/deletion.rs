@@ -61,8 +61,8 @@ impl AdminClient<'_> {
             return Ok(());
         }
         // The rest is left out if the target does not offer these capabilities (see `--lacks`).
-        self.require(BACKUPS)?;
-        self.require(SYSTEM_BACKUPS)?;
+        self.require_capability(BACKUPS)?;
+        self.require_capability(SYSTEM_BACKUPS)?;
         let answer = delete_result.as_ref().ok().map(|(_, answer)| answer);
         let table_id = answer.and_then(|answer| answer.at("/TableDescription/TableId"));
         let backup = self
@@ -133,7 +133,7 @@ impl AdminClient<'_> {
             let listed = answer.at("/BackupSummaries").and_then(Value::as_array);
             backups.extend(listed.into_iter().flatten().cloned());
             let next = cursors.follow(answer.at("/LastEvaluatedBackupArn"));
-            match next.map_err(|reason| AdminError::endless("ListBackups", reason))? {
+            match next.map_err(|reason| AdminError::endless_pagination("ListBackups", reason))? {
                 Some(arn) => set(&mut body, "ExclusiveStartBackupArn", arn),
                 None => return Ok(backups),
             }

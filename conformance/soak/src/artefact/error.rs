@@ -47,7 +47,7 @@ impl AdminError {
     }
 
     /// The error for a paginated read that does not end. Many pages are legal, but a repeated cursor is not.
-    pub fn endless(operation: &str, cause: EndlessPaginationError) -> Self {
+    pub fn endless_pagination(operation: &str, cause: EndlessPaginationError) -> Self {
         match cause {
             EndlessPaginationError::RepeatedCursor => {
                 Self::Violation(format!("{operation} {cause}"))

@@ -1,6 +1,7 @@
 //! Requests exports in DynamoDB JSON and Ion, and reads their files from the target's S3.
 //!
-//! Exports, or those in Ion, are left out if the target does not offer them (see `--lacks`).
+//! Exports, or those in Ion, are left out if the target does not offer them (see `--lacks`). A clock is *movable* if the run
+//! can advance it.
 
 use lookback_formats::manifest::{FileEntry, Summary};
 use lookback_formats::{Format, Md5, RecordReader};
@@ -29,8 +30,8 @@ impl AdminClient<'_> {
     ) -> Result<ExportTableToPointInTimeInput, AdminError> {
         let buckets = self.caller.target.buckets();
         let buckets = buckets.ok_or_else(|| AdminError::Unsupported(OPERATION.to_owned()))?;
-        self.require(OPERATION)?;
-        self.require(EXPORTS)?;
+        self.require_capability(OPERATION)?;
+        self.require_capability(EXPORTS)?;
         self.set_recovery(table, true).await?;
         let s3_bucket = self.bucket(buckets).await?;
         let description = self.wait_until_active(table).await?;
@@ -64,7 +65,7 @@ impl AdminClient<'_> {
             to_us = is_incremental.then_some(begin_us + length_us);
         }
         // The low bits of the random number have already chosen the kind of export and its time, so use a high bit.
-        let is_ion = (operation.draw >> 32) % 2 == 1 && self.require(ION).is_ok();
+        let is_ion = (operation.draw >> 32) % 2 == 1 && self.require_capability(ION).is_ok();
         let format = if is_ion {
             Format::Ion
         } else {

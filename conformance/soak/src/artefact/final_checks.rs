@@ -1,6 +1,7 @@
 //! After the load: a final scan of each table, and the exports and SYSTEM backup that a short random run might miss.
 //!
-//! What needs a capability that the target does not offer is left out (see `--lacks`).
+//! What needs a capability that the target does not offer is left out (see `--lacks`). A clock is *movable* if the run
+//! can advance it.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -86,7 +87,9 @@ impl AdminClient<'_> {
         while !self.caller.time.is_stopped() {
             let (_, answer) = self.with_retries(&input.clone().into()).await?;
             let next = cursors.follow(answer.at("/LastEvaluatedKey"));
-            let Some(key) = next.map_err(|reason| AdminError::endless("Scan", reason))? else {
+            let Some(key) =
+                next.map_err(|reason| AdminError::endless_pagination("Scan", reason))?
+            else {
                 break;
             };
             let key = serde_json::from_value(key);
@@ -105,6 +108,7 @@ impl AdminClient<'_> {
         let now_s = now_s.map_err(|error| format!("the target's clock: {error}"))?;
         let from_us = now_s as i64 * SECOND_US;
         self.caller.time.sleep(BOUNDARY_MARGIN).await;
+        // The calls that the load generator yields for this client id, without its pauses.
         let calls = self
             .traffic
             .client(self.client)
@@ -124,7 +128,7 @@ impl AdminClient<'_> {
             self.export_as(Format::DynamoDbJson, table, request.clone(), period)
                 .await,
         );
-        self.require(ION)?;
+        self.require_capability(ION)?;
         self.export_as(Format::Ion, table, request, period).await
     }
 }

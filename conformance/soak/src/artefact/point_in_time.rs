@@ -1,6 +1,7 @@
 //! Enables and disables point-in-time recovery, and restores to random times.
 //!
-//! The *recovery window* is the interval of times to which a table can be restored.
+//! The *recovery window* is the interval of times to which a table can be restored. A clock is *movable* if the run can
+//! advance it.
 
 use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
 use lookback_protocol::wire::continuous_backups::{
@@ -30,7 +31,7 @@ const WINDOW_POINTER: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryD
 impl AdminClient<'_> {
     /// Whether point-in-time recovery is enabled for the table.
     pub(super) async fn has_recovery(&self, table: &str) -> Result<bool, AdminError> {
-        self.require(PITR)?;
+        self.require_capability(PITR)?;
         // Polled, because a new table is not visible to this call at once.
         let body = json!({ "TableName": table });
         self.poll("DescribeContinuousBackups", &body, |answer| {
@@ -65,7 +66,7 @@ impl AdminClient<'_> {
         operation: AdminOperation,
         table: &str,
     ) -> Result<(), AdminError> {
-        self.require("RestoreTableToPointInTime")?;
+        self.require_capability("RestoreTableToPointInTime")?;
         // A re-created table starts with recovery disabled.
         self.set_recovery(table, true).await?;
         let restore_time_us = if operation.kind == AdminOperationKind::RestoreToLatest {

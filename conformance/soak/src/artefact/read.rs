@@ -103,7 +103,7 @@ impl Driver {
             )));
             return Ok(None);
         };
-        let (items, settled) = if global {
+        let (items, is_stable) = if global {
             self.scan_until_stable(table, name).await?
         } else {
             (self.scan(table, Some(name), true).await?, true)
@@ -111,7 +111,7 @@ impl Driver {
         Ok(Some(IndexContents {
             name: name.to_owned(),
             global,
-            settled,
+            settled: is_stable,
             key_schema,
             attribute_definitions,
             projection,
@@ -164,7 +164,7 @@ impl Driver {
             })?;
             items.extend(page.items);
             let next = cursors.follow(page.last_evaluated_key.as_ref());
-            match next.map_err(|reason| AdminError::endless("Scan", reason))? {
+            match next.map_err(|reason| AdminError::endless_pagination("Scan", reason))? {
                 Some(key) => set(&mut body, "ExclusiveStartKey", key),
                 None => return Ok(items),
             }

@@ -55,7 +55,7 @@ impl AdminClient<'_> {
                 self.check_deadline(operation)?;
                 self.caller.time.sleep(RETRY_PAUSE).await;
             }
-            self.require(operation)?;
+            self.require_capability(operation)?;
             self.caller.wait_for_restart().await;
             let (id, answer) = self
                 .caller

@@ -21,6 +21,7 @@ pub async fn create(
     request: &Request,
     name: &str,
 ) -> Result<(), String> {
+    // While the task is registered, a run that advances the target's clock gives it time to run first.
     let _task = caller.time.register_task();
     let (_, answer) = caller
         .call(client, "CreateTable", request_body(request))

@@ -1,4 +1,6 @@
 //! Polls the target until a table or backup reaches a state. A movable clock allows longer waits than a real one.
+//!
+//! A clock is *movable* if the run can advance it, so that waiting takes almost no real time.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;

@@ -8,6 +8,7 @@ use tokio::process::Command;
 
 use crate::caller::Caller;
 
+// Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::restart_within;
 

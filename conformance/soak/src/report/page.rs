@@ -27,8 +27,8 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
     let conclusion = report.conclusion();
     // `contradictions` counts the violations that the history does not show, such as a failed restore.
     let failure_count: u32 = report.recorded.notes.contradictions.values().sum();
-    let violation_count =
-        (violations.len() + report.recorded.lost.len()) as u64 + u64::from(failure_count);
+    let lost_tables = &report.recorded.lost;
+    let violation_count = (violations.len() + lost_tables.len()) as u64 + u64::from(failure_count);
     let timeline_label = format!(
         "{}, {} and {}",
         counted(stats.calls, "call"),
@@ -106,6 +106,8 @@ fn figure(name: &str, count: u64, caption: &str, is_bad: bool) -> Markup {
     html! { div { dt { (name) } dd class=[is_bad.then_some("bad")] { (count) } dd.about { (caption) } } }
 }
 
+/// One violation with its witness: the recorded facts that contradict each other. Its clauses are the ids of the violated
+/// requirements.
 fn violation_section(violation: &Violation) -> Markup {
     html! {
         section {

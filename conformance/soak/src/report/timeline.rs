@@ -27,6 +27,7 @@ pub(super) fn from_history(history: &History) -> Timeline {
                 "faults",
                 Bar::new(fault.at_us, fault.at_us, Style::Fault, &fault.kind),
             ),
+            // The bounds of the target's clock minus the recorder's.
             Entry::Estimate(estimate) => {
                 clock_offset_us = Some(estimate.offset_us_min.midpoint(estimate.offset_us_max));
             }

@@ -1,4 +1,4 @@
-//! Correct backup procedures pass.
+//! Correct backup procedures pass, with no `notes`: failures and skipped steps outside the recorded history.
 
 use lookback_sql::Profile;
 
@@ -11,6 +11,7 @@ async fn correct_restores_and_dumps_pass() {
     for seed in [1, 2, 3] {
         runs.spawn(async move {
             let mut plan = plan(seed, 2.0);
+            // The number of restores of the first kind of backup.
             plan.profile.artefacts[0].times = 8;
             let (verdict, notes) = run_and_judge(&plan).await;
             assert!(notes == Default::default(), "seed {seed}: {notes:#?}");
@@ -28,6 +29,7 @@ async fn pgbackrest_and_barman_restores_pass() {
     for name in ["pgbackrest", "barman"] {
         let mut plan = plan(4, 2.0);
         plan.profile = Profile::load(name).unwrap();
+        // The number of restores of the first kind of backup.
         plan.profile.artefacts[0].times = 3;
         let (verdict, notes) = run_and_judge(&plan).await;
         assert!(notes == Default::default(), "{name}: {notes:#?}");

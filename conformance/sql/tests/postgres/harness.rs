@@ -25,8 +25,12 @@ pub fn plan(seed: u64, seconds: f64) -> Plan {
     }
 }
 
-/// Keeps only one kind of backup in the profile, to be restored `times` times, and returns its commands.
-pub fn keep_only_kind<'a>(plan: &'a mut Plan, kind: &str, times: u32) -> &'a mut ArtefactCommands {
+/// Keeps only one kind of backup (artefact) in the profile, to be restored `restore_count` times. Returns its commands.
+pub fn keep_only_kind<'a>(
+    plan: &'a mut Plan,
+    kind: &str,
+    restore_count: u32,
+) -> &'a mut ArtefactCommands {
     let prepare = plan
         .profile
         .artefacts
@@ -34,7 +38,7 @@ pub fn keep_only_kind<'a>(plan: &'a mut Plan, kind: &str, times: u32) -> &'a mut
         .find_map(|it| it.prepare.clone());
     plan.profile.artefacts.retain(|it| it.kind == kind);
     let commands = &mut plan.profile.artefacts[0];
-    commands.times = times;
+    commands.times = restore_count;
     // The profile takes its base backup in the `prepare` command of one kind, but other kinds restore from it too.
     commands.prepare = prepare;
     commands

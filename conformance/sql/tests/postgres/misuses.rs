@@ -1,4 +1,7 @@
 //! Misuses of PostgreSQL whose restores start normally but hold wrong data. Each is the built-in profile with one change.
+//!
+//! Each kind of backup (`artefacts`) has shell scripts: `prepare` runs once, `take` creates a backup, `restore` restores it,
+//! and `drop` removes the restored copy.
 
 use lookback_checker::contract::{Grade, Joint, Scope};
 use lookback_checker::verdict::Rule;
@@ -44,6 +47,7 @@ async fn assert_caught(mut plan: Plan, rule: Rule, evidence: Grade) {
     let kind = plan.profile.artefacts[0].kind.replace('-', " ");
     for run in 1..=RUNS_MAX {
         let (verdict, notes) = run_and_judge(&plan).await;
+        // A witness is the set of recorded facts that proves a violation.
         let caught = verdict.violations.iter().find(|it| {
             it.rule == rule && it.grade == evidence && it.witness.summary.contains(&kind)
         });

@@ -54,18 +54,19 @@ async fn restore_times_avoid_those_that_yugabytedb_forbids() {
         &format!("tee stand-in > \"$LB_CLEANUP\" <<'END'{STUBS}END\n"),
     );
     server.stop.push_str("; [ ! -f scheduled ]");
+    // `artefacts` holds the commands for each kind of backup, and `times` the number of its restores.
     plan.profile.artefacts = Profile::load("yugabyte").unwrap().artefacts;
-    for it in &mut plan.profile.artefacts {
-        it.times = (it.times / 4).max(2);
-        it.restore = format!(
+    for backup in &mut plan.profile.artefacts {
+        backup.times = (backup.times / 4).max(2);
+        backup.restore = format!(
             r#"({}) > address; ysqlsh "$(cat address)"; echo "{{\"url\": [\"$LB_URL\", \"$LB_URL_2\"]}}""#,
-            it.restore
+            backup.restore
         );
-        let optional = [&mut it.prepare, &mut it.take, &mut it.drop];
-        for script in optional.into_iter().flatten().chain([&mut it.restore]) {
+        let optional = [&mut backup.prepare, &mut backup.take, &mut backup.drop];
+        for script in optional.into_iter().flatten().chain([&mut backup.restore]) {
             *script = format!(". ./stand-in\n{}", script.replace("yb-admin", "yb_admin"));
         }
     }
-    let (_, notes) = run_and_judge(&plan).await;
-    assert_eq!(notes, Default::default());
+    let (_, failures) = run_and_judge(&plan).await;
+    assert_eq!(failures, Default::default());
 }
