@@ -25,7 +25,7 @@ const CONDITION_FAILED: &str = "ConditionalCheckFailedException";
 /// assertion, or if running the case does not give those two results.
 pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Option<String> {
     // `cause` describes the difference. Its kind is `Accepted` or `Refused` if only one service rejected the request, `at` is
-    // its path in the response, and `Tier::Data` is the severity of wrong items.
+    // its path in the response, and `Tier::Data` is the severity of wrong or lost items.
     let cause = &shrunk.difference.cause;
     let differs_in_condition_check = matches!(cause.kind, Kind::Accepted | Kind::Refused)
         && [&cause.expected, &cause.found]

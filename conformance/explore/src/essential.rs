@@ -16,8 +16,8 @@ impl Report {
         if self.steps == 0 {
             reasons.push("no call was made".to_owned());
         }
-        let (throttled_calls, outages) = (self.indeterminate, self.deaths);
-        if throttled_calls + outages > 0 {
+        let (indeterminate_calls, outages) = (self.indeterminate, self.deaths);
+        if indeterminate_calls + outages > 0 {
             reasons.push(
                 "the rest of each program in which the target throttled or was gone".to_owned(),
             );

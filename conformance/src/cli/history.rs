@@ -4,7 +4,7 @@ mod answer;
 pub mod args;
 pub mod check;
 mod file;
-mod recording;
+mod run_summary;
 pub mod schema;
 mod show;
 mod stats;

@@ -13,6 +13,7 @@ mod builder;
 mod changes;
 mod clock;
 mod duplicates;
+mod error_names;
 mod exports;
 mod expressions;
 mod finish;

@@ -276,7 +276,7 @@ mod tests {
 
     #[test]
     fn an_adversarial_backup_is_creating_until_its_last_item_is_read() {
-        // `BAND_US` is the minute after the request during which a backup may still read items.
+        // A backup may read items up to `BAND_US` (a minute) after the request.
         for seed in 0..200 {
             assert!(Choices::adversarial(seed).backup_creation_us(seed) >= BAND_US);
         }

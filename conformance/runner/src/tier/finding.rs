@@ -79,6 +79,7 @@ pub fn verdict_counting_only(
         .iter()
         .find_map(|it| Some((it.early_end_verdict()?, it.got)))
     {
+        // A case that never saw the state that it tests, such as a transient table status, counts as unsupported.
         let state_not_reached = ReasonKind::parse(why).is_state_not_reached();
         let verdict = if state_not_reached {
             Verdict::Unsupported

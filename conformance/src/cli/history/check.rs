@@ -13,7 +13,7 @@ use lookback_command::print_diagnostic;
 
 use super::args::CheckHistoryArgs;
 use super::conclusion::Conclusion;
-use super::recording::Recording;
+use super::run_summary::RunSummary;
 use super::{file, verdict};
 use crate::cli::{CommandError, print};
 use crate::report::page;
@@ -62,13 +62,13 @@ pub struct CheckedHistory {
     pub verdict: Verdict,
     /// Where the file was truncated, if it was.
     pub truncated: Option<Truncation>,
-    /// What the history shows about its run. `None` in the report of the run itself, which knows more.
-    pub recording: Option<Recording>,
+    /// The history's faults and completeness. `None` in the report of `lookback soak`, which describes its run itself.
+    pub run_summary: Option<RunSummary>,
 }
 
 fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion), CommandError> {
     let mut checker_input: Option<Result<(Contract, Builder), CommandError>> = None;
-    let mut recording = Recording::default();
+    let mut run_summary = RunSummary::default();
     let truncated = file::for_each_entry(&args.file, |entry| match (&mut checker_input, entry) {
         // The header comes first, and may name the contract.
         (checker_input @ None, Entry::History(header)) => {
@@ -81,7 +81,7 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
             }));
         }
         (Some(Ok((_, builder))), entry) => {
-            recording.add(&entry);
+            run_summary.add(&entry);
             builder.push(&entry);
         }
         _ => {}
@@ -101,7 +101,7 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
         ..Options::default()
     };
     // Artefacts are backups, restores and exports.
-    recording.has_artefacts = !trace.artefacts.is_empty();
+    run_summary.has_artefacts = !trace.artefacts.is_empty();
     let verdict = judge_trace(&trace, &contract, &options);
     let mut conclusion = Conclusion::of(&verdict);
     // A history that requests restores or exports but records the content of none must not pass.
@@ -115,7 +115,7 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
         contract,
         verdict,
         truncated,
-        recording: Some(recording),
+        run_summary: Some(run_summary),
     };
     Ok((checked, conclusion))
 }

@@ -63,21 +63,21 @@ pub fn text(
     if let Some(truncated) = checked.truncated {
         line("history", &file::describe_truncation(truncated));
     }
-    if let Some(recording) = &checked.recording {
-        if !recording.ended && checked.truncated.is_none() {
+    if let Some(run_summary) = &checked.run_summary {
+        if !run_summary.ended && checked.truncated.is_none() {
             line(
                 "history",
                 "has no end line: its run may have been cut short",
             );
         }
-        if !recording.has_artefacts {
+        if !run_summary.has_artefacts {
             line(
                 "history",
                 "holds no backup, restore or export: only the calls were judged",
             );
         }
-        if !recording.faults.is_empty() {
-            line("faults", &format_counts(&recording.faults));
+        if !run_summary.faults.is_empty() {
+            line("faults", &format_counts(&run_summary.faults));
         }
         line("scope", SCOPE);
     }
@@ -148,9 +148,9 @@ pub fn json(checked: &CheckedHistory, conclusion: &Conclusion) -> String {
         "unknowns": unknowns.collect::<Vec<_>>(),
         "remarks": remarks.collect::<Vec<_>>(),
     });
-    if let (Some(recording), Some(members)) = (&checked.recording, document.as_object_mut()) {
-        members.insert("ended".to_owned(), json!(recording.ended));
-        members.insert("faults".to_owned(), json!(recording.faults));
+    if let (Some(run_summary), Some(members)) = (&checked.run_summary, document.as_object_mut()) {
+        members.insert("ended".to_owned(), json!(run_summary.ended));
+        members.insert("faults".to_owned(), json!(run_summary.faults));
     }
     format!("{document:#}\n")
 }
@@ -202,7 +202,7 @@ mod tests {
             verdict: judge(&history, &contract, &lookback_checker::Options::default()),
             contract,
             truncated: None,
-            recording: None,
+            run_summary: None,
         }
     }
 

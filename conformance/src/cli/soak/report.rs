@@ -30,7 +30,7 @@ fn checked_history(report: &Report) -> CheckedHistory {
         contract: report.contract.clone(),
         verdict: report.verdict.clone(),
         truncated: None,
-        recording: None,
+        run_summary: None,
     }
 }
 

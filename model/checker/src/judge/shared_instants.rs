@@ -119,7 +119,8 @@ fn disjoint_members(members: &[MemberInstants]) -> Vec<&MemberInstants> {
     }
 }
 
-/// The rule that requires the group's operations to be simultaneous.
+/// The rule that requires the group's operations to be simultaneous. `ItemOrder` is the linearizability of each item,
+/// and `CommonCut` says that a backup, restore or export is a consistent snapshot.
 pub(super) fn rule_of(context: &CheckContext<'_>, group: Group) -> Rule {
     match group {
         Group::Call(group_index) => match context.trace.ties.get(group_index as usize) {
@@ -149,7 +150,7 @@ pub(super) fn evidence_grade_and_clauses(
     };
     match artefact.and_then(|artefact| read_interval_of(context, artefact)) {
         Some(read_interval) => (
-            // The evidence for the requirement that the items are read at one instant.
+            // `untied_is` grades the violation if the items were not read at one instant.
             read_interval.guarantee.untied_is,
             read_interval.guarantee.clauses.clone(),
         ),

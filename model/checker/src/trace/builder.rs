@@ -15,6 +15,7 @@ use serde::Deserialize;
 
 use super::artefacts::{ArtefactRequest, UnresolvedArtefact};
 use super::duplicates::DuplicateItem;
+use super::error_names::{is_indeterminate, without_namespace};
 use super::exports::ExportId;
 use super::pages::Pagination;
 use super::restores::Restores;
@@ -470,29 +471,6 @@ impl Builder {
         };
         Effect::Changes(to_id(self.changes.insert_full(change).0))
     }
-}
-
-/// Strips the optional `namespace#` prefix from an error name.
-fn without_namespace(error: &str) -> &str {
-    error.rsplit_once('#').map_or(error, |(_, name)| name)
-}
-
-/// Whether a write may have taken effect despite this error. Some clients log the HTTP status if the error has no name.
-fn is_indeterminate(error: &str) -> bool {
-    let is_status = error.len() == 3 && error.bytes().all(|byte| byte.is_ascii_digit());
-    if is_status {
-        return error.starts_with('5');
-    }
-    matches!(
-        error,
-        "InternalServerError"
-            | "InternalServerErrorException"
-            | "InternalFailure"
-            | "ServiceUnavailable"
-            | "ServiceUnavailableException"
-            | "RequestTimeout"
-            | "RequestTimeoutException"
-    )
 }
 
 /// Converts an index to an id. A trace with more than `u32::MAX` operations would not fit into memory.

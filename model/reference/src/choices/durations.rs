@@ -155,7 +155,7 @@ impl Choices {
     /// [`Self::backup_read_tolerance_us`] after the request, so an export lasts at least that long.
     pub(crate) fn export_us(&self, serial: u64, is_table_empty: bool) -> i64 {
         let typical_s = if is_table_empty { 140 } else { 720 };
-        // `BAND_US` is the minute after the request during which items may still be read.
+        // A backup may read items up to `BAND_US` (a minute) after the request.
         let permitted_us = (BAND_US, 1_800 * SECOND_US);
         let exact = self.exact_export_us;
         self.choose("export", serial, exact, typical_s * SECOND_US, permitted_us)

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use lookback_checker::history::Entry;
 
-/// The faults of a history, and whether it is complete.
+/// The faults of a history, whether it is complete, and whether it holds a backup, restore or export.
 #[derive(Debug, Default)]
-pub struct Recording {
+pub struct RunSummary {
     /// The number of faults, by kind.
     pub faults: BTreeMap<String, u64>,
     /// Whether the history has an `end` line.
@@ -15,7 +15,7 @@ pub struct Recording {
     pub has_artefacts: bool,
 }
 
-impl Recording {
+impl RunSummary {
     /// Takes the next entry into account.
     pub fn add(&mut self, entry: &Entry) {
         match entry {
