@@ -1,13 +1,13 @@
 //! Faults that overlap do not end each other.
 
+use lookback_protocol::time::SECOND_US;
+
 use super::*;
 use crate::event_log::{EventLog, Level};
 use crate::plan::Plan;
 use crate::recorder::Recorder;
 use crate::runtime::{self, Pace, Sleep};
 use crate::system::RunContext;
-
-const SECOND_US: i64 = 1_000_000;
 
 /// Injects each fault from its first to its second number of seconds, and observes the world in the middle of each of the
 /// first four seconds. The network delivers nothing, so the nodes stay idle.

@@ -25,8 +25,6 @@ pub(super) struct Inventory {
     pub system: usize,
     /// A message for each listing that failed without ending the clean-up: of the second region, or of the buckets.
     pub unseen: Vec<String>,
-    /// Whether one of those listings failed other than by a denial.
-    pub has_failed_listing: bool,
 }
 
 /// Lists the selected resources, in the run's region and in the second region that cases use.
@@ -49,8 +47,7 @@ pub(super) async fn list(
             if caller == Caller::Own {
                 return Err(why);
             }
-            inventory.unseen.push(why);
-            inventory.has_failed_listing |= !error.is_denial();
+            inventory.unseen.push(why + error.advice());
         }
     }
     if target
@@ -64,10 +61,9 @@ pub(super) async fn list(
             .await
             .map_err(|why| format!("cannot list --bucket: {why}"))?;
     } else if let Err(why) = list_buckets(target, filter, &mut inventory).await {
-        inventory
-            .unseen
-            .push(format!("cannot list the buckets: {why}"));
-        inventory.has_failed_listing |= !ListingError::from(why).is_denial();
+        let error = ListingError::from(why);
+        let why = format!("cannot list the buckets: {error}{}", error.advice());
+        inventory.unseen.push(why);
     }
     inventory.resources.sort();
     Ok(inventory)

@@ -14,6 +14,10 @@ const DENIAL_CODES: [&str; 5] = [
     "UnrecognizedClientException",
 ];
 
+/// Ends the message of a listing that failed other than by a denial. The released report has only messages, so this also
+/// marks such a listing.
+pub(super) const RETRY_ADVICE: &str = "; run `lookback sweep` to try again";
+
 /// Why a listing could not be read.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
@@ -38,7 +42,12 @@ impl ListingError {
         }
     }
 
-    pub fn is_denial(&self) -> bool {
+    /// The end of the message. It is empty for a denial, which another attempt would not change.
+    pub fn advice(&self) -> &'static str {
+        if self.is_denial() { "" } else { RETRY_ADVICE }
+    }
+
+    fn is_denial(&self) -> bool {
         let code = self.code.as_deref();
         code.is_some_and(|code| DENIAL_CODES.contains(&code))
     }
@@ -88,6 +97,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::aws::clean::CleanupReport;
     use crate::target::RawAnswer;
 
     #[test]
@@ -112,7 +122,11 @@ mod tests {
                 Unreachable::Broken(answer.outline()).into(),
                 S3Error::Refused(format!("HTTP {status} for the buckets: {xml}")).into(),
             ] {
-                assert_eq!(error.is_denial(), is_denial, "{error}");
+                let report = CleanupReport {
+                    unseen: vec![format!("{error}{}", error.advice())],
+                    ..CleanupReport::default()
+                };
+                assert_eq!(report.has_failed_listing(), !is_denial, "{error}");
             }
         }
     }

@@ -66,7 +66,7 @@ impl Builder {
                 // Whichever segments belong together, a key that none returned is missing from each Scan.
                 self.range_reads.extend(union(&reads));
                 self.skip_unchecked(
-                    "parallel Scans of one table overlap, or repeat or omit a segment, so they cannot be told apart",
+                    "parallel Scans of one table overlap, or repeat or omit a segment, so their segments cannot be grouped",
                 );
             }
         }
