@@ -125,7 +125,7 @@ fn history(calls: u64) -> History {
     history
 }
 
-/// The history entry for a backup of a hundred items. `anchor_us` is its nominal time.
+/// The history entry for a backup of a hundred items.
 fn backup(call: u64, anchor_us: i64) -> Artefact {
     Artefact {
         id: call,

@@ -1,8 +1,8 @@
 //! PutItem and GetItem of an item of 1 KB, at random keys of a table whose size stays constant.
 //!
 //! *typed* is [`Service::apply`](lookback_reference::Service::apply); *json* is
-//! [`Service::answer`](lookback_reference::Service::answer), from the request's bytes to the answer's bytes.
-//! Making the requests is not measured; nor is dropping the answers.
+//! [`Service::answer`](lookback_reference::Service::answer), from the request's bytes to the response's bytes.
+//! Making the requests is not measured; nor is dropping the responses.
 //!
 //! PutItem replaces an existing item, so its time includes freeing the old one.
 

@@ -13,7 +13,6 @@ use lookback_benches::{CpuTime, Model};
 /// The number of items in the backup.
 const ITEMS: u32 = 1_000_000;
 
-/// The name of the restored table.
 const RESTORED_TABLE: &str = "AlbumsRestored";
 
 fn restores(criterion: &mut Criterion<CpuTime>) {

@@ -1,6 +1,6 @@
 //! TransactWriteItems of 25 puts of 1 KB, each under a condition, at random keys of 10,000 items.
 //!
-//! Making the requests is not measured; nor is dropping the answers.
+//! Making the requests is not measured; nor is dropping the responses.
 
 #![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
 

@@ -26,7 +26,7 @@ impl Figures {
         self.figures.insert(name.to_owned(), figure.into());
     }
 
-    /// Prints a summary, and writes the results to `figures/<binary_name>.json` in cargo's target directory.
+    /// Prints a summary, and writes the results to `figures/<binary_name>.json` in cargo's target folder.
     ///
     /// # Errors
     /// The file cannot be written.

@@ -150,10 +150,10 @@ impl Model {
     }
 }
 
-/// The ARN in the answer of CreateBackup.
+/// The ARN in the response of CreateBackup.
 ///
 /// # Errors
-/// InternalServerError: the answer has none.
+/// InternalServerError: the response has none.
 pub fn backup_arn(response: &Response) -> Result<String, ServiceError> {
     let arn = match response {
         Response::CreateBackup(output) => output

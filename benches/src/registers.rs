@@ -20,7 +20,7 @@ pub struct RegisterCall {
     pub value: u32,
     /// When it was sent, in microseconds.
     pub call_us: i64,
-    /// When it was answered, in microseconds.
+    /// When the response arrived, in microseconds.
     pub return_us: i64,
 }
 

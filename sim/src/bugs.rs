@@ -1,4 +1,4 @@
-//! Bugs that can be planted in the simulated store. Each is a switch that the affected code reads.
+//! Bugs that can be planted in the specimen. Each is a switch that the affected code reads.
 //!
 //! To add one, add a line to the table and `plan.has(Bug::...)` at the faulty code. Where several bugs meet in one algorithm,
 //! they are read in *hooks*, the functions of a module `planted`. Without its bug, a hook returns what it is given, returns

@@ -10,9 +10,7 @@ use crate::message::{Answer, CONTROL_PLANE_GROUP, GroupId, NodeId, Outcome, Rpc}
 use crate::runtime;
 use crate::world::World;
 
-/// Timeout of one RPC.
 const RPC_TIMEOUT_US: i64 = 1_500_000;
-/// Delay between retries.
 const RETRY_US: i64 = 30_000;
 /// Maximum number of attempts.
 const ATTEMPTS_MAX: usize = 40;
@@ -48,7 +46,7 @@ impl GroupClient {
         self.call(group, nodes, rpc, false).await
     }
 
-    /// Sends an RPC to a group's leader. `None` if no leader answers. Only an idempotent RPC is retried after a timeout.
+    /// Sends an RPC to a group's leader. `None` if no leader responds. Only an idempotent RPC is retried after a timeout.
     pub async fn call(
         &self,
         group: GroupId,
@@ -88,7 +86,7 @@ impl GroupClient {
     }
 
     /// Fetches a table's partition map. `Some(None)` if the table does not exist or is not active; `None` if the
-    /// control plane does not answer.
+    /// control plane does not respond.
     pub async fn table_map(&self, name: &str) -> Option<Option<Rc<TableMap>>> {
         let read = ControlRead::Map(name.to_owned());
         match self.read_control(read).await? {

@@ -1,4 +1,4 @@
-//! The contract (the guarantees that the checker verifies) of the built-in simulated store, for each profile.
+//! The specimen's contract for each profile.
 //!
 //! DynamoDB allows the data of a backup to be up to a minute older or newer than the request (CONSISTENCY-001). The store
 //! does not enforce that limit: it stays within it as long as its clock skew is below a minute.
@@ -24,7 +24,7 @@ pub fn contract(profile: &Profile) -> Contract {
     let skew_us = contract.skew_us;
     // The contract has one set of guarantees for each kind of backup, restore or export.
     for guarantees in contract.artefacts.values_mut() {
-        // `band_us` is the tolerance around the nominal time. The checker widens it by the skew, but the documented minute
+        // `band_us` is the band around the anchor. The checker widens it by the skew, but the documented minute
         // already includes the skew.
         if guarantees.band_us == TimeMargins::both(MINUTE_US) {
             guarantees.band_us = TimeMargins::both(MINUTE_US - skew_us);
@@ -32,7 +32,7 @@ pub fn contract(profile: &Profile) -> Contract {
         if let Some(margin) = &mut guarantees.margin_us {
             *margin = TimeMargins::both(margin.before + skew_us);
         }
-        // `tied` is the scope that shares one snapshot instant: here each item may be captured at a different one.
+        // `tied` is the scope that shares one cut: here each item may be captured at a different one.
         guarantees.tied = Scope::Item;
     }
     contract

@@ -295,7 +295,7 @@ impl Control {
         }
     }
 
-    /// Answers a read.
+    /// Serves a read.
     pub fn read(&self, read: &ControlRead) -> Outcome {
         match read {
             ControlRead::Map(name) => Outcome::Map(self.table_map(name).map(Into::into)),

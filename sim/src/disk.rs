@@ -56,7 +56,6 @@ pub struct Disk<W = Records> {
     repaired: RefCell<BTreeSet<String>>,
 }
 
-/// A file.
 #[derive(Debug)]
 struct File<W> {
     synced: Vec<Piece<W>>,

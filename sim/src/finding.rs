@@ -14,7 +14,7 @@ pub enum Finding {
     /// The checker found a violation of the contract.
     Violation {
         /// The name of the checker rule that was violated. Under the contract `dynamodb-exclusive`, the id of the violated
-        /// requirement instead, such as PITR-CFG-008.
+        /// clause instead, such as PITR-CFG-008.
         rule: String,
         /// The strength of the evidence: whether the violated guarantee is documented or only inferred.
         grade: Grade,
@@ -30,7 +30,7 @@ pub enum Finding {
 /// A violation that the workload detected itself, because the checker cannot see it in the recorded history of calls.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BrokenPromise {
-    /// A description of the violated guarantee with its requirement id, without details of the run.
+    /// A description of the violated guarantee with its clause id, without details of the run.
     pub promise: &'static str,
     /// The affected table, backup or operation.
     pub subject: String,
@@ -49,7 +49,7 @@ impl Finding {
             return vec![Self::Panic];
         };
         let mut all: Vec<Self> = Vec::new();
-        // Under this contract one rule covers several requirements (clauses). Findings name the clause, so that shrinking
+        // Under this contract one rule covers several clauses. Findings name the clause, so that shrinking
         // cannot turn the violation of one clause into that of another.
         let by_clause = report.history.header.contract == Some(Contract::dynamodb_exclusive().name);
         let violations = report.verdict.violations.iter().map(|it| Self::Violation {

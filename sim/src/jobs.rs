@@ -2,8 +2,6 @@
 //!
 //! A job may be restarted at any point, on another node. Each step is idempotent, and the last one is a command that marks the
 //! job as done.
-//!
-//! A [`Source`] is a partition that held a table's items at a given time. `meta.group` is the id of a partition's Raft group.
 
 mod build;
 mod close;
@@ -33,7 +31,6 @@ use crate::runtime;
 use crate::sometimes::{Activity, Sometimes};
 use crate::storage::Storage;
 
-/// Delay between retries.
 const RETRY_US: i64 = 150_000;
 
 /// Starts the pending jobs that are not running yet.
@@ -140,7 +137,6 @@ impl Job {
     /// Commits or aborts the transaction that holds a lock, as the partition that records its commit decision says.
     async fn resolve_lock(&self, meta: &PartitionMeta, lock: &Lock) -> Option<()> {
         let coverage = &self.storage.host.world.coverage;
-        // `Sometimes` lists the rare situations that are counted for test coverage.
         coverage.count(Sometimes::CutWaitedForATransaction);
         // Give the transaction's coordinator time to finish.
         runtime::sleep_us(RETRY_US).await;

@@ -58,7 +58,7 @@ pub enum StateMachine {
 /// The result of applying a command.
 #[derive(Debug)]
 pub struct Applied {
-    /// The reply to the proposer.
+    /// The response to the proposer.
     pub outcome: Outcome,
     /// The partitions created by a split.
     pub children: Vec<Partition>,

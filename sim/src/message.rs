@@ -39,7 +39,7 @@ pub enum Body {
     Raft(Rc<RaftMessage>),
     /// An RPC with its id.
     Rpc(u64, Rpc),
-    /// The answer to the RPC with this id.
+    /// The response to the RPC with this id.
     Answer(u64, Answer),
 }
 
@@ -129,7 +129,7 @@ impl Rpc {
     }
 }
 
-/// The answer to an RPC.
+/// The response to an RPC.
 #[derive(Clone, Debug)]
 pub enum Answer {
     /// To a client.
@@ -164,7 +164,7 @@ impl Answer {
 pub enum Outcome {
     /// Success without data.
     Done,
-    /// The answer to a request.
+    /// The response to a request.
     Response(Rc<Result<Response, ServiceError>>),
     /// The transaction can commit at this time or later. For a split: the time at which it happened.
     Prepared(i64),

@@ -243,7 +243,7 @@ impl Partition {
         );
     }
 
-    /// The answer of a closed or split partition; `None` if the command is to be applied.
+    /// The response of a closed or split partition; `None` if the command is to be applied.
     fn outcome_if_closed_or_split(&self, command: &PartitionCommand) -> Option<Outcome> {
         let bookkeeping = matches!(
             command,

@@ -62,7 +62,7 @@ pub trait KeyValueStore {
     /// Restores a backup into a new table.
     fn restore(&self, backup: &str, table: &str) -> impl Future<Output = Option<()>>;
     /// Loses everything that is not durable, and returns `true`. The adapter then cancels the operations in progress, and
-    /// answers nothing for a while. Without this method, crashes are reported as not applied.
+    /// does not respond for a while. Without this method, crashes are reported as not applied.
     fn crash(&self) -> bool {
         false
     }
@@ -107,7 +107,7 @@ impl<V: KeyValueStore> StoreAdapter<V> {
         &self.inner
     }
 
-    /// Answers a request. `None` if its outcome is unknown.
+    /// Responds to a request. `None` if its outcome is unknown.
     async fn answer(&self, request: Request) -> CallResult {
         if time::now_us() < self.restart_us.get() {
             return None;

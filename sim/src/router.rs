@@ -27,7 +27,6 @@ use crate::sometimes::Sometimes;
 
 /// How long a router retries one request.
 const REQUEST_TIMEOUT_US: i64 = 6_000_000;
-/// Delay between retries.
 const RETRY_DELAY_US: i64 = 15_000;
 /// How many times a request runs into a lock before the router commits or aborts the transaction that holds it.
 const CONFLICTS_BEFORE_RESOLVING: u32 = 40;

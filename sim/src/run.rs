@@ -18,7 +18,6 @@ use crate::workload::{AdminStats, Workload};
 
 /// Polling interval while waiting for operations to finish after the last fault.
 const POLL_INTERVAL_US: i64 = 200_000;
-/// Timeout for creating the initial tables.
 const CREATE_TABLES_TIMEOUT_US: i64 = 30_000_000;
 
 /// The text of the remark that counts the faults which a store ignored.

@@ -18,7 +18,7 @@ use crate::runtime::{self, Pace, Task};
 use crate::system::{CallResult, RunContext, Store, StoreStats, System};
 use crate::world::World;
 
-/// How long a client waits for an answer, in microseconds.
+/// How long a client waits for a response, in microseconds.
 pub const CLIENT_TIMEOUT_US: i64 = 8_000_000;
 
 /// The built-in system under test: a small DynamoDB-like store with routers, Raft partitions and a log archive.

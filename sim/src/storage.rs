@@ -37,7 +37,6 @@ use crate::partition::Partition;
 use crate::runtime;
 use crate::sometimes::Sometimes;
 
-/// Heartbeat interval.
 const HEARTBEAT_US: i64 = 150_000;
 /// Minimum and maximum election timeout.
 const ELECTION_TIMEOUT_RANGE_US: (i64, i64) = (500_000, 1_000_000);
@@ -46,7 +45,7 @@ const AWAKE_US: i64 = 3_000_000;
 /// How many zero bytes a crash leaves at the end of a file under [`Bug::TornRecordAccepted`].
 const ZEROED_TAIL_BYTES: usize = 4_096;
 
-/// A payload for a group's log, and the channel for the answer.
+/// A payload for a group's log, and the channel for the response.
 type Proposal = (GroupId, EntryPayload, oneshot::Sender<Answer>);
 
 /// A storage node.
@@ -57,7 +56,7 @@ pub struct Storage {
     replicas: RefCell<BTreeMap<GroupId, Replica>>,
     inbox: RefCell<Vec<Rc<RaftMessage>>>,
     proposals: RefCell<Vec<Proposal>>,
-    /// The replicas to create in the next round, each with its initial state and the channel for the answer.
+    /// The replicas to create in the next round, each with its initial state and the channel for the response.
     new_groups: RefCell<Vec<(GroupId, StateMachine, oneshot::Sender<Answer>)>>,
     waker: RefCell<Option<Waker>>,
     /// The groups that have work for the next round.
@@ -232,7 +231,6 @@ impl Storage {
         }
     }
 
-    /// A random election timeout.
     fn random_election_timeout_us(&self) -> i64 {
         let (min, max) = ELECTION_TIMEOUT_RANGE_US;
         self.host.world.election_rng.between(min, max)

@@ -121,7 +121,6 @@ pub struct RunContext {
     pub plan: Rc<Plan>,
     /// The event log.
     pub log: Rc<EventLog>,
-    /// The history recorder.
     pub(crate) recorder: Rc<Recorder>,
 }
 

@@ -32,7 +32,6 @@ pub struct Workload {
     traffic: Traffic,
     /// When the clients stop, in microseconds of simulated time without clock skew.
     stop_us: i64,
-    /// The next free client number.
     next_client_number: Cell<u32>,
     /// The number in the name of the next restored table.
     next_restored_number: Cell<u32>,

@@ -26,7 +26,6 @@ use crate::system::RunContext;
 
 /// The first router's number; storage nodes have 1, 2, 3, ...
 const FIRST_ROUTER: NodeId = 100;
-/// The first client's number.
 const FIRST_CLIENT: NodeId = 200;
 
 /// The simulated environment of a run.

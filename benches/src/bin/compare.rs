@@ -25,7 +25,6 @@ const CALLS_PER_KEY: [u32; 5] = [10, 30, 100, 300, 1_000];
 /// The total number of calls in one measurement, over all keys.
 const CALLS: u32 = 3_000;
 
-/// Timeout for one row.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A register, in the general checker's terms.

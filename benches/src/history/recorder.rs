@@ -74,7 +74,7 @@ impl<F: FnMut(Entry)> Recorder<F> {
         Ok(())
     }
 
-    /// Records a backup with these items. Its nominal time (`anchor_us`) is the current time.
+    /// Records a backup with these items.
     pub fn backup(&mut self, items: Vec<String>) -> Result<(), serde_json::Error> {
         let anchor_us = self.now_us();
         (self.emit)(Entry::Artefact(Artefact {

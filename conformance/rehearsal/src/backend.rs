@@ -45,7 +45,7 @@ pub(crate) struct Reply {
     pub answer: Option<Answer>,
     /// The request id.
     pub id: String,
-    /// When the service answered, in microseconds since the Unix epoch.
+    /// When the service responded, in microseconds since the Unix epoch.
     pub now_us: i64,
     /// The delay before delivery.
     pub delay: Duration,
@@ -78,7 +78,7 @@ impl Backend {
         fastrand::seed(self.seed ^ state.seedings.wrapping_mul(0x9e37_79b9_7f4a_7c15));
     }
 
-    /// Answers one request, applying any planned fault.
+    /// Responds to one request, applying any planned fault.
     pub fn answer(&self, request: &HttpRequest) -> Reply {
         let mut state = self.state();
         let now_us = self.time.advance(CALL_DURATION);

@@ -1,10 +1,9 @@
 //! Tests recovery code by connecting the *real* AWS SDK for Rust to an in-process model of DynamoDB: a [`Rehearsal`].
 //!
-//! Recovery code often runs for the first time when it is needed. Here it runs in any test. The
-//! client is the SDK's own, with its signing, retries, waiters and time-outs. Its HTTP connector
-//! answers from [`lookback_reference`], and it sleeps and reads the time on the rehearsal's clock.
-//! There is no network, no server and no wait; 35 days pass in a second, and the same seed gives
-//! the same bytes.
+//! Recovery code often runs for the first time when it is needed. Here it runs in any test. The client is the SDK's own, with
+//! its signing, retries, waiters and time-outs. Its HTTP connector gets its responses from [`lookback_reference`], and it
+//! sleeps and reads the time on the rehearsal's clock. There is no network, no server and no wait; 35 days pass in a second,
+//! and the same seed gives the same bytes.
 //!
 //! ```
 //! use std::time::Duration;

@@ -20,7 +20,6 @@ use crate::seeding::SeedSdkRng;
 use crate::setup::Setup;
 use crate::transcript::Exchange;
 
-/// The default account.
 const ACCOUNT: &str = "111122223333";
 const REGION: &str = "us-east-1";
 

@@ -97,7 +97,6 @@ fn wake(wakers: impl IntoIterator<Item = Waker>) {
     wakers.into_iter().for_each(Waker::wake);
 }
 
-/// A sleep in virtual time.
 #[derive(Debug)]
 #[must_use = "a sleep does nothing unless it is awaited"]
 pub(crate) struct VirtualSleep {

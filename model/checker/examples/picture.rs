@@ -1,4 +1,4 @@
-//! Draws a sample counterexample: `cargo run -p lookback-checker --example picture lost-write svg`.
+//! Draws a sample witness: `cargo run -p lookback-checker --example picture lost-write svg`.
 //!
 //! It generates the README's picture: `... lost-write svg > docs/lost-write.svg`.
 

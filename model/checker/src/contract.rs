@@ -82,7 +82,7 @@ pub struct Promise {
     /// during the restore may or may not take effect.
     #[serde(default)]
     pub in_place: bool,
-    /// The ids of the documented requirements (clauses) that these guarantees are based on.
+    /// The ids of the clauses that these guarantees are based on.
     #[serde(default)]
     pub clauses: Vec<String>,
 }
@@ -180,8 +180,7 @@ pub enum Joint {
 
 impl Promise {
     /// The first and the last instant at which an item may have been read, in microseconds on the service's clock.
-    /// `anchor_us` is the nominal time of the backup, restore or export, which may have been truncated to its
-    /// resolution.
+    /// `anchor_us` may have been truncated to its resolution.
     pub fn interval_us(&self, anchor_us: i64) -> (i64, i64) {
         let latest_nominal_us = anchor_us.saturating_add(self.resolution_us - 1);
         (

@@ -14,7 +14,7 @@
 //! ```
 //!
 //! Times are microseconds on the recorder's clock, which also jumps when the recorder advances the target's clock.
-//! Anchors (the times that artefacts represent) are microseconds since the Unix epoch on the target's clock. [`Estimate`]s
+//! Anchors are microseconds since the Unix epoch on the target's clock. [`Estimate`]s
 //! relate the two clocks.
 
 mod filter;
@@ -150,7 +150,7 @@ pub struct Return {
     pub id: u64,
     /// When, in microseconds.
     pub at_us: i64,
-    /// The body of the answer.
+    /// The body of the response.
     #[serde(
         default,
         rename = "out",

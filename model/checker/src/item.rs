@@ -1,4 +1,4 @@
-//! Checks one item of a backup, restore or export when the exact commit times are known (CONSISTENCY-005).
+//! Checks one item of a backup, restore or export when the exact commit instants are known (CONSISTENCY-005).
 
 use lookback_protocol::value::Item;
 
@@ -37,7 +37,7 @@ impl Verdict {
 /// Commits with equal timestamps all count, since the item may have been read between them. Use [`crate::judge()`] if only
 /// the start and end of each call are known.
 ///
-/// `anchor_us` is the nominal time of the backup, restore or export; `guarantee` gives the read interval around it.
+/// `guarantee` gives the band around `anchor_us`.
 pub fn judge_item(
     history: &[State],
     observed: Option<&Item>,

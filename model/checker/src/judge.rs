@@ -49,12 +49,12 @@ pub struct Options {
     /// The step limit of one linearizability search. An item is reported as unknown if neither the exhaustive search nor
     /// the three heuristic ones decide it.
     pub steps_max: u64,
-    /// How many violations with the same cause get a counterexample, at least one; the others are only counted.
+    /// How many violations with the same cause get a witness, at least one; the others are only counted.
     pub witnesses_max: usize,
 }
 
 impl Default for Options {
-    /// One thread, a million steps per search, three counterexamples per cause.
+    /// One thread, a million steps per search, three witnesses per cause.
     fn default() -> Self {
         Self {
             threads: 1,

@@ -19,7 +19,7 @@
 //! 3. [`contract`] defines the guarantees for each kind of backup, restore or export.
 //! 4. [`judge`](mod@judge) checks each item with [`register`], then the rules across items: transactions, snapshots,
 //!    positions in the tested service's write log (if it reports them) and indexes.
-//! 5. [`verdict`] is a pass, a violation with a minimal counterexample (its *witness*), or unknown with a reason.
+//! 5. [`verdict`] is a pass, a violation with a [witness](verdict::Witness), or unknown with a reason.
 //!    [`picture`] draws the witness.
 //!
 //! ```

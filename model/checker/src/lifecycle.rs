@@ -1,5 +1,5 @@
 //! The specification of the control plane. From the history alone it derives which tables, recovery windows, backups and
-//! exports must, may or cannot exist, and checks each answer against that. An unanswered call makes a state uncertain.
+//! exports must, may or cannot exist, and checks each response against that. An unanswered call makes a state uncertain.
 //!
 //! Another client could change any table, delete any backup or use up a rate limit. Under contracts other than
 //! [`Contract::dynamodb_exclusive`] nothing is therefore known about tables, and only the rules remain that hold whatever
@@ -184,7 +184,7 @@ enum Outcome {
     Succeeded(Value),
     Throttled,
     BackupNotFound,
-    /// Refused without effect, for another reason.
+    /// Rejected without effect, for another reason.
     Rejected,
     /// No response, or an error after which the call may have taken effect.
     Unknown,
@@ -400,7 +400,7 @@ impl ControlCall {
         details.map_or(&[], std::slice::from_ref)
     }
 
-    /// Describes this call and its outcome as an event of a counterexample.
+    /// Describes this call and its outcome as an event of a witness.
     fn fact(&self, outcome: &str) -> Fact {
         let client_name = format!("client {}", self.client);
         let label = format!("{} {outcome}", self.operation);
@@ -430,7 +430,7 @@ impl ControlCall {
     }
 }
 
-/// A violation of the requirement with the id `clause`. All are filed under [`Rule::ItemOrder`], because adding a variant
+/// A violation of the clause with the id `clause`. All are filed under [`Rule::ItemOrder`], because adding a variant
 /// to [`Rule`] would break the API.
 fn violation(clause: &str, summary: String, facts: Vec<Fact>) -> Violation {
     Violation {
@@ -449,8 +449,8 @@ fn violation(clause: &str, summary: String, facts: Vec<Fact>) -> Violation {
     }
 }
 
-/// The first violation of each requirement. Only DynamoDB's contracts give these guarantees; they
-/// are recognised by citing a `SYSTEM-BACKUP-*` requirement for SYSTEM backups.
+/// The first violation of each clause. Only DynamoDB's contracts give these guarantees; they
+/// are recognised by citing a `SYSTEM-BACKUP-*` clause for SYSTEM backups.
 pub(crate) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
     let system_backup_guarantee = contract.promise("system-backup");
     let mut clauses = system_backup_guarantee

@@ -157,7 +157,7 @@ pub struct TracedCall {
     pub id: u64,
     /// When it was sent, in microseconds.
     pub at_us: i64,
-    /// When it was answered; [`crate::register::OPEN`] if its outcome is unknown.
+    /// When the response arrived; [`crate::register::OPEN`] if its outcome is unknown.
     pub answered_us: i64,
     /// The calling client.
     pub client: u32,

@@ -1,4 +1,4 @@
-//! The result of checking a history: a pass, a violation with a counterexample, or unknown with a reason.
+//! The result of checking a history: a pass, a violation with a witness, or unknown with a reason.
 
 use std::collections::BTreeMap;
 
@@ -200,11 +200,11 @@ pub struct Violation {
     pub rule: Rule,
     /// Whether the violated guarantee is documented or only inferred.
     pub grade: Grade,
-    /// The ids of the violated requirements, such as `CONSISTENCY-001`.
+    /// The ids of the violated clauses, such as `CONSISTENCY-001`.
     pub clauses: Vec<String>,
-    /// The number of additional items with the same violation, for which no counterexample is built.
+    /// The number of additional items with the same violation, for which no witness is built.
     pub also: u64,
-    /// The counterexample.
+    /// The events that contradict each other.
     pub witness: Witness,
 }
 
@@ -239,7 +239,7 @@ impl Witness {
     }
 }
 
-/// One event of a counterexample, formatted for display.
+/// One event of a witness, formatted for display.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fact {
     /// The kind of event.
@@ -254,7 +254,7 @@ pub struct Fact {
     /// A short label for the operation and its value: `PutItem n=7`, `shows n=5`, `shows no item`.
     pub what: String,
     /// The call's invocation and response times, in microseconds on the recorder's clock. The response time is `i64::MAX`
-    /// for a call that was never answered.
+    /// for a call that got no response.
     pub shown_us: (i64, i64),
     /// The intervals in which its linearization point may lie, in microseconds on the recorder's clock: the interval of
     /// a call, or the one that the contract permits for a backup, restore or export.
@@ -265,7 +265,7 @@ pub struct Fact {
     pub words: String,
 }
 
-/// The kind of an event in a counterexample.
+/// The kind of an event in a witness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// A write that was acknowledged.

@@ -1,4 +1,4 @@
-//! Builds and describes witnesses (counterexamples): minimal sets of operations that are not linearizable.
+//! Builds and describes witnesses.
 
 mod altered;
 mod core;
@@ -145,7 +145,7 @@ fn to_json(item: &Item) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Describes an operation on an item as an event of a counterexample. `read_intervals` has one entry per backup, restore
+/// Describes an operation on an item as an event of a witness. `read_intervals` has one entry per backup, restore
 /// or export.
 pub(crate) fn fact(
     trace: &Trace,
@@ -220,7 +220,7 @@ pub(crate) fn fact(
     fact
 }
 
-/// Describes a backup, restore or export as an event of a counterexample, with its call and permitted read interval.
+/// Describes a backup, restore or export as an event of a witness, with its call and permitted read interval.
 pub(crate) fn artefact_fact(
     artefact: &TracedArtefact,
     allowed_us: (i64, i64),

@@ -10,7 +10,6 @@ use serde::Deserialize;
 
 use crate::error::FormatError;
 
-/// Appends a record as a line.
 pub(crate) fn write_record(record: &ExportRecord, line: &mut Vec<u8>) {
     let mut write_prefixed_item = |prefix: &str, item: &Item| {
         line.extend_from_slice(prefix.as_bytes());

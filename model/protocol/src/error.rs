@@ -1,4 +1,4 @@
-//! DynamoDB's errors and their wire format (WIRE-006..008, and requirements `ERRORS-*` in `corpus/clauses`).
+//! DynamoDB's errors and their wire format (WIRE-006..008, and clauses `ERRORS-*` in `corpus/clauses`).
 
 mod api_error;
 
@@ -113,7 +113,7 @@ error_codes! {
     UnknownOperationException, Framework;
     /// The access key is unknown (WIRE-011).
     UnrecognizedClientException, Framework;
-    /// The request is not acceptable (requirements `VALIDATION-*` in `corpus/clauses`).
+    /// The request is not acceptable (clauses `VALIDATION-*` in `corpus/clauses`).
     ValidationException, Validate;
 }
 

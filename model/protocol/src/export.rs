@@ -1,4 +1,4 @@
-//! The records and object names of an export, independent of its file format (requirements `EXPORT-FORMAT-*` in
+//! The records and object names of an export, independent of its file format (clauses `EXPORT-FORMAT-*` in
 //! `corpus/clauses`).
 
 mod apply;

@@ -1,8 +1,8 @@
-//! Validates requests against the API model in `corpus/api/shapes.json` (requirements `VALIDATION-*` and
+//! Validates requests against the API model in `corpus/api/shapes.json` (clauses `VALIDATION-*` and
 //! WIRE-002..005 in `corpus/clauses`).
 //!
-//! A *shape* is AWS's term for a type with its constraints. [`parse`] deserializes and validates in one pass, through a
-//! wrapping serde deserializer (`shape::check`). The contents of items are validated elsewhere.
+//! [`parse`] deserializes and validates in one pass, through a wrapping serde deserializer (`shape::check`). The
+//! contents of items are validated elsewhere.
 //!
 //! An invalid body gives one of two errors:
 //!

@@ -1,4 +1,4 @@
-//! Requests and responses in DynamoDB JSON 1.0 (requirements `WIRE-*` in `corpus/clauses`).
+//! Requests and responses in DynamoDB JSON 1.0 (clauses `WIRE-*` in `corpus/clauses`).
 //!
 //! `build.rs` generates the types from `corpus/api/shapes.json`, and the submodules group them by topic. Every request
 //! type implements [`OperationInput`]. The exhaustive enums [`Request`] and [`Response`] cover the 36 [`Operation`]s.

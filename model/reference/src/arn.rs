@@ -65,7 +65,6 @@ pub(crate) fn owner_of(arn: &str) -> Option<Caller> {
     Some(Caller::new(arn.account, arn.region))
 }
 
-/// The partition that a region belongs to.
 pub(crate) fn partition(region: &str) -> &'static str {
     if region.starts_with("cn-") {
         "aws-cn"

@@ -125,7 +125,7 @@ impl Choices {
     }
 
     /// Whether ExportTime may be later than the latest restorable time. AWS accepts it, but one recorded rejection may
-    /// say otherwise, so adversarial mode gives both answers (EXPORT-FULL-008; C8 in `corpus/records/conflicts.json`).
+    /// say otherwise, so adversarial mode gives both responses (EXPORT-FULL-008; C8 in `corpus/records/conflicts.json`).
     pub(crate) fn allows_recent_export_time(&self, serial: u64, is_window_new: bool) -> bool {
         let usual = i64::from(!(self.rejects_early_export_time && is_window_new));
         self.choose("recent export", serial, usual, usual, (0, 1)) == 1

@@ -1,4 +1,4 @@
-//! The state and description of an export (requirements `EXPORT-FULL-*` and `EXPORT-INCR-*` in `corpus/clauses`).
+//! The state and description of an export (clauses `EXPORT-FULL-*` and `EXPORT-INCR-*` in `corpus/clauses`).
 
 mod content;
 mod filter;

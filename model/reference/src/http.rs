@@ -46,7 +46,7 @@ impl Answer {
 }
 
 impl Service {
-    /// Answers one request: `target` is the X-Amz-Target header, `now_us` microseconds since the Unix epoch.
+    /// Responds to one request: `target` is the X-Amz-Target header, `now_us` microseconds since the Unix epoch.
     pub fn answer(
         &mut self,
         now_us: i64,

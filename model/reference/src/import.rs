@@ -1,4 +1,4 @@
-//! The state and description of an import (requirements `IMPORT-*` in `corpus/clauses`).
+//! The state and description of an import (clauses `IMPORT-*` in `corpus/clauses`).
 
 mod input;
 mod registry;
@@ -29,7 +29,6 @@ pub(crate) struct Counts {
     pub bytes: u64,
 }
 
-/// The progress of an import.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ImportStage {
     /// Nothing was read yet, and there is no table.

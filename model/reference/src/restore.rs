@@ -1,4 +1,4 @@
-//! Derives the settings of a restored table from its source and the request's overrides (requirements RESTORE-017..027
+//! Derives the settings of a restored table from its source and the request's overrides (clauses RESTORE-017..027
 //! and `RESTORED-SETTINGS-*` in `corpus/clauses`).
 
 mod capacity;

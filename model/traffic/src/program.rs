@@ -59,7 +59,7 @@ pub struct ProgramStep {
     pub operation: String,
     /// The request's body.
     pub body: Body,
-    /// Which part of the answer is compared.
+    /// Which part of the response is compared.
     #[serde(default)]
     pub reading: Reading,
 }
@@ -73,10 +73,10 @@ pub enum Body {
     Raw(String),
 }
 
-/// Which part of a step's answer is compared.
+/// Which part of a step's response is compared.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reading {
-    /// The complete answer.
+    /// The complete response.
     #[default]
     Whole,
     /// The combined results of all pages and Scan segments. Single pages may differ, because the order of the items is
@@ -98,7 +98,7 @@ impl ProgramStep {
         }
     }
 
-    /// Sets which part of the answer is compared.
+    /// Sets which part of the response is compared.
     pub(crate) fn with_reading(mut self, reading: Reading) -> Self {
         self.reading = reading;
         self

@@ -3,7 +3,7 @@
 //! [`Programs`] is a proptest strategy. It draws each [`Step`] from a state machine, so that later steps can use the
 //! backups, exports and restored tables of earlier ones. A [`Program`] can be interpreted step by step, as the
 //! simulation does, or turned into a [`Script`]: a conformance test case that asserts only what the *contract*
-//! specifies. The contract is the set of requirements on a service in `corpus/clauses`.
+//! specifies. The contract is the set of clauses on a service in `corpus/clauses`.
 //!
 //! proptest-state-machine is not used because it cannot remove a step together with the steps that depend on it, and tries
 //! one candidate at a time. When waits take real time, several shrink candidates have to run at once, so that their

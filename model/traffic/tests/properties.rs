@@ -1,7 +1,4 @@
 //! Properties that hold for every seed.
-//!
-//! `Traffic` generates requests from a seed and a `Profile`, the parameters of a load. `Profile::drawn` is a random
-//! profile and `Profile::steady` a fixed one. Its `mix` gives a weight to each `Family` (kind) of request.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

@@ -1,8 +1,7 @@
 //! `lookback simulate`: a small distributed store or the reference model under virtual time and faults, with its
 //! history checked for consistency violations.
 //!
-//! A *mutant* is a planted bug. A *campaign* runs many seeds with one configuration. A *plan* fully determines one run.
-//! `--meta` checks that runs are deterministic.
+//! A planted bug is called a `mutant` in the code and in files. `--meta` checks that runs are deterministic.
 
 mod args;
 mod campaign;

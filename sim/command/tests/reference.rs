@@ -36,7 +36,6 @@ fn seeds_have_no_findings_and_cover_forty_virtual_days() {
     for seed in 1..=6 {
         let result = &results["seeds"][seed.to_string()];
         assert!(result["virtual_us"].as_i64() >= Some(40 * lookback_protocol::time::DAY_US));
-        // `artefacts` counts the backups, restores and exports whose content was read.
         assert!(result["artefacts"].as_u64() > Some(0));
     }
 }

@@ -19,7 +19,7 @@ use std::process::{Command, Output, Stdio};
 use lookback_checker::judged::{ExpectedOutcome, ExpectedVerdict};
 use serde_json::Value;
 
-/// A temporary directory that is removed on drop.
+/// A temporary folder that is removed on drop.
 struct TempDir(PathBuf);
 
 impl TempDir {

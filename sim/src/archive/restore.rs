@@ -1,6 +1,6 @@
 //! Rebuilds a partition at a point in time: loads the latest earlier snapshot and replays the log from there.
 //!
-//! A [`Source`] is a partition that held the items at that time. Its Raft group id (`meta.group`) names its archived objects.
+//! A partition's archived objects are named by the id of its Raft group.
 
 mod planted;
 
@@ -148,7 +148,6 @@ impl PartitionReader<'_> {
             };
             for record in planted::records(self, from_snapshot, records) {
                 if record.number <= last_record {
-                    // `Sometimes` lists the rare situations that are counted for test coverage.
                     coverage.count_if(record.number > start_record, Sometimes::RecordInTwoSegments);
                     continue;
                 }

@@ -17,7 +17,6 @@ use crate::storage::Storage;
 
 /// How long records are collected before an upload.
 const BATCH_DELAY_US: i64 = 300_000;
-/// Delay between retries.
 const RETRY_US: i64 = 100_000;
 
 /// The data of one upload.
@@ -46,7 +45,7 @@ impl Storage {
         }
     }
 
-    /// Archives the records up to `through_record` (`u64::MAX` for all). Any answer but `Done` says why this node cannot.
+    /// Archives the records up to `through_record` (`u64::MAX` for all). Any response but `Done` says why this node cannot.
     pub(crate) async fn archive_through(&self, group: GroupId, through_record: u64) -> Answer {
         loop {
             // A split partition gets no more records, so any replica that has applied the split has them all.

@@ -16,7 +16,7 @@ use super::api::{backup_not_found, table_not_found, unsupported};
 use super::{Control, Origin, Table, TableState};
 
 impl Control {
-    /// Answers a read-only request.
+    /// Serves a read-only request.
     ///
     /// # Errors
     /// The error for the client.

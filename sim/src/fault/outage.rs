@@ -9,7 +9,6 @@ use crate::message::NodeId;
 use crate::runtime;
 use crate::world::World;
 
-/// The number of racks.
 const RACKS: u32 = 3;
 
 /// All storage nodes of a rack lose their power, and come back one after the other.

@@ -1,6 +1,4 @@
 //! Writes an export from the archive: one data file per partition, then the manifest.
-//!
-//! A [`Source`] is a partition that held the table's items at a given time; `meta.group` is the id of its Raft group.
 
 use std::collections::BTreeMap;
 
@@ -107,7 +105,6 @@ impl Job {
             }
         }
         for (storage_key, old) in planted::deleted_items(self, old) {
-            // `Sometimes` lists the rare situations that are counted for test coverage.
             world.coverage.count(Sometimes::DeletionExported);
             changes.push(change(&old, old_images.remove(&storage_key), None));
         }

@@ -25,7 +25,7 @@ pub enum PartitionRead {
 }
 
 impl Partition {
-    /// Answers a read. A strong read is blocked by a lock, because the item's value is undecided. A closed or split partition
+    /// Serves a read. A strong read is blocked by a lock, because the item's value is undecided. A closed or split partition
     /// rejects reads unless a planted bug turns `rejects_if_closed_or_split` off.
     pub fn read(
         &self,

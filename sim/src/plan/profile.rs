@@ -95,7 +95,6 @@ pub struct Named {
     pub name: &'static str,
     /// A short description.
     pub about: &'static str,
-    /// The profile for a seed.
     build: fn(u64) -> Profile,
 }
 
@@ -121,7 +120,7 @@ impl Profile {
     pub fn quick(seed: u64) -> Self {
         let mut load = lookback_traffic::Profile::drawn(seed);
         for table in &mut load.tables {
-            // The simulated store has no secondary indexes.
+            // The specimen has no secondary indexes.
             *table = TableShape {
                 local_index: None,
                 global_index: None,

@@ -262,7 +262,7 @@ impl Client {
     }
 
     /// Describes the recovery window of each table, and asks for restores just outside it or just inside its start. The
-    /// checker knows the answers.
+    /// checker knows the correct responses.
     pub async fn probe_recovery_windows(&self) -> Option<()> {
         let tables = self.driver.state.borrow().tables.clone();
         for table in tables.values().filter(|it| !it.is_deleted) {

@@ -1,7 +1,4 @@
 //! Coverage points: the edge cases that a large set of recovery runs must reach.
-//!
-//! The *tolerance window* (the "band" in reports) is the 60 seconds before and after a backup or an export, within which a
-//! write may or may not be included.
 
 #![cfg_attr(
     not(test),

@@ -143,7 +143,7 @@ impl Client {
         inside.map(|it| it.1).collect()
     }
 
-    /// Checks that the items match the filter, and include the writes at saved times before the tolerance window. The
+    /// Checks that the items match the filter, and include the writes at saved times before the band. The
     /// checker would take the omitted items for lost ones.
     async fn export_filtered(&self, table: Id, format: Format) -> Option<Export> {
         let filter = json!({ "FilterExpression": "attribute_exists(#a)", "ExpressionAttributeNames": { "#a": FILTER_ATTRIBUTE } });
@@ -254,8 +254,7 @@ impl Client {
         Some(export)
     }
 
-    /// Records an export's items in the history. `nominal_us` is the time that they should reflect; the history
-    /// calls it `anchor_us`, and calls such an entry an `Artefact`.
+    /// Records an export's items in the history. `nominal_us` is the time that they should reflect: their anchor.
     fn record_in_history(
         &self,
         export: &Export,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::plan::{Plan, Profile, Rates};
 use crate::rng::{SeededRng, Stream};
 
-/// A generated sequence of steps (the *program*), the concurrent writers, and the network faults.
+/// A generated sequence of steps, the concurrent writers, and the network faults.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {

@@ -75,7 +75,6 @@ pub fn shrink(
     }
 }
 
-/// Runs a scenario, and returns its size and its findings.
 fn run_and_measure(system: &dyn System, scenario: &Scenario) -> (Size, Vec<Finding>) {
     let result = run(system, scenario, RunOptions::default());
     let size = Size {

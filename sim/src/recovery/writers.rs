@@ -1,6 +1,4 @@
 //! Concurrent clients whose writes are timed to expose a snapshot of the wrong instant.
-//!
-//! A backup or an export may capture each item at any instant within a minute of its nominal time: its tolerance window.
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
@@ -13,7 +11,7 @@ use super::coverage::CoveragePoint;
 use super::tables::Table;
 use crate::runtime::{Sleep, now_us};
 
-/// When the writers make calls, relative to a backup or an export: mostly near the edges of the tolerance window.
+/// When the writers make calls, relative to a backup or an export: mostly near the edges of the band.
 const WINDOW_OFFSETS_MS: &[i64] = &[
     -61_000, -60_010, -59_000, -20_000, 0, 20_000, 59_000, 60_010, 61_000,
 ];
@@ -21,8 +19,7 @@ const WINDOW_OFFSETS_MS: &[i64] = &[
 const INSTANT_OFFSETS_MS: &[i64] = &[-1_100, -5, 0, 5, 1_100];
 
 impl Client {
-    /// Starts the writers, and waits until the middle of the tolerance window, when the caller is to request the backup
-    /// or export.
+    /// Starts the writers, and waits until the middle of the band, when the caller is to request the backup or export.
     pub async fn start_writers_and_wait_for_snapshot_time(&self, table: Id) {
         if self.driver.scenario.writers > 0 {
             // Another client is waiting for a leading one.

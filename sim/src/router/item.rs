@@ -82,7 +82,7 @@ impl Router {
                 |meta, _| (Rpc::Propose(meta.group, Rc::clone(&command)), false),
             )
             .await;
-        // A planted bug: acknowledge a put that got no answer.
+        // A planted bug: acknowledge a put that got no response.
         let ignores_timeouts = self.host.world.plan.has(Bug::SilenceTakenForYes);
         let outcome = match result {
             Err(_) if ignores_timeouts && is_put => {

@@ -180,7 +180,6 @@ fn start_key(route: &TableRoute, key: Option<&WireItem>) -> Result<Option<String
     Ok(storage_key_of(&route.rules, &key))
 }
 
-/// The `LastEvaluatedKey` of a page.
 fn last_evaluated_key(
     route: &TableRoute,
     items: &[AnswerItem],

@@ -27,7 +27,6 @@ use crate::sometimes::Sometimes;
 /// How many times TransactGetItems reads its items before it reports a conflict.
 const READS_MAX: usize = 12;
 
-/// The result of one attempt.
 enum AttemptResult {
     Answer(ApiResult),
     /// Nothing took effect; it can be tried again.
@@ -112,7 +111,7 @@ impl Router {
             && outcomes.iter().all(|(_, outcome)| match outcome {
                 Some(Outcome::Prepared(_)) => true,
                 // A planted bug counts a timeout as prepared. With several outcomes the timeout is not the decider's,
-                // because the other partitions are contacted only after the decider has answered.
+                // because the other partitions are contacted only after the decider has responded.
                 None => outcomes.len() > 1 && plan.has(Bug::CommittedWithoutAll),
                 Some(_) => false,
             });

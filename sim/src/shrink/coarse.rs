@@ -82,7 +82,6 @@ pub(super) fn remove_clients_and_tables(search: &mut Search<'_>) {
     }
 }
 
-/// Whether a step uses a table.
 fn uses_table(step: &Step, table: &str) -> bool {
     match &step.doing {
         // An admin operation, such as a backup or a restore.

@@ -11,7 +11,7 @@ use crate::partition::{PartitionCommand, WriteRequest, evaluate_early};
 /// The command to propose to a partition's Raft group. It is unchanged unless one of these bugs is enabled.
 ///
 /// # Errors
-/// The early evaluation failed; this is the answer for the client.
+/// The early evaluation failed; this is the response for the client.
 pub(super) fn command_to_propose(
     storage: &Storage,
     group: GroupId,

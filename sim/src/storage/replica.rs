@@ -28,7 +28,7 @@ pub struct Replica {
     pub machine: StateMachine,
     /// The index of the last entry that was applied.
     pub applied: u64,
-    /// The proposers that wait for an entry, by index: the entry's term and their reply channels.
+    /// The proposers that wait for an entry, by index: the entry's term and their response channels.
     waiting_proposers: BTreeMap<u64, (u64, Vec<oneshot::Sender<Answer>>)>,
     /// The last entry that was proposed but not sent yet.
     unsent: Option<LogPosition>,
@@ -110,7 +110,7 @@ impl Replica {
         format!("group-{group}")
     }
 
-    /// Appends a payload to the leader's log, and replies when it is applied. A no-op reuses an unsent entry if there is one,
+    /// Appends a payload to the leader's log, and responds when it is applied. A no-op reuses an unsent entry if there is one,
     /// because that entry too is replicated after this call.
     pub fn propose(&mut self, payload: EntryPayload, reply: oneshot::Sender<Answer>) {
         let reused_position = self.unsent.filter(|_| payload.is_none());

@@ -62,8 +62,8 @@ impl Storage {
         .await;
     }
 
-    /// Feeds the pending input to Raft. Returns the affected groups, and the reply channels of the requests to create
-    /// a group, which are answered at the end of the round.
+    /// Feeds the pending input to Raft. Returns the affected groups, and the response channels of the requests to create
+    /// a group, which are used at the end of the round.
     fn process_input(&self) -> (BTreeSet<GroupId>, Vec<oneshot::Sender<Answer>>) {
         let now_us = runtime::now_us();
         let mut replies = Vec::new();
@@ -235,7 +235,6 @@ fn is_disruptive_vote_request(replica: &Replica, message: &RaftMessage, now_us: 
                 .saturating_add(ELECTION_TIMEOUT_RANGE_US.0 / 2)
 }
 
-/// Whether a message asks for a vote.
 fn is_vote_request(message: &RaftMessage) -> bool {
     matches!(
         message,
@@ -246,7 +245,7 @@ fn is_vote_request(message: &RaftMessage) -> bool {
     )
 }
 
-/// Whether a message keeps a group awake. Heartbeats and replies do not.
+/// Whether a message keeps a group awake. Heartbeats and responses do not.
 fn keeps_group_awake(message: &RaftMessage) -> bool {
     match message {
         RaftMessage::Snapshot { .. } => true,

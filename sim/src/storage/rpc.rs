@@ -93,8 +93,8 @@ async fn seal(storage: &Rc<Storage>, group: GroupId, until_us: i64) -> Answer {
 }
 
 impl Storage {
-    /// With hybrid logical clocks, delays an answer until every clock has passed the group's latest timestamp.
-    /// Anything caused by the answer then gets a later timestamp on every node.
+    /// With hybrid logical clocks, delays a response until every clock has passed the group's latest timestamp.
+    /// Anything caused by the response then gets a later timestamp on every node.
     async fn commit_wait(&self, group: GroupId, answer: Answer) -> Answer {
         let world = &self.host.world;
         if world.uses_hybrid_clocks() && matches!(answer, Answer::Applied(_)) {

@@ -54,7 +54,6 @@ pub struct AdminStats {
 impl Workload {
     /// Spawns the admin operations at their times until the load ends.
     pub async fn run_admin_operations(self: Rc<Self>) {
-        // `Deeds` and `Deed` denote admin operations.
         for (delay, action) in self.steps_of_actor(Lane::Deeds) {
             self.wait(delay).await;
             if self.load_has_ended() {

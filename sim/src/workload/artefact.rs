@@ -298,7 +298,7 @@ impl Caller {
             .faults
             .iter()
             .filter(|it| it.at_us <= runtime::elapsed_us());
-        // The checker judges rejections. `Other` says that no attempt was answered.
+        // The checker judges rejections. `Other` says that no attempt got a response.
         if matches!(result, Err(AdminError::Other(_)))
             && plan.profile.loss_per_mille == 0
             && faults.all(|it| it.at_us + it.lasts_us < started_us)

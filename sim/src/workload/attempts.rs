@@ -81,7 +81,7 @@ pub(super) struct Attempts {
     failed: BTreeMap<OperationKind, (String, u32)>,
 }
 
-/// Whether a correct store may answer like this without faults.
+/// Whether a correct store may respond like this without faults.
 fn is_legitimate_refusal(error: &AdminError, table_may_be_missing: bool) -> bool {
     let AdminError::Rejected(operation, code) = error else {
         return false;
@@ -139,7 +139,7 @@ impl Workload {
         }
     }
 
-    /// Notes the result of a read or write. A rejection, such as a failed condition, can be the correct answer, so it is no failure.
+    /// Notes the result of a read or write. A rejection, such as a failed condition, can be the correct response, so it is no failure.
     pub(super) fn note_client_call(&self, operation: &'static str, result: &CallResult) {
         let operation_kind = OperationKind::ClientCall(operation);
         match result {

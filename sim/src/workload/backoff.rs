@@ -2,9 +2,7 @@
 
 use crate::runtime;
 
-/// The first interval.
 const INITIAL_INTERVAL_US: i64 = 100_000;
-/// The longest interval.
 const INTERVAL_US_MAX: i64 = 2_000_000;
 
 /// Polling intervals that grow by a quarter each time.

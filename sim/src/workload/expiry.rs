@@ -14,7 +14,6 @@ use crate::rng::{SeededRng, Stream};
 
 /// The name of the table whose items expire.
 pub(super) const TABLE: &str = "sim-expiring";
-/// The TTL attribute.
 const TTL_ATTRIBUTE: &str = "expires";
 /// How many keys there are.
 const KEY_COUNT: i64 = 6;

@@ -15,7 +15,6 @@ use super::client::next_page_request;
 use super::{Caller, Workload};
 use crate::runtime;
 
-/// Polling interval.
 const POLL_INTERVAL_US: i64 = 100_000;
 
 impl Workload {
@@ -29,7 +28,6 @@ impl Workload {
         }
     }
 
-    /// The CreateTable request of a table of the load.
     pub(super) fn create_table_request(&self, name: &str) -> Option<Request> {
         let index = self.traffic.names().iter().position(|it| it == name)?;
         self.traffic.tables().into_iter().nth(index)

@@ -1,4 +1,4 @@
-//! The checker catches planted bugs: defects that are deliberately switched on in the simulated store.
+//! The checker catches planted bugs: defects that are deliberately switched on in the specimen.
 
 use lookback_sim::{Bug, Plan, run};
 

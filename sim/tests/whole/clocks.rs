@@ -1,12 +1,12 @@
-//! A backup's content may be off by up to a minute. The simulated store meets this tolerance if its clock skew is below
-//! a minute, and violates it otherwise.
+//! A backup's content may be off by up to a minute. The specimen keeps this promise if its clock skew is below a
+//! minute, and breaks it otherwise.
 
 use lookback_checker::verdict::Rule;
 use lookback_sim::{Plan, Profile, run};
 
 fn plan_with_skew(seed: u64, skew_us: i64) -> Plan {
     let mut profile = Profile::quick(seed).skewed(skew_us);
-    // Shorter than the one-minute tolerance: it is the clock skew that can put a write outside it.
+    // Shorter than the one-minute band: it is the clock skew that can put a write outside it.
     profile.load_us = 20_000_000;
     profile.rates = lookback_sim::Rates::default();
     Plan::new(seed, profile)

@@ -1,4 +1,4 @@
-//! End-to-end tests of the built-in simulated store.
+//! End-to-end tests of the specimen.
 #![cfg(madsim)]
 #![allow(
     clippy::unwrap_used,

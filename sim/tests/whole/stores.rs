@@ -111,7 +111,6 @@ fn plan(kinds: &[AdminOperationKind]) -> Plan {
     let table = Traffic::new(1, &profile.load, "sim").names()[0].clone();
     let steps = kinds.iter().zip(1..).map(|(kind, number)| Step {
         at_us: number * 4_000_000,
-        // `Deeds` and `Deed` denote admin operations.
         by: Lane::Deeds,
         doing: Action::Deed(AdminStep {
             kind: *kind,

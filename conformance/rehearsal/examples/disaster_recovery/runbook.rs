@@ -13,7 +13,6 @@ use crate::shop::{SETTINGS_TABLE, seconds};
 /// The error of a failed step.
 pub type StepError = Box<dyn Error + Send + Sync>;
 
-/// The timeout for a restore.
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(6 * 3600);
 
 /// The result of a recovery.

@@ -6,7 +6,6 @@ use lookback_rehearsal::{Choices, Clock, Rehearsal};
 
 use crate::notes;
 
-/// `Choices::typical` selects the delays recorded from AWS.
 fn rehearsal_on_tokio_clock() -> Rehearsal {
     Rehearsal::setup()
         .clock(Clock::tokio())

@@ -1,8 +1,7 @@
 //! The contracts that come with the checker.
 //!
-//! A [`Promise`] holds the guarantees for one kind of backup, restore or export (an *artefact*): its nominal time (`anchor`),
-//! the interval around that time in which items may be read (`band_us`), which items must be read at one instant (`tied`), and
-//! whether it must be consistent with ordinary reads (`joint`).
+//! A [`Promise`] holds the guarantees for one kind of artefact: its `anchor`, its band (`band_us`), which items must be read
+//! at one instant (`tied`), and whether it must be consistent with ordinary reads (`joint`).
 
 mod sql;
 
@@ -207,7 +206,7 @@ impl Default for Promise {
     }
 }
 
-/// The ids of the requirements that a guarantee rests on.
+/// The ids of the clauses that a guarantee rests on.
 fn clauses(ids: &[&str]) -> Vec<String> {
     ids.iter().map(|id| (*id).to_owned()).collect()
 }

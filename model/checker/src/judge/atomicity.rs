@@ -198,7 +198,7 @@ fn report(context: &CheckContext<'_>, group: Group, op_refs: [OpRef; 4], finding
         .iter()
         .map(|(item, traced)| fact(context.trace, context.read_intervals, item, traced))
         .collect();
-    // The events of the counterexample (`witness`), in the order of their calls.
+    // The events of the witness, in the order of their calls.
     facts.sort_by_key(|fact| fact.shown_us);
     findings.violations.push(Violation {
         rule,

@@ -73,7 +73,7 @@ fn missing_system_backup_violation(trace: &Trace, missing: &MissingSystemBackup)
     }
 }
 
-/// A violation of a documented requirement that needs no search: the events in `facts` contradict it directly.
+/// A violation of a clause that needs no search: the events in `facts` contradict it directly.
 pub(super) fn violation(
     trace: &Trace,
     clause: &str,
@@ -93,7 +93,7 @@ pub(super) fn violation(
     }
 }
 
-/// Describes a call and its outcome as an event of a counterexample.
+/// Describes a call and its outcome as an event of a witness.
 pub(super) fn call_fact(role: Role, call: &CallSummary, outcome: &str) -> Fact {
     let client_name = format!("client {}", call.client);
     let label = format!("{} {outcome}", call.operation);

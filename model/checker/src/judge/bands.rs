@@ -1,5 +1,4 @@
-//! Computes the *band* of each backup, restore or export: the interval in which the contract permits its items to have been
-//! read, on the clock of the process that recorded the history (the *recorder*).
+//! Computes the band of each artefact, on the recorder's clock.
 
 use super::{Findings, requested_time};
 use crate::contract::{Anchor, Contract, Promise, TimeMargins};
@@ -192,7 +191,7 @@ fn check_time_within_call(
             format_duration(from_us.saturating_sub(answered_us))
         )
     };
-    // The counterexample (`witness`) has one event, which `words` describes in a sentence.
+    // The witness has one event, which `words` describes in a sentence.
     let mut fact = artefact_fact(artefact, (first_us, last_us), Some(from_us));
     fact.words = format!(
         "{} names a time that is {offset_description} the call that asked for it.",

@@ -1,4 +1,4 @@
-//! Finds the cause and a counterexample for each item that is not linearizable.
+//! Finds the cause and a witness for each item that is not linearizable.
 //!
 //! An artefact counts as one read of each item.
 
@@ -26,7 +26,7 @@ enum Cause {
     LogPrefixes,
 }
 
-/// Finds the causes for each failing item. The first few violations per cause get a counterexample; the others are
+/// Finds the causes for each failing item. The first few violations per cause get a witness; the others are
 /// counted.
 pub(super) fn report_violations(
     context: &CheckContext<'_>,
@@ -153,8 +153,7 @@ fn find_causes(
     causes
 }
 
-/// Shrinks the contradictory operations to a minimal counterexample, and reports it with the requirements that it
-/// breaks.
+/// Shrinks the contradictory operations to a witness, and reports it with the clauses that it breaks.
 fn violation(
     context: &CheckContext<'_>,
     solver: &mut Solver,

@@ -10,7 +10,7 @@ pub(super) fn judge(trace: &Trace) -> Option<Violation> {
     let (item, source) = trace.duplicate_items.first_key_value()?;
     let name = item_name(trace, trace.items.get(*item as usize)?);
     let label = "returned an item twice";
-    // The only event of the counterexample.
+    // The only event of the witness.
     let mut fact = match source {
         DuplicateSource::Page(call) | DuplicateSource::Pages { last: call, .. } => {
             call_fact(Role::Read, call, label)

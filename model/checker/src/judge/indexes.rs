@@ -27,7 +27,7 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
                 continue;
             }
             let call_interval_us = artefact.call_us.unwrap_or_default();
-            // The only event of the counterexample.
+            // The only event of the witness.
             let mut fact = artefact_fact(artefact, call_interval_us, None);
             fact.words.clone_from(&summary);
             findings.violations.push(Violation {

@@ -8,7 +8,7 @@ use crate::verdict::{Rule, Violation, Witness};
 use crate::witness::{artefact_fact, artefact_name, format_duration};
 
 /// Records a violation if the time that a restore or export (`artefact`) reports differs from the requested one by more
-/// than the contract's tolerance (PITR-RESTORE-012).
+/// than the contract's band (PITR-RESTORE-012).
 pub(super) fn check_requested_time(
     trace: &Trace,
     guarantee: &Promise,
@@ -28,7 +28,7 @@ pub(super) fn check_requested_time(
     let direction = if deviation_us < 0 { "before" } else { "after" };
     let (reported_on_recorder_us, _) = trace.clock.on_recorder_us(reported_us);
     let requested_interval_us = trace.clock.on_recorder_us(requested_us);
-    // The counterexample has a single event: the restore or export, with its requested and reported times.
+    // The witness has a single event: the restore or export, with its requested and reported times.
     let mut evidence = artefact_fact(
         artefact,
         requested_interval_us,

@@ -63,7 +63,7 @@ pub(super) fn judge(
             });
             continue;
         }
-        // The events of the counterexample, each with the instants at which it may have taken effect.
+        // The events of the witness, each with the instants at which it may have taken effect.
         let mut facts: Vec<_> = disjoint_members
             .iter()
             .filter_map(|member| {
@@ -128,7 +128,7 @@ pub(super) fn rule_of(context: &CheckContext<'_>, group: Group) -> Rule {
     }
 }
 
-/// Whether the group's atomicity is documented, inferred or unspecified, and the ids of the requirements behind it.
+/// Whether the group's atomicity is documented, inferred or unspecified, and the ids of the clauses behind it.
 pub(super) fn evidence_grade_and_clauses(
     context: &CheckContext<'_>,
     group: Group,

@@ -12,7 +12,7 @@ pub(super) fn judge(trace: &Trace) -> Option<Violation> {
     } else {
         ("A returned item was not requested", "returned the item")
     };
-    // The only event of the counterexample; `words` describes it in a sentence.
+    // The only event of the witness; `words` describes it in a sentence.
     let mut fact = call_fact(Role::Read, &first.call, label);
     let summary = format!("{headline}. {}: {}", first.name, fact.words);
     fact.item = Some(first.name.clone());

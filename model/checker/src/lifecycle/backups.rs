@@ -73,7 +73,7 @@ fn without_region(arn: &str) -> &str {
     arn.splitn(5, ':').last().unwrap_or(arn)
 }
 
-/// Every backup that some response describes, by its ARN without the region. Adds the answers that repeat one or change
+/// Every backup that some response describes, by its ARN without the region. Adds the responses that repeat one or change
 /// its time to `violations`.
 fn backups<'a>(
     spec: &Specification<'a>,
@@ -293,7 +293,7 @@ impl Backup<'_> {
         call: &ControlCall,
     ) -> Violation {
         let summary = format!("{headline}. {} does not find {}.", call.operation, self.arn);
-        // The events of the counterexample.
+        // The events of the witness.
         let facts = vec![
             self.first_description.fact("showed the backup"),
             call.fact("did not find it"),

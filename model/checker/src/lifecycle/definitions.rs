@@ -67,7 +67,7 @@ pub(super) fn judge(calls: &ControlCalls) -> Option<Violation> {
     let mut definitions: BTreeMap<&str, Definition<'_>> = BTreeMap::new();
     // The names that an unanswered call may change at any later time.
     let mut unsure_names = BTreeSet::new();
-    // A change counts from its request, and a copy or a description from its answer.
+    // A change counts from its request, and a copy or a description from its response.
     let is_change = |call: &ControlCall| {
         matches!(
             &*call.operation,

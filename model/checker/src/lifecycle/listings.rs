@@ -17,7 +17,7 @@ pub(super) struct Listing<'a> {
     pub entries: Vec<&'a Value>,
 }
 
-/// The complete listings of an operation. `cursor` names the member in the answer, then that in the next request.
+/// The complete listings of an operation. `cursor` names the member in the response, then that in the next request.
 pub(super) fn listings<'a>(
     calls: &'a ControlCalls,
     operation: &'a str,

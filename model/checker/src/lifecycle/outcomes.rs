@@ -1,5 +1,5 @@
 //! The expected outcome of each call that names a table: the errors that it must, may or cannot get, and the recovery
-//! window that its answer may show.
+//! window that its response may show.
 //!
 //! An error that is not named here, such as a throttle, a conflict or an invalid override, is always possible.
 
@@ -192,7 +192,7 @@ fn source_reasons(spec: &Specification<'_>, call: &ControlCall, table: Table) ->
     }
 }
 
-/// The broken clause and a summary, if an answer shows a recovery window that the table cannot have.
+/// The broken clause and a summary, if a response shows a recovery window that the table cannot have.
 fn wrong_window(
     spec: &Specification<'_>,
     call: &ControlCall,

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::verdict::Violation;
 
-/// Each operation with its documented limit in calls per second and the id of that requirement.
+/// Each operation with its documented limit in calls per second and the id of that clause.
 const LIMITS: [(&str, usize, &str); 6] = [
     ("CreateBackup", 50, "RATE-001"),
     ("DeleteBackup", 10, "RATE-002"),
@@ -137,7 +137,7 @@ pub(super) fn throttled_call_took_effect(
         "A throttled {} took effect. {} {effect}, which no other call explains.",
         throttled.operation, observer.operation
     );
-    // The events of the counterexample.
+    // The events of the witness.
     let facts = vec![throttled.fact("was throttled"), observer.fact(effect)];
     violation("ERRORS-015", summary, facts)
 }

@@ -11,7 +11,7 @@ const EXPIRY_MS: i64 = 35 * 86_400_000;
 /// A call: its send time in milliseconds, its operation, its request, and the members of its `return` entry.
 type Call = (i64, &'static str, Value, Value);
 
-/// The ids of the retention and rate-limit requirements that these calls violate.
+/// The ids of the retention and rate-limit clauses that these calls violate.
 fn violated_clauses(all_clients_recorded: bool, calls: &[Call]) -> Vec<String> {
     let mut lines = vec![json!({"history": {"version": 1}})];
     for (id, (at_ms, op, input, mut returned)) in calls.iter().cloned().enumerate() {

@@ -1,4 +1,4 @@
-//! The SVG timeline renderer: panels, bars, gaps, the axis and the legend. It draws counterexamples and whole runs.
+//! The SVG timeline renderer: panels, bars, gaps, the axis and the legend. It draws witnesses and whole runs.
 
 use maud::{Markup, PreEscaped, Render, html};
 

@@ -76,7 +76,7 @@ impl Span {
     }
 }
 
-/// One numbered event of the counterexample, drawn as a row of the timeline.
+/// One numbered event of the witness, drawn as a row of the timeline.
 #[derive(Clone, Debug)]
 pub(super) struct Row<'a> {
     /// Its number in the list of facts, from 1.

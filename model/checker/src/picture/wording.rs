@@ -8,7 +8,6 @@ const UNIX_TIME_RANGE_US: std::ops::Range<i64> = 946_684_800_000_000..4_102_444_
 /// A picture that spans less than this shows microseconds.
 const SHORT_TIMELINE_US: u64 = 20_000;
 
-/// The time format of a picture.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TimeFormat {
     /// Whether times are shown as times of day (UTC) instead of seconds on the clock that recorded the history.

@@ -1,4 +1,4 @@
-//! Records artefacts (backups, restores and exports) and the calls that create and configure tables.
+//! Records artefacts and the calls that create and configure tables.
 
 use std::collections::BTreeMap;
 

@@ -94,7 +94,6 @@ impl Expressions {
     }
 }
 
-/// Interned expressions.
 #[derive(Debug, Default)]
 pub(crate) struct ExpressionPool {
     /// The encoding of each entry of `entries`, under the same id.

@@ -17,7 +17,6 @@ use super::{
 };
 use crate::register::{ABSENT, Effect, OPEN as UNBOUNDED_US, Op, ValueId};
 
-/// An operation on an item.
 #[derive(Clone, Copy, Debug)]
 struct ItemOp {
     item: u32,
@@ -279,7 +278,6 @@ impl Resolver {
         to_id(index)
     }
 
-    /// Assigns an operation to its item.
     fn assign_to_item(&mut self, builder: &Builder, unresolved: UnresolvedOp) {
         let Some((name_id, _)) = builder.keys.get_index(unresolved.key as usize) else {
             return;

@@ -37,7 +37,6 @@ struct CancellationBody {
     cancellation_reasons: Vec<CancellationReason>,
 }
 
-/// The cancellation reason of one action.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
 struct CancellationReason {

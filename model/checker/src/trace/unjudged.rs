@@ -18,7 +18,6 @@ pub(crate) type UnknownWrites = BTreeMap<WriteCategory, Vec<(i64, Option<u64>)>>
 /// The category under which writes with an unknown effect are reported.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct WriteCategory {
-    /// The operation's name.
     operation: String,
     /// Why the effect is unknown.
     reason: String,
@@ -158,7 +157,7 @@ impl Trace {
         let facts = &violation.witness.facts;
         self.unknown_writes.iter().any(|(category, writes)| {
             let from_us = writes.first().map_or(i64::MAX, |(from_us, _)| *from_us);
-            // A fact is one event of the counterexample.
+            // A fact is one event of the witness.
             let may_precede = facts.iter().any(|fact| {
                 let allowed = fact.allowed_us.iter().map(|(_, to_us)| *to_us);
                 allowed.max().unwrap_or(fact.shown_us.1) >= from_us

@@ -23,7 +23,6 @@ pub(super) struct ItemWrite {
     pub returns_item_on_failure: bool,
 }
 
-/// The response body of a write.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct WriteBody {
@@ -31,7 +30,6 @@ struct WriteBody {
     attributes: Option<AnswerItem>,
 }
 
-/// The body of an error.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct ErrorBody {

@@ -1,6 +1,4 @@
 //! Names the attributes in which a returned item differs from what was written.
-//!
-//! `ItemChanges` evaluates the operations that depend on the item's value, such as updates and conditions.
 
 use std::collections::BTreeSet;
 

@@ -41,7 +41,7 @@ pub(crate) fn build_witness(
     }
 }
 
-/// Describes one event of a counterexample in a sentence.
+/// Describes one event of a witness in a sentence.
 pub(super) fn describe_fact(fact: &Fact) -> String {
     let (from_us, to_us) = fact.shown_us;
     let item = fact.item.as_deref().unwrap_or("an item");

@@ -45,7 +45,7 @@ fn an_item_is_returned_at_most_as_often_as_it_was_requested() {
     let twice = returning(&[item("a", 1), item("a", 1)]);
     let script = batch_get(json!({"Keys": [key("a")]}), twice.clone());
     assert!(script.violations("dynamodb")[0].contains("twice"));
-    // DynamoDB rejects this request, but a lenient service may answer it.
+    // DynamoDB rejects this request, but a lenient service may accept it.
     let request = json!({"Keys": [key("a"), key("a")]});
     assert_eq!(outcome_of(&request, twice), Pass);
     assert_eq!(outcome_of(&request, returning(&[item("a", 1)])), Pass);

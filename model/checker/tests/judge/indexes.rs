@@ -26,7 +26,6 @@ fn passes(projection: &Value, entries: [Value; 2]) -> bool {
         "key_schema": [{"AttributeName": "v", "KeyType": "HASH"}],
         "attribute_definitions": [{"AttributeName": "v", "AttributeType": "N"}],
     });
-    // The artefact is the recorded content of a snapshot, and `anchor_us` the time that it represents.
     let members = json!({"indexes": [index], "anchor_us": us(2_000)});
     script.artefact(3_000, "snapshot", &items, members);
     script.judge("snapshot").is_pass()

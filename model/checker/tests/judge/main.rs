@@ -27,5 +27,5 @@ mod transactions;
 mod unchecked;
 /// Writes that the checker does not model.
 mod unjudged;
-/// Counterexamples.
+/// Witnesses.
 mod witnesses;

@@ -1,4 +1,4 @@
-//! The counterexamples (witnesses) that are reported for violations.
+//! The witnesses that are reported for violations.
 
 use lookback_checker::Contract;
 use lookback_checker::judge::{Options, judge};
@@ -35,7 +35,7 @@ fn violations_of_one_backup_beyond_the_first_few_are_only_counted() {
     script.backup(100_000, &[]);
     let verdict = script.judge("dynamodb");
     assert_eq!(verdict.violations.len(), 3);
-    // Three of the 20 missing items get a counterexample; `also` counts the rest.
+    // Three of the 20 missing items get a witness; `also` counts the rest.
     assert_eq!(verdict.violations[2].also, 17);
 
     let no_witnesses = Options {
@@ -46,7 +46,7 @@ fn violations_of_one_backup_beyond_the_first_few_are_only_counted() {
     assert_eq!(verdict.violations[0].also, 19);
 }
 
-/// A snapshot test of the text of a counterexample: its summary, and one sentence for each event.
+/// A snapshot test of the text of a witness: its summary, and one sentence for each event.
 #[test]
 fn a_witness_reads_well() {
     let mut script = Script::new();
@@ -146,10 +146,10 @@ fn a_stale_read_of_a_busy_item_needs_three_facts() {
     insta::assert_snapshot!(witness.summary);
 }
 
-/// A long counterexample is truncated, and its summary mentions the truncation.
+/// A long witness is truncated, and its summary mentions the truncation.
 #[test]
 fn a_witness_that_is_too_long_is_cut_and_says_so() {
-    // The full counterexample needs every earlier deletion: any whose time was left out could explain why the read
+    // The full witness needs every earlier deletion: any whose time was left out could explain why the read
     // found no item.
     let verdict = busy_item_verdict(|_| None);
     let witness = &verdict.violations[0].witness;

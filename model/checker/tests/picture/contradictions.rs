@@ -1,6 +1,4 @@
 //! The highlights and arrows for each kind of contradiction.
-//!
-//! A *cut* is an instant at which an item may have been read.
 
 use lookback_checker::Violation;
 use lookback_checker::picture::{self, Glyphs};

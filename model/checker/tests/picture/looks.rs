@@ -1,4 +1,4 @@
-//! Snapshot tests of the three sample counterexamples, rendered as terminal text and as HTML pages.
+//! Snapshot tests of the three sample witnesses, rendered as terminal text and as HTML pages.
 
 use lookback_checker::picture::{self, Glyphs, Meta};
 

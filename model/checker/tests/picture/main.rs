@@ -1,4 +1,4 @@
-//! Pictures of counterexamples: their appearance, and their robustness against arbitrary input.
+//! Pictures of witnesses: their appearance, and their robustness against arbitrary input.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

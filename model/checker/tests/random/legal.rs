@@ -1,4 +1,4 @@
-//! Histories of the simulated store are legal: none is a violation, and small ones get a definite pass, not an
+//! Histories of the test store are legal: none is a violation, and small ones get a definite pass, not an
 //! unknown verdict, unless a backup, restore or export was requested while its table was being replaced.
 
 use lookback_checker::{Options, Outcome, judge};

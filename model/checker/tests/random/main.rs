@@ -15,5 +15,5 @@ mod damage;
 mod legal;
 mod rng;
 mod store;
-/// Checks that counterexamples are minimal.
+/// Checks that witnesses are minimal.
 mod witness;

@@ -234,7 +234,6 @@ fn list_to_set(annotation: &str, values: Vec<WireValue>) -> Result<WireValue, St
     })
 }
 
-/// The Ion name of a value's type.
 fn ion_type_name(value: &WireValue) -> &'static str {
     match value {
         WireValue::S(_) => "string",

@@ -13,7 +13,6 @@ use super::{BINARY_SET, NUMBER_SET, STRING_SET};
 /// Below this power of ten a number is written with an exponent.
 const PLAIN_MAGNITUDE_MIN: i32 = -6;
 
-/// Appends a record as a line.
 pub(crate) fn write_record(record: &ExportRecord, line: &mut Vec<u8>) {
     line.extend_from_slice(b"$ion_1_0 {");
     match record {

@@ -101,7 +101,6 @@ fn hash_number(number: &Number) -> u128 {
     combine_ordered(HashSeed::Number, coefficient, exponent_and_sign)
 }
 
-/// The digest of an attribute value.
 fn hash_value(value: &AttributeValue) -> u128 {
     match value {
         AttributeValue::S(text) => hash_bytes(HashSeed::String, text.as_bytes()),

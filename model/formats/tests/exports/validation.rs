@@ -1,7 +1,4 @@
 //! Validation accepts the writer's output and reports each kind of violation.
-//!
-//! `RecordRules::scan` validates one line of a data file. Its `Shape` is the expected record type, and `images` says
-//! whether digests of whole items are computed.
 
 use lookback_formats::manifest::{FileEntry, Summary};
 use lookback_formats::verify::{ETag, RecordRules, Shape, entry_faults, summary_faults};

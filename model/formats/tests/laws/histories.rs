@@ -1,7 +1,4 @@
 //! Property tests: the invariants between exports hold for any writes, and a single wrong record is detected.
-//!
-//! Each check returns its violations. `composed` compares the records of two consecutive incremental exports with those
-//! of their combined period, and `composed_effect` compares the results of applying them to a table.
 
 use std::collections::BTreeMap;
 

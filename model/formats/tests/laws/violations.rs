@@ -1,7 +1,4 @@
 //! Examples of violations and how they are reported.
-//!
-//! Each check returns its violations. `composed` compares two consecutive incremental exports with the export of their
-//! combined period. `restored` and `imported` compare a restored or imported table with a full export.
 
 use std::collections::BTreeMap;
 

@@ -16,7 +16,6 @@ pub enum ApiError {
     Named {
         /// The part of `__type` after `#`.
         name: &'static str,
-        /// The error message.
         message: String,
     },
 }

@@ -1,6 +1,5 @@
 //! Tokens of an expression.
 
-/// The type of a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TokenKind {
     /// A letter, then letters, digits and underscores: an attribute, a function or a keyword.

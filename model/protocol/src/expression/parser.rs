@@ -88,7 +88,6 @@ impl<'a, 'p> Parser<'a, 'p> {
         self.current.kind
     }
 
-    /// The current token's text.
     pub(super) fn token_text(&self) -> &'a str {
         self.text
             .get(self.current.start..self.current.end)

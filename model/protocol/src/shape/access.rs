@@ -165,7 +165,6 @@ impl Visitor<'_> for MemberLookup {
     }
 }
 
-/// The elements of a list.
 pub(super) struct Elements<'c, A> {
     pub(super) inner: A,
     pub(super) element: &'static Shape,
@@ -195,7 +194,6 @@ impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Elements<'_, A> {
     }
 }
 
-/// The entries of a map.
 pub(super) struct Entries<'c, A> {
     inner: A,
     key: &'static Shape,

@@ -131,7 +131,6 @@ mod tests {
     #[test]
     fn backups_and_exports_last_until_all_items_are_read_even_with_idealised_durations() {
         let choices = adversarial_only_for(ChoiceKind::BackupCut);
-        // `BAND_US` is the minute after the request during which items may still be read.
         assert_eq!(choices.backup_creation_us(1), BAND_US);
         assert_eq!(choices.export_us(1, false), BAND_US);
     }

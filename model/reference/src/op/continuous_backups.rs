@@ -1,4 +1,4 @@
-//! DescribeContinuousBackups and UpdateContinuousBackups (requirements `PITR-CFG-*` in `corpus/clauses`).
+//! DescribeContinuousBackups and UpdateContinuousBackups (clauses `PITR-CFG-*` in `corpus/clauses`).
 
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::Timestamp;

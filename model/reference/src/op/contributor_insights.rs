@@ -1,4 +1,4 @@
-//! Update-, Describe- and ListContributorInsights (requirements `INSIGHTS-*` in `corpus/clauses`).
+//! Update-, Describe- and ListContributorInsights (clauses `INSIGHTS-*` in `corpus/clauses`).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::MILLISECOND_US;

@@ -1,4 +1,4 @@
-//! CreateBackup (requirements `BACKUP-CREATE-*` in `corpus/clauses`). It copies no items, so it takes constant time.
+//! CreateBackup (clauses `BACKUP-CREATE-*` in `corpus/clauses`). It copies no items, so it takes constant time.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::backup::{CreateBackupInput, CreateBackupOutput};

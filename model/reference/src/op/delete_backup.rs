@@ -1,4 +1,4 @@
-//! DeleteBackup (requirements `BACKUP-DELETE-*` in `corpus/clauses`). Deletion is immediate and permanent.
+//! DeleteBackup (clauses `BACKUP-DELETE-*` in `corpus/clauses`). Deletion is immediate and permanent.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::backup::{DeleteBackupInput, DeleteBackupOutput};

@@ -17,7 +17,6 @@ pub(crate) fn delete_table(
     input: &DeleteTableInput,
 ) -> Result<DeleteTableOutput, ServiceError> {
     let name = table_name(&input.table_name, "tableName", call.caller)?;
-    // `choices` picks the delays, reproducibly for this request's `serial` number.
     let serial = service.next_serial();
     let removed_us = call.now_us + service.choices.table_deletion_us(serial);
     let backups_allowed_until_us =

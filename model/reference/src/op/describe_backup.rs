@@ -1,4 +1,4 @@
-//! DescribeBackup (requirements `BACKUP-DESCRIBE-*` in `corpus/clauses`).
+//! DescribeBackup (clauses `BACKUP-DESCRIBE-*` in `corpus/clauses`).
 
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::backup::{DescribeBackupInput, DescribeBackupOutput};

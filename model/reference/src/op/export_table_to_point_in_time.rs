@@ -1,4 +1,4 @@
-//! ExportTableToPointInTime (requirements `EXPORT-FULL-*` and `EXPORT-INCR-*` in `corpus/clauses`). Problems with
+//! ExportTableToPointInTime (clauses `EXPORT-FULL-*` and `EXPORT-INCR-*` in `corpus/clauses`). Problems with
 //! buckets, permissions and keys are reported asynchronously (EXPORT-FULL-013).
 
 use std::ops::RangeInclusive;
@@ -69,7 +69,6 @@ pub(crate) fn export_table_to_point_in_time(
         None => None,
     };
 
-    // `choices` picks the duration and the undocumented behaviour, reproducibly for this request's `serial` number.
     let serial = service.next_serial();
     let request_time_us = truncate_to_milliseconds(call.now_us);
     let (content, export_time_us, started_us) = match (scope, validated_period) {

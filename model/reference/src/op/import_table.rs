@@ -1,4 +1,4 @@
-//! ImportTable (requirements `IMPORT-*` in `corpus/clauses`). Problems with the source are reported asynchronously
+//! ImportTable (clauses `IMPORT-*` in `corpus/clauses`). Problems with the source are reported asynchronously
 //! (IMPORT-023).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};

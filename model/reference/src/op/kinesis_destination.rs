@@ -1,4 +1,4 @@
-//! Enable-, Update-, Disable- and DescribeKinesisStreamingDestination (requirements `KINESIS-*` in `corpus/clauses`).
+//! Enable-, Update-, Disable- and DescribeKinesisStreamingDestination (clauses `KINESIS-*` in `corpus/clauses`).
 
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::kinesis::{

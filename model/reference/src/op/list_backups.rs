@@ -1,4 +1,4 @@
-//! ListBackups (requirements `LIST-BACKUPS-*` in `corpus/clauses`).
+//! ListBackups (clauses `LIST-BACKUPS-*` in `corpus/clauses`).
 
 use std::ops::Bound;
 

@@ -1,4 +1,4 @@
-//! PutResourcePolicy, GetResourcePolicy and DeleteResourcePolicy (requirements `POLICY-*` in `corpus/clauses`).
+//! PutResourcePolicy, GetResourcePolicy and DeleteResourcePolicy (clauses `POLICY-*` in `corpus/clauses`).
 
 use std::fmt::Display;
 

@@ -1,4 +1,4 @@
-//! RestoreTableFromBackup (requirements `RESTORE-*` in `corpus/clauses`).
+//! RestoreTableFromBackup (clauses `RESTORE-*` in `corpus/clauses`).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::restore::{RestoreTableFromBackupInput, RestoreTableFromBackupOutput};

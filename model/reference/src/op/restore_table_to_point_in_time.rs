@@ -1,4 +1,4 @@
-//! RestoreTableToPointInTime (requirements `PITR-RESTORE-*` in `corpus/clauses`). It combines past items with the
+//! RestoreTableToPointInTime (clauses `PITR-RESTORE-*` in `corpus/clauses`). It combines past items with the
 //! table's current settings (AWS record S6 in `corpus/records`).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};

@@ -71,7 +71,6 @@ pub(crate) fn start_restore(
         snapshot,
         origin,
     } = plan;
-    // `choices` picks how long the restore takes, reproducibly for this request's `serial` number.
     let serial = service.next_serial();
     let request_position = service.allocate_commit_position();
     let item_count = service.storage.store(source).item_count();

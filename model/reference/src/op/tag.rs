@@ -1,4 +1,4 @@
-//! TagResource, UntagResource and ListTagsOfResource (requirements `TAG-*` in `corpus/clauses`).
+//! TagResource, UntagResource and ListTagsOfResource (clauses `TAG-*` in `corpus/clauses`).
 
 use std::collections::BTreeMap;
 

@@ -12,7 +12,6 @@ use lookback_protocol::wire::transaction::TransactWriteItem;
 
 use super::item_call::{condition, validate_write_values};
 
-/// The kind of action.
 pub(super) enum Action {
     /// A ConditionCheck, which writes nothing.
     Check,

@@ -6,7 +6,7 @@
 //!   earlier one, or a part of a transaction.
 //!
 //! The same applies to an export without an ExportTime (EXPORT-FULL-009). Only [`Mode::Adversarial`] makes use of this
-//! tolerance; the other modes take an exact snapshot. Tested in `tests/service/adversarial.rs`.
+//! band; the other modes take an exact snapshot. Tested in `tests/service/adversarial.rs`.
 
 use lookback_protocol::time::{MILLISECOND_US, MINUTE_US};
 
@@ -15,7 +15,7 @@ use crate::seeded_random::seeded_hash;
 use crate::service::{Call, Service};
 use crate::storage::Snapshot;
 
-/// The tolerance of a backup: how long before or after the request an item may be read, in microseconds
+/// The band of a backup: how long before or after the request an item may be read, in microseconds
 /// (CONSISTENCY-001).
 pub const BAND_US: i64 = MINUTE_US;
 
@@ -42,8 +42,8 @@ impl Choices {
         }
     }
 
-    /// The time from CreateBackup to AVAILABLE: milliseconds to minutes (LIFECYCLE-002). It is at least the read
-    /// tolerance, so every item has been read by then and the contents of an AVAILABLE backup never change.
+    /// The time from CreateBackup to AVAILABLE: milliseconds to minutes (LIFECYCLE-002). It is at least the
+    /// band, so every item has been read by then and the contents of an AVAILABLE backup never change.
     pub(crate) fn backup_creation_us(&self, serial: u64) -> i64 {
         let permitted_us = (BAND_US, 5 * BAND_US);
         self.choose(

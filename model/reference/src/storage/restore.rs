@@ -3,8 +3,7 @@
 //! This is not observable: the copy is completed before any request sees the table as ACTIVE, and before its statistics
 //! are refreshed.
 //!
-//! A store is the version history of one table's items. The source's snapshot is pinned against garbage collection
-//! until the copy is complete.
+//! The source's snapshot is pinned against garbage collection until the copy is complete.
 
 use std::sync::Arc;
 

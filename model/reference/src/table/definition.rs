@@ -67,7 +67,6 @@ pub(crate) struct Encryption {
     pub key_arn: String,
 }
 
-/// A secondary index.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Index {
     pub name: String,

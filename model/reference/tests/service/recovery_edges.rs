@@ -1,4 +1,4 @@
-//! Exact answers of restores and exports that the conformance cases do not require of other services. The numbered
+//! Exact responses of restores and exports that the conformance cases do not require of other services. The numbered
 //! records are in `corpus/records`.
 
 use lookback_reference::Choices;

@@ -18,7 +18,6 @@ use serde_json::{Value, json};
 
 use crate::fixture::{TestService, merged, table_creation_parameters, text};
 
-/// A bucket in memory.
 #[derive(Default)]
 struct Bucket(BTreeMap<String, Vec<u8>>);
 

@@ -80,7 +80,7 @@ fn restore_at_each_instant(
 }
 
 /// Creates two tables and commits version 1 and, about 2 ms later, version 2 of all their items. Neither commit is on a
-/// whole millisecond. Returns the fixture and the two commit times.
+/// whole millisecond. Returns the fixture and the two commit instants.
 fn fixture_with_two_commits(mut aws: TestService) -> (TestService, [i64; 2]) {
     aws.create_table_with_pitr("red");
     aws.create_table_with_pitr("green");

@@ -104,12 +104,10 @@ pub(super) fn attributes<const LEN: usize>(list: [(&str, AttributeValue); LEN]) 
         .collect()
 }
 
-/// A number attribute.
 pub(super) fn number(value: usize) -> AttributeValue {
     N(Number::from(value as u64))
 }
 
-/// A string attribute.
 pub(super) fn text(value: &str) -> AttributeValue {
     S(value.to_owned())
 }

@@ -14,7 +14,7 @@ use super::{Key, Schema};
 /// The outcome of a write for one key: the key, and its new item or `None` if the item is deleted.
 pub type Effect = (Key, Option<Arc<Item>>);
 
-/// How a correct service answers a write. Every write is safe to send twice.
+/// How a correct service responds to a write. Every write is safe to send twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Expected {
@@ -41,7 +41,7 @@ impl Expected {
 pub struct Write {
     /// The name of the operation.
     pub operation: &'static str,
-    /// The correct answer.
+    /// The correct response.
     pub expected: Expected,
     /// The changes to items if the write is accepted.
     pub effects: Vec<Effect>,

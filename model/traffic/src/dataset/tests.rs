@@ -1,5 +1,4 @@
-//! Tests of generated datasets. `Dataset::after` appends a round of writes. Its second argument lists the *effects*
-//! (changes of one item) whose write had an unexpected result.
+//! Tests of generated datasets.
 
 use lookback_protocol::value::{ITEM_SIZE_BYTES_MAX, item_size_bytes};
 use serde_json::json;

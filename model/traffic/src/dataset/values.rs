@@ -116,7 +116,6 @@ pub(super) fn scalar(descriptor: &str, rng: &mut SeededRng) -> Scalar {
     }
 }
 
-/// A random one of the edge-case texts.
 pub(super) fn edge_case_text(rng: &mut SeededRng) -> String {
     rng.pick("a", TEXTS).to_owned()
 }

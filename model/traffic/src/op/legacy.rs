@@ -16,7 +16,6 @@ pub(super) fn update(
     (attribute.to_owned(), update)
 }
 
-/// Expects this value.
 pub(super) fn expect_value(value: WireValue) -> ExpectedAttributeValue {
     ExpectedAttributeValue {
         value: Some(value),
@@ -24,7 +23,6 @@ pub(super) fn expect_value(value: WireValue) -> ExpectedAttributeValue {
     }
 }
 
-/// Expects the attribute to be absent.
 pub(super) fn expect_absent() -> ExpectedAttributeValue {
     ExpectedAttributeValue {
         exists: Some(false),

@@ -11,7 +11,6 @@ use super::{Body, Program, ProgramStep};
 pub struct ProgramValueTree {
     /// The smallest program that is known to fail.
     best: Program,
-    /// The current candidate.
     current: Program,
     /// The simplifications of `best`, computed lazily.
     simplifications: Option<Vec<Simplification>>,

@@ -181,7 +181,7 @@ fn generate_step(
     }
 }
 
-/// Scans a table and its indexes, which shows differences that no answer to a write revealed.
+/// Scans a table and its indexes, which shows differences that no response to a write revealed.
 fn final_scans(table: &TablePlan) -> Vec<ProgramStep> {
     let mut scans = vec![json!({ "TableName": table.name, "ConsistentRead": true })];
     for index in &table.indexes {

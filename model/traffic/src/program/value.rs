@@ -4,7 +4,6 @@ use serde_json::{Map, Value, json};
 
 use super::generator::Generator;
 
-/// The type of an attribute.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Type {
     S,

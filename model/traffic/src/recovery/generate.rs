@@ -260,7 +260,7 @@ impl Generator {
         self.push(Step::Wait { duration_s })
     }
 
-    /// Keeps writes away from a backup, restore or export, whose data may be `tolerance_s` off its nominal time.
+    /// Keeps writes away from a backup, restore or export, whose data may be `tolerance_s` off its anchor.
     /// Usually waits for the whole tolerance; otherwise almost as long, or not at all.
     fn wait_out_tolerance(&mut self, tolerance_s: u64) {
         if matches!(self.steps.last(), Some(Step::Wait { duration_s }) if *duration_s >= tolerance_s)

@@ -1,7 +1,6 @@
 //! Turns a program into the steps of a conformance test case (docs/cases.md).
 //!
-//! A *version* is a table's items after one round of writes. A *clause* is a documented requirement in
-//! `corpus/clauses`.
+//! A *version* is a table's items after one round of writes.
 
 mod backups;
 mod files;

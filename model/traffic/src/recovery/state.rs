@@ -1,7 +1,7 @@
 //! The state machine: which steps are possible, and how each changes the tables, backups and exports.
 //!
-//! Steps take an unknown time, so a time in seconds has a lower bound `s_min` and an upper bound `s_max`. A *version*
-//! is a table's items after one round of writes. A table's `timeline` lists its versions.
+//! Steps take an unknown time, so a time in seconds has a lower bound `s_min` and an upper bound `s_max`. A table's
+//! `timeline` lists its versions.
 
 mod overlap;
 mod prediction;

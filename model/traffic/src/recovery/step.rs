@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 use super::situation::Pair;
 use crate::dataset::{Activity, Dataset};
 
-/// The operations that start a *job*: work that goes on after the answer.
+/// The operations that start a *job*: work that goes on after the response.
 pub const JOB_OPERATIONS: [&str; 6] = [
     "UpdateTable",
     "CreateBackup",

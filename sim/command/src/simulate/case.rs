@@ -13,9 +13,7 @@ use lookback_checker::verdict::{Fact, Role, Source};
 use lookback_checker::{History, Violation};
 use serde_json::{Map, Value, json};
 
-/// The reason for the waits around a backup.
 const BACKUP_WAIT_REASON: &str = "Only writes more than a minute from a backup are certain to be included or excluded (CONSISTENCY-001)";
-/// The reason for the waits around a point in time.
 const POINT_IN_TIME_WAIT_REASON: &str = "A point in time has the resolution of a second";
 /// The reason for the wait before a point-in-time restore.
 const RESTORE_WAIT_REASON: &str =
@@ -44,7 +42,7 @@ pub fn from_violation(
     let (mut before, mut after) = (Vec::new(), Vec::new());
     for (fact, call) in writes {
         let step = put_or_delete(call)?;
-        // `anchor_us` is the time that the backup represents; without one, use the start of its call.
+        // Without an anchor, use the start of the backup's call.
         let nominal_us = backup.anchor_us.unwrap_or(read_interval_us.0);
         if fact.shown_us.1 <= nominal_us {
             before.push(step);

@@ -1,4 +1,4 @@
-//! `--bugs`: runs every planted bug (*mutant*) until it is caught, which tests the checker.
+//! `--bugs`: runs every planted bug until it is caught, which tests the checker.
 
 use std::time::{Duration, Instant};
 
@@ -16,10 +16,8 @@ use super::systems::{AnyBug, SystemName};
 use super::{EXIT_FINDING, PLANTED_BUG_SEED_COUNT, campaign, command, jobs, pool, saved};
 use lookback_command::{CommandError, INTERRUPTED, print, write};
 
-/// The result for one planted bug.
 #[derive(Serialize)]
 struct BugResult {
-    /// The planted bug.
     mutant: AnyBug,
     /// The number of seeds that it took to catch the bug; `None` if no seed caught it.
     seeds: Option<u64>,

@@ -52,7 +52,7 @@ pub struct Reference {
     pub bug: Option<ReferenceBug>,
 }
 
-/// How the model picks delays and snapshot times among those that the documentation permits.
+/// How the model picks delays and cuts among those that the documentation permits.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum ChoiceMode {

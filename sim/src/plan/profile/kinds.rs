@@ -153,8 +153,8 @@ impl Profile {
         }
     }
 
-    /// Deletes and re-creates a table. The run is long enough for the new table to outlive a backup's time tolerance, and the
-    /// clock skew is too small to explain a missing last write.
+    /// Deletes and re-creates a table. The run is long enough for the new table to outlive a backup's band, and the clock
+    /// skew is too small to explain a missing last write.
     fn recreated(seed: u64) -> Self {
         let mut profile = Self::stalled(seed);
         let load = &mut profile.load;
@@ -231,7 +231,7 @@ impl Profile {
         }
     }
 
-    /// Clocks that are seconds off and jump, within DynamoDB's one-minute tolerance for backups.
+    /// Clocks that are seconds off and jump, within DynamoDB's one-minute band for backups.
     pub fn skew(seed: u64) -> Self {
         let rng = crate::rng::SeededRng::new(seed, crate::rng::Stream::Swarm);
         let skew_us = rng.between(2 * SECOND_US, 25 * SECOND_US);

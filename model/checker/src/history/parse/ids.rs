@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-/// A set of ids.
 #[derive(Debug, Default)]
 pub(super) struct IdSet {
     /// Maps the first id of each run to its last. Runs are never adjacent.

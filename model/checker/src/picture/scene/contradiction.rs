@@ -22,7 +22,7 @@ pub(in crate::picture) struct Arrow {
 /// Highlights the contradictory facts. Returns the arrows and, if the rule requires a common instant, the instants that all
 /// reads allow.
 ///
-/// This only presents the counterexample. An arrow is drawn only where its meaning is unambiguous.
+/// This only presents the witness. An arrow is drawn only where its meaning is unambiguous.
 pub(super) fn highlight(rule: Rule, lanes: &mut [Lane<'_>]) -> (Vec<Arrow>, Option<Vec<Span>>) {
     match rule {
         // The reported time lies outside its call.
@@ -137,8 +137,8 @@ fn arrows_to_read_interval(lanes: &mut [Lane<'_>]) -> Vec<Arrow> {
     arrows
 }
 
-/// The time at which an arrow to this read ends, and its name in the label. That is the nominal time of a backup, restore
-/// or export if it has one, and otherwise `edge_us`, the nearer end of the read's interval.
+/// The time at which an arrow to this read ends, and its name in the label. That is the anchor of a backup, restore or
+/// export if it has one, and otherwise `edge_us`, the nearer end of the read's interval.
 fn arrow_target(read: &Row<'_>, edge_us: i64) -> (i64, &'static str) {
     match (read.fact.anchor_us, read.fact.role) {
         (Some(anchor_us), Role::ArtefactRead) => (anchor_us, "its time"),

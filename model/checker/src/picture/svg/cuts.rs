@@ -1,4 +1,4 @@
-//! Draws the instants at which each read of a counterexample can have seen its value, and the instants common to all reads.
+//! Draws the instants at which each read of a witness can have seen its value, and the instants common to all reads.
 //!
 //! CSS classes call such an instant a "cut".
 

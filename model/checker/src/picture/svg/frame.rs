@@ -1,4 +1,4 @@
-//! Draws the context of a counterexample: faults, clock moves and the legend.
+//! Draws the context of a witness: faults, clock moves and the legend.
 //!
 //! CSS classes call the interval in which a backup may read its items the "band", and an instant at which an item may
 //! have been read a "cut".

@@ -10,7 +10,6 @@ use rustc_hash::FxBuildHasher;
 use super::is_read;
 use crate::register::{Changes, Effect, Op, ValueId};
 
-/// Bits per word.
 const WORD_BITS: usize = u64::BITS as usize;
 
 /// The start or the end of the interval of an operation that every linearization must include.

@@ -1,5 +1,4 @@
-//! Simplifies the input of a linearizability search without changing its result. An *optional* write is one with an
-//! unknown outcome.
+//! Simplifies the input of a linearizability search without changing its result.
 
 use rustc_hash::FxBuildHasher;
 

@@ -18,7 +18,6 @@ struct Entry {
     previous: Option<u32>,
 }
 
-/// All visited states.
 #[derive(Debug)]
 pub(super) struct VisitedStates {
     entries: Vec<Entry>,

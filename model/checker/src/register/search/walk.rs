@@ -1,6 +1,4 @@
 //! Best-first search for a linearization: the state that has passed the most events is expanded first.
-//!
-//! An event is the start or the end of an operation, and a *position* is an index into the time-ordered events.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

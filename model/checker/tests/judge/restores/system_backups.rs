@@ -1,6 +1,4 @@
 //! Deleting a table with point-in-time recovery (PITR) must leave a SYSTEM backup that ListBackups shows.
-//!
-//! A `CallLog` builds a history of calls ten minutes apart. It holds the history and the time of the latest call.
 
 use lookback_checker::Outcome::{Pass, Violation};
 use serde_json::{Value, json};

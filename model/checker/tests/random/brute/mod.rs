@@ -3,7 +3,7 @@
 //! The oracle tries every order of the operations over all items. A transaction or a snapshot is one step; any other
 //! backup, restore or export is one read per item. The checker must report exactly the illegal histories.
 //!
-//! Each counterexample about one item must also be minimal.
+//! Each witness about one item must also be minimal.
 
 mod oracle;
 mod tiny;

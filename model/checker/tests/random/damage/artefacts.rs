@@ -2,7 +2,7 @@
 //!
 //! Each public function applies one corruption, or returns `None` if it cannot be applied to the scenario.
 //!
-//! A *log position* is a position in the simulated store's commit log. One kind of store reports it for writes, and
+//! A *log position* is a position in the test store's commit log. One kind of store reports it for writes, and
 //! identifies snapshots by it instead of by time.
 
 use super::facts::{
@@ -196,7 +196,7 @@ pub fn creation_time_outside_call(scenario: &mut Scenario, rng: &mut Rng) -> Opt
         .calls
         .iter()
         .find(|call| Some(call.id) == artefact.call)?;
-    // Large enough that neither the permitted tolerance, nor clock uncertainty, nor drift can explain it.
+    // Large enough that neither the band, nor clock uncertainty, nor drift can explain it.
     let deviation_us = 2 * SECOND_US
         + 4 * scenario.clocks.uncertainty_us
         + scenario.clocks.estimate_period_us / 500

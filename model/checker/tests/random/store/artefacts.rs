@@ -201,7 +201,7 @@ pub fn clock_slack_us(run: &Simulation) -> i64 {
     }
 }
 
-/// Takes a backup, restore or export as DynamoDB may: each item is read at its own instant, within a tolerance around
+/// Takes a backup, restore or export as DynamoDB may: each item is read at its own instant, within a band around
 /// the reported time.
 fn take_dynamodb_artefact(
     run: &mut Simulation,

@@ -2,7 +2,7 @@
 //! each backup, restore or export is read at any instant that its contract permits, so its histories are legal by
 //! construction.
 //!
-//! [`plan`] picks calls, [`run`] executes the writes, [`reads`] answers reads from the log, [`artefacts`] takes backups and
+//! [`plan`] picks calls, [`run`] executes the writes, [`reads`] serves reads from the log, [`artefacts`] takes backups and
 //! exports, and [`wire`] serialises the history.
 
 mod artefacts;

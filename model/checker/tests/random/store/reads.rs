@@ -1,4 +1,4 @@
-//! Answers reads from the simulated store's commit log.
+//! Serves reads from the test store's commit log.
 
 use super::run::Simulation;
 use super::{ItemState, Key, Operation, Outcome};

@@ -73,7 +73,7 @@ enum Event {
     },
 }
 
-/// The state of the simulated store.
+/// The state of the test store.
 pub struct Simulation {
     pub store_kind: StoreKind,
     pub workload: Workload,

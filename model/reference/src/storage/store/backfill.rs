@@ -11,7 +11,6 @@ use super::Store;
 use super::chain::VersionChain;
 use super::index::IndexStore;
 
-/// The progress of a backfill.
 #[derive(Debug, Default)]
 pub(super) struct Backfill {
     /// The last table key that was copied.

@@ -3,8 +3,6 @@
 //! Each superseded version is examined once, in time order, after it leaves the point-in-time recovery window, even if
 //! its key is deleted or never written again. A version that a backup, export or restore has pinned stays, and is
 //! examined again when a pin is released. The work is done in small steps, so no request waits for a whole table.
-//!
-//! A [`Position`] is a place in the order of commits: a time and a sequence number.
 
 use std::ops::Bound;
 

@@ -45,7 +45,7 @@ impl Script {
         Some(())
     }
 
-    /// Sends the call that starts the job of the program step at `from` once more, as a client does that has missed the answer.
+    /// Sends the call that starts the job of the program step at `from` once more, as a client does that has missed the response.
     pub(super) fn repeat(&mut self, from: usize) -> Option<()> {
         let at = self.job_start(from)?;
         let call = self.steps.get_mut(at)?;

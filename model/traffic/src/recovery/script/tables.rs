@@ -1,7 +1,4 @@
 //! Writes the test case steps that create, write, change and read tables (format: docs/cases.md).
-//!
-//! A step's *origin* labels it in reports: what it checks, and the id of the requirement (*clause*) behind it. A
-//! *version* is a table's items after one round of writes.
 
 use serde_json::{Value, json};
 

@@ -104,7 +104,6 @@ fn add_history(report: &Report, timeline: &mut Timeline) {
                     ),
                 ));
             }
-            // A backup, restore or export; `anchor_us` is its nominal time.
             Entry::Artefact(backup) => {
                 if let Some(anchor_us) = backup.anchor_us {
                     let (kind, table) = (&backup.kind, &backup.table);

@@ -83,7 +83,7 @@ impl FaultyProxy {
         result
     }
 
-    /// The faulty response to a request, if the bug answers it without calling the model.
+    /// The faulty response to a request, if the bug responds without calling the model.
     fn intercept(&mut self, request: &Request) -> Option<Result<Response, ServiceError>> {
         let error = |code, message| Some(Err(ServiceError::new(code, message)));
         let throttled = || error(ErrorCode::ThrottlingException, "Rate exceeded");

@@ -5,7 +5,6 @@ use crate::rng::Rng;
 
 /// The features that the operations of one history may use.
 pub(super) struct Generator {
-    /// The number of items.
     pub(super) items: usize,
     /// Whether each put has a distinct value. Values that encode an expiry time may still repeat.
     pub(super) unique_values: bool,

@@ -18,7 +18,6 @@ pub(super) fn operation(item_write: &ItemWrite) -> &'static str {
     }
 }
 
-/// The name of a write's action in a transaction.
 pub(super) fn transaction_action_name(item_write: &ItemWrite) -> &'static str {
     match item_write.action {
         Action::Put(_) => "Put",
