@@ -17,12 +17,12 @@ use lookback_bench::run::{Measurements, Plan, measure};
 use lookback_bench::service::Service;
 use lookback_bench::{table, usage};
 use lookback_client::ledger::Resource;
+use lookback_command::replace_section;
 use lookback_command::{INTERRUPTED, Signals, read, write};
 
 use super::connection::{At, REGION};
 use super::owned::{OwnedRun, supervise};
 use super::{CommandError, listen, print};
-use crate::report::compare::replace_section;
 use crate::run::Options;
 use args::BenchArgs;
 

@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::{CommandError, load_corpus, print};
 use crate::report::file::ReportFile;
-use crate::report::{moved, page};
+use crate::report::{changes, page};
 
 /// The end of the help text.
 pub const EXAMPLES: &str = "\
@@ -44,10 +44,10 @@ pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
     let newer = ReportFile::read(&args.now)?.report;
     let older = ReportFile::read_baseline(&args.before, newer.tier())?;
     // The module `moved` finds the verdicts that have changed.
-    let outcome = moved::outcome(&older, &newer);
+    let outcome = changes::outcome(&older, &newer);
     print(&format!(
         "{}result: {}\n",
-        moved::text(&older, &newer),
+        changes::text(&older, &newer),
         outcome.text
     ));
     if let Some(path) = &args.html {

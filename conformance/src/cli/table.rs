@@ -3,9 +3,9 @@
 use super::args::TableArgs;
 use super::{CommandError, load_corpus, print};
 use crate::expectations::Expectations;
-use crate::report::compare::{Column, MARKS, markdown, replace_section, totals};
 use crate::report::file::ReportFile;
 use crate::report::paths::{self, Row};
+use crate::report::table::{Column, MARKS, markdown, replace_section, totals};
 
 /// Tabulates the given reports or, without any, the known results of every service in the corpus. The tables are printed,
 /// or with `--into` replace the marked sections of a file.

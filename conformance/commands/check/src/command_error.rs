@@ -2,34 +2,8 @@
 
 use lookback_command::CommandError;
 
-use crate::case::error::CaseError;
 use crate::check::{ExpectationFileError, SelectionError};
-use crate::corpus::CorpusError;
 use crate::report::file::ReportFileError;
-use crate::resume::ResumeError;
-
-impl From<CorpusError> for CommandError {
-    fn from(error: CorpusError) -> Self {
-        if let CorpusError::Cases(errors) = &error {
-            for error in errors.iter().take(20) {
-                eprint!("{}", render(error));
-            }
-        }
-        Self(match &error {
-            CorpusError::Cases(errors) => {
-                let first = errors.first().map(ToString::to_string).unwrap_or_default();
-                format!("{error}, the first at {first}; fix what is marked above")
-            }
-            _ => error.to_string(),
-        })
-    }
-}
-
-impl From<ResumeError> for CommandError {
-    fn from(error: ResumeError) -> Self {
-        Self(format!("--resume {error}"))
-    }
-}
 
 impl From<SelectionError> for CommandError {
     fn from(error: SelectionError) -> Self {
@@ -49,14 +23,5 @@ impl From<ExpectationFileError> for CommandError {
 impl From<ReportFileError> for CommandError {
     fn from(error: ReportFileError) -> Self {
         Self(error.to_string())
-    }
-}
-
-/// Renders an error with an excerpt of its file.
-fn render(error: &CaseError) -> String {
-    let mut text = String::new();
-    match miette::GraphicalReportHandler::new().render_report(&mut text, error) {
-        Ok(()) => text,
-        Err(_) => format!("{error}\n"),
     }
 }

@@ -8,8 +8,6 @@
 
 mod condition;
 mod functions;
-#[doc(hidden)]
-pub mod plain_data;
 mod request;
 mod shell;
 mod steps;
@@ -20,7 +18,7 @@ use serde_json::{Map, Value};
 
 use crate::bind::mentions;
 use crate::case::step::OtherCaller;
-use crate::case::{Case, Step, TableSpec, load};
+use crate::case::{Case, Step, TableSpec, load, plain_data};
 use crate::check::{SelectionError, add_case_file, case_file_id, find_case};
 use crate::corpus::Corpus;
 use crate::run::relies_on_transient_status;

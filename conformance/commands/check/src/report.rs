@@ -7,11 +7,11 @@
 //! - [`Report`]: the data; [`figures`]: counts; [`outcome`]: the overall result;
 //! - [`terminal`], [`json`], [`junit`], [`page`] (HTML) and [`actions`] (GitHub Actions): output formats;
 //! - [`levels`]: conformance levels; [`causes`]: failures by cause; [`paths`]: results by kind of backup, export or import;
-//! - [`moved`]: changes between two runs of one target; [`compare`]: tables of several targets.
+//! - [`changes`]: changes between two runs of one target; [`table`]: tables of several targets.
 
 pub mod actions;
 pub mod causes;
-pub mod compare;
+pub mod changes;
 mod evidence;
 pub mod figures;
 pub mod file;
@@ -19,10 +19,10 @@ pub mod json;
 pub mod junit;
 pub mod levels;
 mod links;
-pub mod moved;
 pub mod outcome;
 pub mod page;
 pub mod paths;
+pub mod table;
 pub mod terminal;
 
 pub use crate::verdict::TargetReport;
@@ -41,6 +41,7 @@ pub use outcome::Outcome;
 // Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::About;
+pub use {changes as moved, table as compare};
 
 /// Separates the profile from the tier in [`Report::profile`].
 const TIER_SEPARATOR: &str = ", tier ";
@@ -283,3 +284,5 @@ fn case_report(
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod tier_tests;

@@ -10,7 +10,7 @@ use lookback_command::{CommandError, counted};
 use lookback_formats::laws::KeyNames;
 use lookback_formats::verify::{Digest, JsonItem};
 use lookback_protocol::key::KeyType;
-use lookback_verify_export::table::TableScan;
+use lookback_verifier::table::TableScan;
 use serde_json::{Map, Value, json};
 
 use crate::drill::Drill;

@@ -10,7 +10,7 @@ use lookback_formats::verify::{Digest, JsonItem};
 use lookback_protocol::value::AttributeValue::{self, B, N, S};
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::item_from_wire;
-use lookback_verify_export::table::TableScan;
+use lookback_verifier::table::TableScan;
 use serde_json::{Value, json};
 
 use crate::json::JsonPointerExt;

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use lookback_command::Shard;
-use lookback_verify_export::place::S3;
+use lookback_verifier::place::S3;
 use object_store::aws::AwsCredentialProvider;
 
 /// The point in time or the backup to restore from.

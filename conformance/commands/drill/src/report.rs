@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 
 use lookback_client::Target;
 use lookback_formats::manifest::ManifestTime;
-use lookback_verify_export::compare::DifferenceKind;
-use lookback_verify_export::lookup::Difference;
+use lookback_verifier::compare::DifferenceKind;
+use lookback_verifier::lookup::Difference;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -12,7 +12,7 @@ use lookback_client::s3::{Buckets, S3Error};
 use lookback_client::wait::Wait;
 use lookback_client::{Answer, Caller, Request, Target, Unreachable};
 use lookback_command::CommandError;
-use lookback_verify_export::table::PATIENCE;
+use lookback_verifier::table::PATIENCE;
 use serde_json::{Value, json};
 
 use crate::json::JsonPointerExt;

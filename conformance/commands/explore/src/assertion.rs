@@ -5,11 +5,11 @@
 
 use std::sync::Arc;
 
-use lookback_runner::case::load;
-use lookback_runner::run::{Options, Verdict, run_case};
-use lookback_runner::target::Target;
-use lookback_runner::target::model::Model;
-use lookback_runner::tier::Tier;
+use lookback_cases::case::load;
+use lookback_cases::run::{Options, Verdict, run_case};
+use lookback_cases::target::Target;
+use lookback_cases::target::model::Model;
+use lookback_cases::tier::Tier;
 use serde_json::{Value, json};
 
 use crate::campaign::Pair;

@@ -22,7 +22,7 @@ use super::side::{Side, WAIT_MAX};
 // Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Found, Make, Seen, Watch};
-use lookback_runner::target::{Request, Target};
+use lookback_cases::target::{Request, Target};
 
 /// Creates the target that one program runs on: a fresh model, or an endpoint that all programs share.
 pub type TargetFactory = Arc<dyn Fn() -> Arc<dyn Target> + Send + Sync>;

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use jiff::Timestamp;
+use lookback_cases::corpus::Source;
 use lookback_command::CommandError;
-use lookback_runner::corpus::Source;
-use lookback_runner::report::compare::replace_section;
+use lookback_command::replace_section;
 
 use crate::known::{KnownCauses, Matchers, Measurement};
 use crate::report::Report;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_runner::tier::Tier;
+use lookback_cases::tier::Tier;
 use lookback_traffic::program::{Program, ProgramStep, Reading};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -10,7 +10,7 @@ use super::coverage::Coverage;
 use super::difference::{Cause, Kind, between};
 use super::message::EquivalentMessages;
 use super::side::{Outcome, Side};
-use lookback_runner::target::Unreachable;
+use lookback_cases::target::Unreachable;
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]

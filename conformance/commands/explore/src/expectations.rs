@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use lookback_cases::tier::Tier;
 use lookback_command::CommandError;
-use lookback_runner::tier::Tier;
 use serde::{Deserialize, Serialize};
 
 use crate::exploration::Exploration;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::difference::{Cause, Kind};
 use super::expectations::Gate;
-use lookback_runner::corpus::{CorpusError, Source};
+use lookback_cases::corpus::{CorpusError, Source};
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 use serde::Deserialize;
 
-use lookback_runner::corpus::{CorpusError, Source};
+use lookback_cases::corpus::{CorpusError, Source};
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]

@@ -12,8 +12,8 @@ mod summary;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
+use lookback_cases::run::Shared;
 use lookback_command::Shard;
-use lookback_runner::run::Shared;
 use lookback_traffic::recovery::Programs;
 
 use crate::campaign::TargetFactory;

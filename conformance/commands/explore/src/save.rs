@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use futures::StreamExt as _;
+use lookback_cases::corpus::Source;
 use lookback_command::CommandError;
-use lookback_runner::corpus::Source;
 
 use crate::assertion::asserting_case;
 use crate::campaign::{Pair, Plan};

@@ -8,7 +8,7 @@ mod typed;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use lookback_runner::tier::Tier;
+use lookback_cases::tier::Tier;
 
 use crate::campaign::TargetFactory;
 use crate::expectations::Gate;

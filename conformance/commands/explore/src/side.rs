@@ -11,8 +11,8 @@ use lookback_client::wait::{TimedOut, Wait, is_active};
 use lookback_traffic::program::{FIRST_TABLE, Program, ProgramStep, Reading, SECOND_TABLE};
 use serde_json::{Map, Value, json};
 
-use lookback_runner::run::Answer;
-use lookback_runner::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_cases::run::Answer;
+use lookback_cases::target::{RawAnswer, Request, Target, Unreachable};
 
 /// The maximum number of Scan segments to follow. Of a Scan with more, only the first response is compared.
 const SEGMENTS_MAX: i64 = 8;

@@ -3,7 +3,7 @@
 
 use std::env;
 
-use lookback_server::scenario::ACCOUNT;
+use lookback_reference_server::scenario::ACCOUNT;
 use tokio::process::Command;
 
 const DEFAULT_REGION: &str = "us-east-1";

@@ -4,6 +4,7 @@ use std::io;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
+use lookback_command::{GroupSignal, ProcessGroup};
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
@@ -32,8 +33,7 @@ pub(crate) async fn run(
     limit: Duration,
     cancelled: impl Future<Output = ()>,
 ) -> io::Result<(Ending, [String; 2])> {
-    #[cfg(unix)]
-    command.process_group(0);
+    ProcessGroup::separate(command.as_std_mut());
     let mut child = command.stdin(Stdio::null()).kill_on_drop(true).spawn()?;
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
     let (mut out, mut err) = (Vec::new(), Vec::new());
@@ -62,46 +62,19 @@ async fn supervise(
     limit: Duration,
     cancelled: impl Future<Output = ()>,
 ) -> io::Result<Ending> {
-    #[cfg(unix)]
-    let group = ProcessGroup(child.id());
+    // A surviving process could call a later server that gets the same port.
+    let group = ProcessGroup::new(child.id(), GroupSignal::Kill);
     let ending = tokio::select! {
         biased;
         () = cancelled => Ending::Cancelled,
         status = child.wait() => return status.map(Ending::Exited),
         () = sleep(limit) => Ending::TimedOut(limit),
     };
-    #[cfg(unix)]
-    {
-        group.signal(rustix::process::Signal::TERM);
-        let _ = timeout(GRACE, child.wait()).await;
-    }
+    group.signal(GroupSignal::Terminate);
+    let _ = timeout(GRACE, child.wait()).await;
     // This fails only if the process has already exited.
     let _ = child.kill().await;
     Ok(ending)
-}
-
-/// A process group that is killed on drop. A surviving process could call a later server that gets the same port.
-#[cfg(unix)]
-struct ProcessGroup(Option<u32>);
-
-#[cfg(unix)]
-impl ProcessGroup {
-    fn signal(&self, signal: rustix::process::Signal) {
-        if let Some(id) = self
-            .0
-            .and_then(|id| rustix::process::Pid::from_raw(id.try_into().ok()?))
-        {
-            // This fails if the group is empty.
-            let _ = rustix::process::kill_process_group(id, signal);
-        }
-    }
-}
-
-#[cfg(unix)]
-impl Drop for ProcessGroup {
-    fn drop(&mut self) {
-        self.signal(rustix::process::Signal::KILL);
-    }
 }
 
 async fn read_tail(pipe: Option<impl AsyncRead + Unpin>, tail: &mut Vec<u8>) {

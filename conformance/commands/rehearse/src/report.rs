@@ -3,8 +3,8 @@
 use std::fmt::{self, Display, Formatter};
 
 use lookback_command::{INTERRUPTED, counted};
-use lookback_server::scenario::Scenario;
-use lookback_server::server::clock::ClockKind;
+use lookback_reference_server::scenario::Scenario;
+use lookback_reference_server::server::clock::ClockKind;
 
 use crate::{Ending, Run, Totals, Verdict};
 

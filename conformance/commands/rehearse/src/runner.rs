@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_command::CommandError;
-use lookback_server::scenario::{Activity, Session};
-use lookback_server::server::clock::ClockKind;
+use lookback_reference_server::scenario::{Activity, Session};
+use lookback_reference_server::server::clock::ClockKind;
 use tokio::process::Command;
 use tokio::sync::watch;
 

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use futures::{StreamExt, stream};
 use lookback_command::CommandError;
-use lookback_server::scenario::{Exclusion, Scenario, Session};
+use lookback_reference_server::scenario::{Exclusion, Scenario, Session};
 use tokio::runtime::Handle;
 
 use crate::shrink::shrink;

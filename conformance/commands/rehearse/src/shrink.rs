@@ -1,6 +1,6 @@
 //! Shrinks a failing scenario until no single fault or choice can be removed.
 
-use lookback_server::scenario::Scenario;
+use lookback_reference_server::scenario::Scenario;
 use lookback_traffic::shrink::remove_chunks;
 
 /// Returns the smallest scenario found. `fails` returns whether the command fails under a candidate, or `None` to end
@@ -81,7 +81,7 @@ fn renumbered_candidates(scenario: &Scenario) -> Vec<Scenario> {
 #[cfg(test)]
 mod tests {
     use lookback_faults::{Fault, PlacedFault};
-    use lookback_server::scenario::Session;
+    use lookback_reference_server::scenario::Session;
 
     use super::*;
 

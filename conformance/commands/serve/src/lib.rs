@@ -1,17 +1,9 @@
-//! The reference server: Lookback's model of DynamoDB, served over HTTP, with the S3 API that exports and imports need.
-//!
-//! - [`server::Server`] starts a server inside a program or a test.
-//! - [`cli`] is the `lookback serve` command.
-//! - [`scenario`] injects the faults and worst-case legal behaviours of `lookback rehearse`.
-//! - [`storage`] holds the buckets and runs exports and imports.
+//! The `lookback serve` command, in [`cli`]. The other modules are those of the server, `lookback_reference_server`.
 
 pub mod cli;
-mod compat;
 mod resources;
-pub mod scenario;
-pub mod server;
-pub mod storage;
-pub mod trust;
 
-// Former names, kept for compatibility.
-pub use compat::{s3, serve};
+pub use lookback_reference_server::{s3, scenario, server, storage, trust};
+
+// Former name, kept for compatibility.
+pub use cli as serve;

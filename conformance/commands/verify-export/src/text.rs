@@ -5,11 +5,11 @@ use std::fmt::Write;
 use lookback_command::counted;
 use serde_json::Value;
 
-use super::compare::DifferenceKind;
-use super::finding::Finding;
-use super::invariant;
-use super::lookup::{Difference, Location};
-use super::report::{Comparison, ExportReport, Report};
+use crate::compare::DifferenceKind;
+use crate::finding::Finding;
+use crate::invariant;
+use crate::lookup::{Difference, Location};
+use crate::report::{Comparison, ExportReport, Report};
 
 /// How much of a value is shown, in characters.
 const VALUE_CHARACTERS_MAX: usize = 60;

@@ -14,8 +14,8 @@ use crate::cli::aws::Location;
 use crate::cli::{CommandError, print};
 use crate::corpus::Corpus;
 use crate::expectations::Policy;
+use crate::report::changes::{self, moves};
 use crate::report::levels::Level;
-use crate::report::moved::{self, moves};
 use crate::report::terminal::{self, Layout};
 use crate::report::{Outcome, Report, RunInfo, actions, json, junit, levels, page};
 use crate::run::CaseRun;
@@ -149,7 +149,7 @@ impl Output {
         if let Some(baseline) = baseline {
             print(&format!(
                 "\nsince the baseline\n{}",
-                moved::text(baseline, report)
+                changes::text(baseline, report)
             ));
         }
         if let Some(path) = &self.json {

@@ -366,9 +366,9 @@ impl Target for Meter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use lookback_runner::case::load::parse;
-    use lookback_runner::run::{Options, Verdict, run_case};
-    use lookback_runner::target::model::Model;
+    use lookback_cases::case::load::parse;
+    use lookback_cases::run::{Options, Verdict, run_case};
+    use lookback_cases::target::model::Model;
 
     #[tokio::test]
     async fn loops_item_sizes_and_provisioned_hours_are_counted() {

@@ -398,7 +398,7 @@ impl Buckets for SharedBucket {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use lookback_runner::target::model::Model;
+    use lookback_cases::target::model::Model;
 
     async fn shared() -> SharedBucket {
         let model = Model::new(Default::default());

@@ -213,9 +213,9 @@ mod tests {
     use super::*;
     use lookback_client::Identities;
     use lookback_client::endpoint::Endpoint;
-    use lookback_server::server::backend::Backend;
-    use lookback_server::server::clock::ClockKind;
-    use lookback_server::server::{Config, Running, Server};
+    use lookback_reference_server::server::backend::Backend;
+    use lookback_reference_server::server::clock::ClockKind;
+    use lookback_reference_server::server::{Config, Running, Server};
 
     /// A backend on which time stands still for some callers.
     struct PartlyFrozenBackend {

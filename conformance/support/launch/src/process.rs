@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 
+use lookback_command::{GroupSignal, ProcessGroup};
 use serde::Deserialize;
 
 /// Runs the service, and ends its process group when standard input closes, which happens however this program exits: first by
@@ -100,8 +101,7 @@ impl Process {
         if let Some(folder) = &spec.folder {
             command.current_dir(folder);
         }
-        #[cfg(unix)]
-        std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        ProcessGroup::separate(&mut command);
         Ok(Self {
             child: command.spawn()?,
             output,
@@ -142,12 +142,8 @@ impl Process {
     #[doc(hidden)]
     pub fn kill(&mut self) {
         // After the shell has ended, its id may belong to another process.
-        #[cfg(unix)]
-        if !self.has_ended()
-            && let Some(group) = rustix::process::Pid::from_raw(self.child.id().cast_signed())
-        {
-            let _ = rustix::process::kill_process_group(group, rustix::process::Signal::KILL);
-        }
+        let leader = (!self.has_ended()).then(|| self.child.id());
+        drop(ProcessGroup::new(leader, GroupSignal::Kill));
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -45,3 +45,10 @@ pub fn write(path: &Path, text: &str) -> Result<(), CommandError> {
             ))
         })
 }
+
+/// Replaces the part of `text` between two markers; `None` if they are missing.
+pub fn replace_section(text: &str, (begin, end): (&str, &str), section: &str) -> Option<String> {
+    let (before, rest) = text.split_once(begin)?;
+    let (_, after) = rest.split_once(end)?;
+    Some(format!("{before}{begin}{section}{end}{after}"))
+}

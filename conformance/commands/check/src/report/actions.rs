@@ -2,7 +2,7 @@
 
 use lookback_command::{counted, sanitised};
 
-use super::moved::CaseChange;
+use super::changes::CaseChange;
 use super::{CaseReport, Outcome, Report, causes};
 use crate::expectations::Standing;
 use crate::pattern::difference::shortened;
@@ -192,7 +192,7 @@ fn escape_html(text: &str) -> String {
 mod tests {
     use super::*;
     use crate::expectations::standing::Rules;
-    use crate::report::moved::moves;
+    use crate::report::changes::moves;
     use crate::report::tests::report;
 
     #[test]

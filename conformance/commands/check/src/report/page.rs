@@ -14,7 +14,7 @@ mod matrix;
 pub use lookback_page::document;
 use maud::{PreEscaped, html};
 
-use super::moved::moves;
+use super::changes::moves;
 use super::{Outcome, Report, causes};
 use crate::corpus::Corpus;
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::Report;
-use super::compare::title;
+use super::table::title;
 use crate::case::Case;
 use crate::corpus::Corpus;
 use crate::expectations::{Expectations, KnownDifferences};

@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use super::{Figures, Report, RunInfo, TargetReport, compare, json, junit, moved, terminal};
+use super::{Figures, Report, RunInfo, TargetReport, changes, json, junit, table, terminal};
 use crate::case::load;
 use crate::corpus::Corpus;
 use crate::expectations::standing::Rules;
@@ -152,7 +152,7 @@ fn targets_side_by_side() {
         },
         ..first.clone()
     };
-    insta::assert_snapshot!(compare::markdown(&[(&first).into(), (&second).into()]));
+    insta::assert_snapshot!(table::markdown(&[(&first).into(), (&second).into()]));
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn a_comparison_that_finds_a_change_does_not_say_that_nothing_was_compared() {
         (Verdict::Pass, Verdict::Indeterminate, 3, true),
         (Verdict::Unsupported, Verdict::Unsupported, 3, false),
     ] {
-        let outcome = moved::outcome(&all(before), &all(now));
+        let outcome = changes::outcome(&all(before), &all(now));
         let text = &outcome.text;
         assert_eq!(outcome.status, status, "{text}");
         assert_eq!(
@@ -217,12 +217,12 @@ fn a_comparison_does_not_succeed_if_a_pass_has_become_any_other_verdict() {
         };
         let other = with_verdict(verdict);
         assert_eq!(
-            moved::outcome(&passed, &other).status,
+            changes::outcome(&passed, &other).status,
             status,
             "{verdict:?}"
         );
-        assert_eq!(moved::outcome(&other, &other).status, 0, "{verdict:?}");
-        assert_eq!(moved::outcome(&other, &passed).status, 0, "{verdict:?}");
+        assert_eq!(changes::outcome(&other, &other).status, 0, "{verdict:?}");
+        assert_eq!(changes::outcome(&other, &passed).status, 0, "{verdict:?}");
     }
 }
 

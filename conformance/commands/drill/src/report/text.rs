@@ -2,8 +2,8 @@
 
 use lookback_client::shortened;
 use lookback_command::counted;
-use lookback_verify_export::compare::DifferenceKind;
-use lookback_verify_export::lookup::Difference;
+use lookback_verifier::compare::DifferenceKind;
+use lookback_verifier::lookup::Difference;
 use serde_json::Value;
 
 use super::{Data, Report, SettingState, Status};

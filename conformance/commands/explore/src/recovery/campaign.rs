@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use lookback_runner::run::Verdict;
-use lookback_runner::tier::Tier;
+use lookback_cases::run::Verdict;
+use lookback_cases::tier::Tier;
 use lookback_traffic::recovery::situation::Pair;
 use lookback_traffic::recovery::{Feature, Program};
 

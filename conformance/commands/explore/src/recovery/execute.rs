@@ -4,12 +4,10 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use lookback_runner::case::{Case, load};
-use lookback_runner::run::{
-    CaseRun, Options, RerunPolicy, TargetLost, Verdict, run_case, run_many,
-};
-use lookback_runner::target::model::Model;
-use lookback_runner::tier::Tier;
+use lookback_cases::case::{Case, load};
+use lookback_cases::run::{CaseRun, Options, RerunPolicy, TargetLost, Verdict, run_case, run_many};
+use lookback_cases::target::model::Model;
+use lookback_cases::tier::Tier;
 use lookback_traffic::recovery::{Origin, Program, Script};
 
 use super::{Explorer, Finding};

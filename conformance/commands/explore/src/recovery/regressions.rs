@@ -3,10 +3,10 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
+use lookback_cases::case::{Case, load};
+use lookback_cases::run::Verdict;
+use lookback_cases::tier::Tier;
 use lookback_command::CommandError;
-use lookback_runner::case::{Case, load};
-use lookback_runner::run::Verdict;
-use lookback_runner::tier::Tier;
 
 use super::execute::explanation;
 use super::{Explorer, Finding, Summary};

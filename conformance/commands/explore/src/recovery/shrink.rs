@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use lookback_runner::case::load;
-use lookback_runner::explain::plain_data;
-use lookback_runner::tier::Tier;
+use lookback_cases::case::load;
+use lookback_cases::case::plain_data;
+use lookback_cases::tier::Tier;
 use lookback_traffic::recovery::Program;
 
 use super::execute::model_failure;

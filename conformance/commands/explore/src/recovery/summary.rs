@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use lookback_cases::tier::Tier;
 use lookback_command::counted;
-use lookback_runner::tier::Tier;
 use lookback_traffic::recovery::Program;
 use serde::{Deserialize, Serialize};
 

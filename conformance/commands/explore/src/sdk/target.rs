@@ -14,8 +14,8 @@ use aws_smithy_runtime_api::client::http::{
 use aws_smithy_runtime_api::client::orchestrator::{HttpRequest, HttpResponse};
 use aws_smithy_runtime_api::client::result::ConnectorError;
 use futures::future::BoxFuture;
-use lookback_runner::target::buckets::Buckets;
-use lookback_runner::target::{Description, RawAnswer, Request, Target, Unreachable};
+use lookback_cases::target::buckets::Buckets;
+use lookback_cases::target::{Description, RawAnswer, Request, Target, Unreachable};
 
 use super::{SdkCheck, typed};
 use crate::campaign::TargetFactory;

@@ -16,6 +16,7 @@ use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
+use lookback_command::{GroupSignal, ProcessGroup};
 use serde::Deserialize;
 use tokio::process::Command;
 
@@ -192,15 +193,15 @@ impl Shell {
             .stderr(file(&errors)?)
             .kill_on_drop(true);
         // A terminal sends Ctrl-C to the whole foreground group: it would look like a failed restore, and abort the clean-up.
-        #[cfg(unix)]
-        command.process_group(0);
+        ProcessGroup::separate(command.as_std_mut());
         let mut running = command.spawn().map_err(|error| {
             inconclusive(format!(
                 "cannot run sh in {}: {error}",
                 self.folder.display()
             ))
         })?;
-        let mut group = ProcessGroup::new(running.id(), output_folder);
+        let _note = running.id().map(|id| GroupNote::write(id, output_folder));
+        let mut group = ProcessGroup::new(running.id(), GroupSignal::Terminate);
         let status = match tokio::time::timeout(TIMEOUT, running.wait()).await {
             Ok(status) => status.map_err(|error| inconclusive(error.to_string()))?,
             Err(_) => {
@@ -211,7 +212,7 @@ impl Shell {
             }
         };
         // A server that the command left running is stopped later, by the profile's `drop` or `stop` command.
-        group.id = None;
+        group.release();
         let text = |path: &Path| {
             let bytes = std::fs::read(path).unwrap_or_default();
             String::from_utf8_lossy(&bytes).trim_end().to_owned()
@@ -256,34 +257,21 @@ fn is_setup_failure(status: ExitStatus, output: &str) -> bool {
         || SETUP_ERRORS.iter().any(|it| output.contains(it))
 }
 
-/// The process group of a running command. Dropping it terminates the group, unless `id` has been cleared.
-struct ProcessGroup {
-    id: Option<u32>,
-    /// Holds `id` for the watchdog in [`crate::guard`], which terminates the group if this process is killed.
-    file: PathBuf,
-}
+/// The file that names a running command's process group, so that [`crate::guard`] can terminate it if this process is killed.
+struct GroupNote(PathBuf);
 
-impl ProcessGroup {
-    fn new(id: Option<u32>, output_folder: &Path) -> Self {
+impl GroupNote {
+    fn write(id: u32, output_folder: &Path) -> Self {
         let file = output_folder.join(PROCESS_GROUP_FILE);
-        if let Some(id) = id {
-            // A write error is ignored: only the watchdog needs the file.
-            let _ = std::fs::write(&file, id.to_string());
-        }
-        Self { id, file }
+        // A write error is ignored: only the watchdog needs the file.
+        let _ = std::fs::write(&file, id.to_string());
+        Self(file)
     }
 }
 
-impl Drop for ProcessGroup {
+impl Drop for GroupNote {
     fn drop(&mut self) {
-        #[cfg(unix)]
-        if let Some(id) = self
-            .id
-            .and_then(|id| rustix::process::Pid::from_raw(id.cast_signed()))
-        {
-            let _ = rustix::process::kill_process_group(id, rustix::process::Signal::TERM);
-        }
-        let _ = std::fs::remove_file(&self.file);
+        let _ = std::fs::remove_file(&self.0);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::process::Stdio;
 
+use lookback_command::ProcessGroup;
 use tokio::process::{Child, Command};
 
 use crate::command::{PROCESS_GROUP_FILE, Shell};
@@ -29,8 +30,7 @@ impl Guard {
             .stdout(Stdio::null())
             .stderr(Stdio::null());
         // The watchdog must survive Ctrl-C.
-        #[cfg(unix)]
-        command.process_group(0);
+        ProcessGroup::separate(command.as_std_mut());
         command.spawn().map(Self)
     }
 

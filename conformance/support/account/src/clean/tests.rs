@@ -5,10 +5,10 @@ use serde_json::{Value, json};
 
 use super::{clean, dry_run};
 use crate::names::ResourceFilter;
+use lookback_cases::run::Options;
+use lookback_cases::target::model::Model;
 use lookback_client::Answer;
 use lookback_client::{Caller, Request, Target};
-use lookback_runner::run::Options;
-use lookback_runner::target::model::Model;
 
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1_800);
 

@@ -7,8 +7,8 @@ use maud::{Markup, html};
 use super::percent;
 use crate::expectations::Standing;
 use crate::report::causes::{Cause, failure_counts_by_tier};
+use crate::report::changes::{self, CaseChange};
 use crate::report::levels::LevelReport;
-use crate::report::moved::{self, CaseChange};
 use crate::report::{Figures, Outcome, Report, TargetReport};
 
 /// How many causes or changed cases are visible; the rest are collapsed.
@@ -34,7 +34,7 @@ pub fn header(
     let unexpected = unexpected.filter(|case| case.standing == Standing::Unexpected);
     let unexpected = unexpected.count();
     let (label, style) = outcome.label(report);
-    let common = before.map(|before| moved::common_figures(before, report));
+    let common = before.map(|before| changes::common_figures(before, report));
     let baseline_comparison = |share: fn(&Figures) -> f64| {
         html! { @if let Some((before, now)) = &common {
             p { (counted(now.cases, "common case")) ": " (percent(share(before))) " → " (percent(share(now))) }

@@ -26,16 +26,16 @@ fn known_failures_are_not_headed_by_a_green_word() {
 
 #[test]
 fn wrong_data_in_a_case_that_was_unsupported_is_worse_in_every_format() {
-    use crate::report::{actions, moved};
+    use crate::report::{actions, changes};
     let before = report(&Default::default());
     let mut now = before.clone();
     let mut failure = now.cases[0].failure.clone().unwrap();
     failure.step = "steps/1 Scan".to_owned();
     failure.differences[0].at = "/Items".to_owned();
     (now.cases[3].verdict, now.cases[3].failure) = (crate::run::Verdict::Fail, Some(failure));
-    assert_eq!(moved::outcome(&before, &now).status, 1);
+    assert_eq!(changes::outcome(&before, &now).status, 1);
     assert!(super::text(&now, &corpus(), Some(&before)).contains("1 got worse"));
-    assert!(moved::text(&before, &now).starts_with("new difference in the data (1)"));
-    let summary = actions::summary(&now, Some(&moved::moves(&before, &now)));
+    assert!(changes::text(&before, &now).starts_with("new difference in the data (1)"));
+    let summary = actions::summary(&now, Some(&changes::moves(&before, &now)));
     assert!(summary.contains("Worse since the baseline: 1"));
 }

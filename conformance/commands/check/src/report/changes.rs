@@ -1,0 +1,242 @@
+//! `lookback compare`: the changes between two runs of the same target.
+
+use std::collections::BTreeMap;
+
+use lookback_command::counted;
+
+use super::outcome::{FAILED, NOT_JUDGED};
+use super::{CaseReport, Figures, Outcome, Report};
+use crate::expectations::KnownDifferences;
+use crate::run::Verdict;
+use crate::tier::Tier;
+use crate::verdict::reason::ReasonKind;
+
+// Former names, kept for compatibility.
+#[allow(deprecated)]
+pub use crate::compat::Move;
+
+/// A case whose verdict changed, that still fails but has a new data difference, or that only one run has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CaseChange {
+    /// The id of the case.
+    pub id: String,
+    /// The title of the case.
+    pub title: String,
+    /// The verdict in the earlier run; `None` if that run did not include the case.
+    pub from: Option<Verdict>,
+    /// The verdict in the later run; `None` if that run did not include the case.
+    pub to: Option<Verdict>,
+}
+
+impl CaseChange {
+    /// Whether this is a regression: a pass became a failure or unsupported, or a failing case has a new data difference. An
+    /// indeterminate or omitted case is not one.
+    pub fn is_loss(&self) -> bool {
+        matches!(
+            (self.from, self.to),
+            (
+                Some(Verdict::Pass),
+                Some(Verdict::Fail | Verdict::Unsupported)
+            ) | (Some(Verdict::Fail), Some(Verdict::Fail))
+        )
+    }
+
+    /// Whether the case got worse in the run `now`: it is a regression, or has wrong data and was not judged before. A new
+    /// feature may start with failures, but wrong items are worse than no feature.
+    pub(super) fn is_worse(&self, now: &Report) -> bool {
+        let has_wrong_data =
+            |case: &CaseReport| case.id == self.id && case.tier() == Some(Tier::Data);
+        self.is_loss()
+            || (self.from.is_some_and(is_unjudged)
+                && self.to == Some(Verdict::Fail)
+                && now.cases.iter().any(has_wrong_data))
+    }
+
+    /// Whether the case passes now and did not before.
+    pub fn is_gain(&self) -> bool {
+        self.to == Some(Verdict::Pass) && self.from.is_some()
+    }
+}
+
+/// The cases whose results changed between two runs, sorted by id.
+pub fn moves(before: &Report, now: &Report) -> Vec<CaseChange> {
+    let mut cases: BTreeMap<&str, (Option<&CaseReport>, Option<&CaseReport>)> = BTreeMap::new();
+    for case in &before.cases {
+        cases.entry(&case.id).or_default().0 = Some(case);
+    }
+    for case in &now.cases {
+        cases.entry(&case.id).or_default().1 = Some(case);
+    }
+    let changes = cases.into_iter().filter_map(|(id, (from, to))| {
+        let title = to.or(from).map(|case| case.title.clone());
+        // Latency decides whether a case misses a short-lived status such as CREATING, so that is no change in the service.
+        let mut reasons = from
+            .into_iter()
+            .chain(to)
+            .filter_map(|case| case.reason.as_ref());
+        // Wrong data is a change all the same.
+        if from.and(to).is_some()
+            && to.and_then(CaseReport::tier) != Some(Tier::Data)
+            && reasons.any(|reason| ReasonKind::parse(reason) == ReasonKind::TransientStatusMissed)
+        {
+            return None;
+        }
+        let is_worse = from
+            .zip(to)
+            .is_some_and(|(from, to)| has_new_data_difference(from, to));
+        let (from, to) = (from.map(|case| case.verdict), to.map(|case| case.verdict));
+        (from != to || is_worse).then(|| CaseChange {
+            id: id.to_owned(),
+            title: title.unwrap_or_default(),
+            from,
+            to,
+        })
+    });
+    changes.collect()
+}
+
+/// Whether a failing case has a difference in its data that it did not have before.
+fn has_new_data_difference(before: &CaseReport, now: &CaseReport) -> bool {
+    let differences = |case: &CaseReport| case.failure.as_ref().map(KnownDifferences::of);
+    differences(before)
+        .zip(differences(now))
+        .is_some_and(|(before, now)| {
+            now.not_covered_by(&before)
+                .any(|it| it.tier == Some(Tier::Data))
+        })
+}
+
+/// The cases that both runs have, as they were and as they are.
+fn common_cases<'a>(before: &'a Report, now: &'a Report) -> Vec<(&'a CaseReport, &'a CaseReport)> {
+    let earlier: BTreeMap<_, _> = before.cases.iter().map(|case| (&case.id, case)).collect();
+    now.cases
+        .iter()
+        .filter_map(|case| Some((*earlier.get(&case.id)?, case)))
+        .collect()
+}
+
+/// The verdict counts of both runs over the cases that they have in common.
+pub(super) fn common_figures(before: &Report, now: &Report) -> (Figures, Figures) {
+    let (before, now): (Vec<_>, Vec<_>) = common_cases(before, now).into_iter().unzip();
+    (Figures::of(before), Figures::of(now))
+}
+
+/// Whether a case has neither passed nor failed.
+fn is_unjudged(verdict: Verdict) -> bool {
+    !matches!(verdict, Verdict::Pass | Verdict::Fail)
+}
+
+/// The outcome of a comparison. It fails on a regression, or on wrong data in a case that was not judged before. It is
+/// inconclusive if an earlier pass is now indeterminate, unspecified or pending, or if no case of both runs passed or failed in
+/// the later one. Cases that only one run has are ignored.
+pub fn outcome(before: &Report, now: &Report) -> Outcome {
+    let changes = moves(before, now);
+    let regressions = changes.iter().filter(|change| change.is_loss()).count();
+    let now_unjudged = changes
+        .iter()
+        .filter(|change| {
+            change.from == Some(Verdict::Pass)
+                && change.to.is_some_and(is_unjudged)
+                && !change.is_loss()
+        })
+        .count();
+    let newly_wrong = changes.iter().filter(|change| change.is_worse(now)).count() - regressions;
+    let (_, common) = common_figures(before, now);
+    let none_attempted = if regressions + now_unjudged == 0 {
+        "nothing was compared: no common case passed or failed in the later run"
+    } else {
+        "no common case passed or failed in the later run"
+    };
+    Outcome::success(&format!(
+        "nothing is worse in {}",
+        counted(common.cases, "common case")
+    ))
+    .and_if(
+        regressions > 0,
+        FAILED,
+        &format!("{} got worse", counted(regressions, "case")),
+    )
+    .and_if(
+        newly_wrong > 0,
+        FAILED,
+        &format!(
+            "wrong data in {} without a verdict before",
+            counted(newly_wrong, "case")
+        ),
+    )
+    .and_if(
+        now_unjudged > 0,
+        NOT_JUDGED,
+        &format!(
+            "no verdict for {} that passed before",
+            counted(now_unjudged, "case")
+        ),
+    )
+    .and_if(common.attempted == 0, NOT_JUDGED, none_attempted)
+}
+
+/// The changes as text: regressions, new passes, other changes, and totals.
+pub fn text(before: &Report, now: &Report) -> String {
+    let changes = moves(before, now);
+    let mut lines = Vec::new();
+    let mut section = |name: &str, entries: Vec<&CaseChange>| {
+        if !entries.is_empty() {
+            lines.push(format!("{name} ({})", entries.len()));
+            lines.extend(entries.iter().map(|change| {
+                let verdict_name =
+                    |verdict: Option<Verdict>| verdict.map_or("not run", Verdict::word);
+                format!(
+                    "  {}: {} -> {}  {}",
+                    change.id,
+                    verdict_name(change.from),
+                    verdict_name(change.to),
+                    change.title
+                )
+            }));
+        }
+    };
+    let (regressions, wrong_data) = changes
+        .iter()
+        .filter(|change| change.is_worse(now))
+        .partition(|change| change.from == Some(Verdict::Pass));
+    section("new difference in the data", wrong_data);
+    section("no longer passes", regressions);
+    section(
+        "passes now",
+        changes.iter().filter(|change| change.is_gain()).collect(),
+    );
+    let others: Vec<&CaseChange> = changes
+        .iter()
+        .filter(|change| !change.is_worse(now) && !change.is_gain())
+        .collect();
+    let is_in_both_runs = |change: &&&CaseChange| change.from.is_some() && change.to.is_some();
+    let changed: Vec<&CaseChange> = others.iter().filter(is_in_both_runs).copied().collect();
+    section("another verdict", changed);
+    let count_only_in = |in_later_run: bool| {
+        others
+            .iter()
+            .filter(|change| {
+                change.to.is_some() == in_later_run && change.from.is_some() != in_later_run
+            })
+            .count()
+    };
+    for (count, label) in [
+        (count_only_in(true), "new cases"),
+        (count_only_in(false), "cases that were not run this time"),
+    ] {
+        if count > 0 {
+            lines.push(format!("{label}: {count}"));
+        }
+    }
+    let (before, now) = common_figures(before, now);
+    lines.push(format!(
+        "{}: divergence {:.1} % -> {:.1} %, coverage {:.1} % -> {:.1} %",
+        counted(now.cases, "common case"),
+        before.divergence * 100.0,
+        now.divergence * 100.0,
+        before.coverage * 100.0,
+        now.coverage * 100.0
+    ));
+    lines.push(String::new());
+    lines.join("\n")
+}

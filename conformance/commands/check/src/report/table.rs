@@ -1,0 +1,160 @@
+//! `lookback table`: Markdown tables that compare targets, from expectation files or JSON reports.
+
+use std::collections::BTreeSet;
+
+use super::{Capability, Figures, Report};
+use crate::corpus::Corpus;
+use crate::expectations::Expectations;
+use crate::run::Verdict;
+
+pub use lookback_command::replace_section;
+
+// Former names, kept for compatibility.
+#[allow(deprecated)]
+pub use crate::compat::placed;
+
+/// The markers around the generated table in a Markdown file.
+pub const MARKS: (&str, &str) = ("<!-- table:begin -->\n", "<!-- table:end -->");
+
+/// One target's verdict counts.
+#[derive(Clone, Debug)]
+pub struct Column {
+    /// The target, with its version where that is known.
+    pub title: String,
+    /// The verdict counts of each capability (feature area, such as `restore`).
+    pub capabilities: Vec<Capability>,
+    /// The totals.
+    pub figures: Figures,
+}
+
+impl From<&Report> for Column {
+    fn from(report: &Report) -> Self {
+        Self {
+            title: title(&report.target.name, &report.target.versions),
+            capabilities: report.capabilities.clone(),
+            figures: report.figures.clone(),
+        }
+    }
+}
+
+impl Column {
+    /// The verdict counts that a target's file of known failures implies for the whole test suite. Unlisted cases count as
+    /// passes.
+    pub fn of_expectations(corpus: &Corpus, known: &Expectations) -> Self {
+        let verdicts: Vec<_> = corpus
+            .cases
+            .iter()
+            .map(|case| {
+                let listed = known.expectations.get(&case.id);
+                let verdict = match listed.map(|expected| expected.verdict) {
+                    Some(verdict) => verdict,
+                    None if case.unspecified.is_some() => Verdict::Unspecified,
+                    None => Verdict::Pass,
+                };
+                (case.capability(), (verdict, corpus.strength(case)))
+            })
+            .collect();
+        let names: BTreeSet<&str> = verdicts.iter().map(|(name, _)| *name).collect();
+        let figures_for = |name: Option<&str>| {
+            let chosen = verdicts
+                .iter()
+                .filter(|(capability, _)| name.is_none_or(|name| name == *capability));
+            Figures::count(chosen.map(|(_, verdict)| *verdict))
+        };
+        Self {
+            title: title(&known.target, &known.versions),
+            capabilities: names
+                .iter()
+                .map(|name| Capability {
+                    name: (*name).to_owned(),
+                    figures: figures_for(Some(name)),
+                })
+                .collect(),
+            figures: figures_for(None),
+        }
+    }
+}
+
+/// A Markdown table: a row for each capability, a column for each target.
+///
+/// A cell shows the passes out of the cases whose correct result is known, as in `7/9`, followed by the counts of other verdicts.
+pub fn markdown(columns: &[Column]) -> String {
+    let names: BTreeSet<&str> = columns
+        .iter()
+        .flat_map(|column| &column.capabilities)
+        .map(|capability| capability.name.as_str())
+        .collect();
+    let mut lines = Vec::new();
+    let mut line = |first: &str, cell: &dyn Fn(&Column) -> String| {
+        let cells: Vec<String> = std::iter::once(first.to_owned())
+            .chain(columns.iter().map(cell))
+            .collect();
+        lines.push(format!("| {} |", cells.join(" | ")));
+    };
+    line("capability", &|column| column.title.clone());
+    line("---", &|_| "---".to_owned());
+    for name in names {
+        line(name, &|column| {
+            let mut capabilities = column.capabilities.iter();
+            let found = capabilities.find(|capability| capability.name == name);
+            found.map_or_else(String::new, |capability| cell(&capability.figures))
+        });
+    }
+    line("**divergence**", &|column| {
+        percent(column.figures.divergence)
+    });
+    line("**coverage**", &|column| percent(column.figures.coverage));
+    lines.push(String::new());
+    lines.join("\n")
+}
+
+/// A Markdown table with only two figures for each target: the share of cases that fail on strong evidence (divergence), and the
+/// share that pass or fail rather than being skipped (coverage). Both leave out cases whose correct result is unknown.
+pub fn totals(columns: &[Column]) -> String {
+    let mut lines = vec![
+        "| service | divergence | coverage |".to_owned(),
+        "| --- | --- | --- |".to_owned(),
+    ];
+    lines.extend(columns.iter().map(|column| {
+        let (divergence, coverage) = (column.figures.divergence, column.figures.coverage);
+        format!(
+            "| {} | {} | {} |",
+            column.title,
+            percent(divergence),
+            percent(coverage)
+        )
+    }));
+    lines.push(String::new());
+    lines.join("\n")
+}
+
+/// A column heading: the target's software versions, or its name if none are known.
+pub(super) fn title(name: &str, versions: &[String]) -> String {
+    if versions.is_empty() {
+        name.to_owned()
+    } else {
+        versions.join(", ")
+    }
+}
+
+fn cell(figures: &Figures) -> String {
+    let mut parts = vec![format!("{}/{}", figures.pass, figures.specified)];
+    let others = [
+        (figures.fail, "fail"),
+        (figures.fail_weak, "weak fail"),
+        (figures.unsupported, "unsupported"),
+        (figures.indeterminate, "indeterminate"),
+        (figures.pending, "pending"),
+    ];
+    parts.extend(
+        others
+            .into_iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, label)| format!("{count} {label}")),
+    );
+    parts.join(", ")
+}
+
+fn percent(share: f64) -> String {
+    format!("{:.1} %", share * 100.0)
+}

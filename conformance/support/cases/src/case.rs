@@ -1,0 +1,135 @@
+//! A case file tests one behaviour with calls and expectations. The format is specified in `docs/cases.md`.
+//!
+//! - the types here define the format, and `corpus/case.schema.json` is generated from them;
+//! - [`load`]: parses and validates a [`Case`]; every error names the file, the line and the remedy;
+//! - [`check`]: validation beyond the types (patterns, pointers, unbound names);
+//! - [`lint`]: checks that need the whole test suite (unknown requirement ids, table names that clean-up would miss).
+
+pub mod check;
+mod datasets;
+pub mod error;
+pub mod expectation;
+pub mod files;
+pub(crate) mod generated;
+pub mod lint;
+pub mod load;
+pub mod locate;
+pub mod names;
+pub mod operations;
+#[doc(hidden)]
+pub mod plain_data;
+mod programs;
+pub mod schema;
+pub mod step;
+pub mod table;
+mod typed;
+mod walk;
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
+pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
+pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
+pub use table::TableSpec;
+
+/// A test of one behaviour: a title, the documented requirements that it checks, and the steps.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(title = "A Lookback case")]
+pub struct Case {
+    /// The file's path without its extension, `<group>/<name>`.
+    #[serde(skip)]
+    #[schemars(skip)]
+    pub id: String,
+    /// The whole file as JSON.
+    #[serde(skip)]
+    #[schemars(skip)]
+    pub source: serde_json::Value,
+    /// The schema, for editors.
+    #[serde(rename = "$schema")]
+    pub schema: Option<String>,
+    /// One sentence that states the expected behaviour.
+    pub title: String,
+    /// Ids of the documented requirements (clauses) that this case checks. A failure is reported under the first.
+    #[schemars(length(min = 1))]
+    pub clauses: Vec<String>,
+    /// Ids of the recorded observations of DynamoDB that support the expected answers.
+    #[serde(default)]
+    pub records: Vec<String>,
+    /// The optional capabilities that the service under test must have.
+    #[serde(default)]
+    pub needs: Vec<Need>,
+    /// Tables that are created before the first step.
+    #[serde(default)]
+    pub tables: BTreeMap<String, TableSpec>,
+    /// Empty buckets that are created before the first step.
+    #[serde(default)]
+    pub buckets: Vec<String>,
+    /// What is done and expected, in order. A mismatch ends the case only if later steps depend on it.
+    #[schemars(length(min = 1))]
+    pub steps: Vec<Step>,
+    /// The reason why the right answer is unknown. The answers are recorded, and no target fails.
+    pub unspecified: Option<String>,
+    /// Background for the reader.
+    pub why: Option<String>,
+}
+
+impl Case {
+    /// The id of the requirement that a failure is reported under; empty only if the case was not validated.
+    pub fn clause(&self) -> &str {
+        self.clauses.first().map_or("", String::as_str)
+    }
+
+    /// The feature area that the case belongs to: the first part of its id, such as `restore`.
+    pub fn capability(&self) -> &str {
+        self.id.split('/').next().unwrap_or_default()
+    }
+
+    /// The sum of the case's `wait_s` steps, in seconds.
+    pub fn waits_s(&self) -> f64 {
+        waits_s(&self.steps, LAG_WAIT_S)
+    }
+
+    /// Like [`Self::waits_s`], on a service whose latest restorable time does not lag.
+    #[doc(hidden)]
+    pub fn waits_s_without_lag(&self) -> f64 {
+        waits_s(&self.steps, NO_LAG_WAIT_S)
+    }
+
+    /// Whether the case sets a time to live, and lets enough time pass for items to be deleted.
+    pub(crate) fn waits_for_expiry(&self) -> bool {
+        let text = self.source.to_string();
+        text.contains("UpdateTimeToLive")
+            && (self.waits_s() >= EXPIRY_WAIT_S_MIN || text.contains("every_s"))
+    }
+}
+
+/// What `"wait_s": "lag"` lasts: a minute more than the longest lag of the latest restorable time that counts as valid.
+pub(crate) const LAG_WAIT_S: f64 = 660.0;
+/// What it lasts on a real clock if the service has no lag.
+pub(crate) const NO_LAG_WAIT_S: f64 = 5.0;
+/// A case may rely on the deletion of expired items after a wait of this length (TTL-006).
+pub(crate) const EXPIRY_WAIT_S_MIN: f64 = 2.0 * 86_400.0;
+
+impl WaitStep {
+    pub(crate) fn is_for_lag(&self) -> bool {
+        matches!(&self.wait_s, Quantity::Binding(name) if name == "lag")
+    }
+}
+
+fn waits_s(steps: &[Step], lag_s: f64) -> f64 {
+    steps
+        .iter()
+        .map(|step| match step {
+            Step::Wait(wait) if wait.is_for_lag() => lag_s,
+            Step::Wait(wait) => wait.wait_s.number().unwrap_or(0.0),
+            Step::Each(each) => each.rounds() as f64 * waits_s(&each.steps, lag_s),
+            _ => 0.0,
+        })
+        .sum()
+}
+
+pub use lookback_client::Need;

@@ -1,0 +1,280 @@
+//! Expectation files, such as `corpus/targets/<name>.json`: the cases that a target is known not to pass.
+//!
+//! An unexpected pass fails a run too: an expectation that is no longer true hides the next regression.
+
+mod checksum;
+#[doc(hidden)]
+pub mod known;
+mod policy;
+pub mod standing;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use crate::case::{Case, Need};
+use crate::corpus::{CorpusError, Source};
+use crate::tier::Tier;
+use crate::verdict::reason::ReasonKind;
+use crate::verdict::{CaseRun, Failure, Verdict};
+pub use known::KnownDifferences;
+pub use policy::Policy;
+pub use standing::Standing;
+
+// Former names, kept for compatibility.
+pub use crate::compat::Known;
+
+/// The id prefix of cases that users supply with `--case-file`, as opposed to built-in ones.
+pub const OWN: &str = "file/";
+
+/// An expectation file: the cases that one target is known not to pass.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Expectations {
+    /// The target's name. In the corpus it is also the file name.
+    pub target: String,
+    /// The exact versions that were measured.
+    #[serde(default)]
+    pub versions: Vec<String>,
+    /// The date on which the verdicts last changed, `YYYY-MM-DD`.
+    #[serde(default)]
+    pub measured_on: String,
+    /// How the service was reached: `start-cmd` or `endpoint`. Files of earlier releases do not say.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub measured_with: String,
+    /// Free-text notes.
+    #[serde(default)]
+    pub notes: Vec<String>,
+    /// The prerequisites of cases, such as a movable clock, that the target does not meet.
+    #[serde(default)]
+    pub lacks: BTreeSet<Need>,
+    /// Case id -> the verdict that is expected instead of a pass.
+    #[serde(default)]
+    pub expectations: BTreeMap<String, Expected>,
+    /// Case id -> what is known to differ in a failing case. A failing case without an entry may fail in any way.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub differences: BTreeMap<String, KnownDifferences>,
+}
+
+/// An expected verdict that is not a pass.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Expected {
+    /// `fail`, `unsupported` or `indeterminate`. Files of earlier releases have `unspecified` for a case in which the target
+    /// never reached the state under test.
+    pub verdict: Verdict,
+    /// What the target does instead.
+    #[serde(default)]
+    pub reason: String,
+}
+
+impl Expectations {
+    /// The path of a target's file, relative to the corpus.
+    pub fn path(name: &str) -> String {
+        format!("targets/{name}.json")
+    }
+
+    /// Reads a target's file from the corpus; `None` if it does not exist.
+    ///
+    /// # Errors
+    /// The file is unreadable or malformed.
+    pub fn load(source: &Source, name: &str) -> Result<Option<Self>, CorpusError> {
+        let path = Self::path(name);
+        let Some(text) = source.file(&path)? else {
+            return Ok(None);
+        };
+        Self::parse(&source.display(&path), &text).map(Some)
+    }
+
+    /// Reads the file at `path`; `None` if it does not exist.
+    ///
+    /// # Errors
+    /// The file is unreadable or malformed.
+    pub fn read(path: &Path) -> Result<Option<Self>, CorpusError> {
+        let display_path = path.display().to_string();
+        match lookback_command::read(path) {
+            Ok(text) => Self::parse(&display_path, &text).map(Some),
+            Err(error)
+                if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) =>
+            {
+                Ok(None)
+            }
+            Err(error) => Err(CorpusError::Malformed {
+                path: display_path,
+                reason: error.to_string(),
+            }),
+        }
+    }
+
+    fn parse(display_path: &str, text: &str) -> Result<Self, CorpusError> {
+        // 1 is the newest format version.
+        lookback_files::read(text, 1).map_err(|error| CorpusError::Malformed {
+            path: display_path.to_owned(),
+            reason: error.to_string(),
+        })
+    }
+
+    /// The case ids in this file that are not among `cases`, because they were renamed or removed. Users' own cases are exempt:
+    /// their files may just not be part of this run.
+    pub fn unknown(&self, cases: &[Case]) -> Vec<&str> {
+        let known: BTreeSet<&str> = cases.iter().map(|case| case.id.as_str()).collect();
+        let ids = self.expectations.keys().map(String::as_str);
+        ids.filter(|id| !known.contains(id) && !id.starts_with(OWN))
+            .collect()
+    }
+
+    /// The names of the targets that have an expectation file in the corpus.
+    ///
+    /// # Errors
+    /// The folder cannot be read.
+    pub fn names(source: &Source) -> Result<Vec<String>, CorpusError> {
+        let files = source.files("targets")?;
+        Ok(files
+            .iter()
+            .map(|(path, _)| {
+                path.trim_start_matches("targets/")
+                    .trim_end_matches(".json")
+                    .to_owned()
+            })
+            .collect())
+    }
+
+    /// Serialises the file in a canonical form, so that diffs are readable.
+    pub fn text(&self) -> String {
+        let mut text = serde_json::to_string_pretty(self).unwrap_or_default();
+        text.push('\n');
+        text
+    }
+
+    /// Records the results of a run. Existing cases that were not run keep their entry. A hand-written reason is kept while its
+    /// verdict is unchanged. `prefix` starts the names of this run's resources, and is masked in generated reasons.
+    pub fn update(&mut self, runs: &[CaseRun], cases: &[Case], prefix: &str, today: &str) {
+        let previous_entries = self.expectations.clone();
+        self.expectations
+            .retain(|id, _| id.starts_with(OWN) || cases.iter().any(|case| case.id == *id));
+        for run in runs {
+            let known = self.expectations.get(&run.id);
+            if known.is_some_and(|known| known.verdict == Verdict::Fail)
+                && self.timed_out_at_known_failure(run)
+            {
+                continue;
+            }
+            match run.verdict {
+                Verdict::Unspecified if run.is_not_shown() => self.record_expected(run, prefix),
+                Verdict::Pending => {}
+                Verdict::Pass | Verdict::Unspecified => drop(self.expectations.remove(&run.id)),
+                _ => self.record_expected(run, prefix),
+            }
+        }
+        let listed = &self.expectations;
+        self.differences
+            .retain(|id, _| listed.get(id).is_some_and(|it| it.verdict == Verdict::Fail));
+        if self.expectations != previous_entries || self.measured_on.is_empty() {
+            self.measured_on = today.to_owned();
+        }
+    }
+
+    /// Sets the expected verdict of a case, and the known differences of its failure. A pass removes the case from the file.
+    pub fn list(&mut self, id: &str, expected: Expected, failure: Option<&Failure>) {
+        match failure {
+            Some(failure) => self
+                .differences
+                .entry(id.to_owned())
+                .or_default()
+                .update(failure),
+            None => drop(self.differences.remove(id)),
+        }
+        match expected.verdict {
+            Verdict::Pass => self.expectations.remove(id),
+            _ => self.expectations.insert(id.to_owned(), expected),
+        };
+    }
+
+    /// Whether the file expects this verdict of the case, and the failure has no other differences than the known ones.
+    pub fn lists(&self, id: &str, verdict: Verdict, failure: Option<&Failure>) -> bool {
+        let listed = self
+            .expectations
+            .get(id)
+            .map_or(Verdict::Pass, |it| it.verdict);
+        // `Wording` is the least severe tier, so every difference counts.
+        let has_only_known_differences = |(known, failure): (&KnownDifferences, _)| {
+            known.compare(failure, Tier::Wording).0 != Standing::Unexpected
+        };
+        listed == verdict
+            && self
+                .differences
+                .get(id)
+                .zip(failure)
+                .is_none_or(has_only_known_differences)
+    }
+
+    /// Whether the run's time limit ended the case early, at a step that is known to fail (any step, if none is recorded).
+    fn timed_out_at_known_failure(&self, run: &CaseRun) -> bool {
+        let reason = run.reason.as_deref().unwrap_or_default();
+        run.is_cut_short()
+            && self
+                .differences
+                .get(&run.id)
+                .is_none_or(|known| known.explains_timeout(reason))
+    }
+
+    /// Records one result as expected.
+    fn record_expected(&mut self, run: &CaseRun, prefix: &str) {
+        // A generated reason starts with `steps/`, and is replaced if the differences have changed. A hand-written one is kept.
+        let are_differences_unchanged = self.differences.contains_key(&run.id)
+            && self.lists(&run.id, run.verdict, run.failure.as_ref());
+        let is_kept = |known: &&Expected| {
+            let is_outdated = run.failure.is_some()
+                && known.reason.starts_with("steps/")
+                && !are_differences_unchanged;
+            // A case that lacked a clock may now be unsupported for another reason.
+            let is_about_setup = matches!(ReasonKind::parse(&known.reason), ReasonKind::Missing(_));
+            known.verdict == run.verdict
+                && !known.reason.is_empty()
+                && !is_outdated
+                && !is_about_setup
+        };
+        let known = self.expectations.get(&run.id).filter(is_kept).cloned();
+        let expected = known.unwrap_or_else(|| Expected {
+            verdict: run.verdict,
+            reason: stable_reason(run, prefix),
+        });
+        self.list(&run.id, expected, run.failure.as_ref());
+    }
+}
+
+/// A one-line reason that is the same in every run.
+fn stable_reason(run: &CaseRun, prefix: &str) -> String {
+    let text = match (&run.failure, &run.reason) {
+        (Some(failure), _) => {
+            let first = failure
+                .differences
+                .first()
+                .map(ToString::to_string)
+                .unwrap_or_default();
+            format!("{}: {first}", failure.step)
+        }
+        (None, Some(reason)) => reason.clone(),
+        (None, None) => String::new(),
+    };
+    crate::pattern::difference::shortened(&without_run_prefix(&text, prefix), 300)
+}
+
+/// Replaces the run-specific prefix of resource names: `lb-x1y2-17-music` becomes `${case}-music`.
+fn without_run_prefix(text: &str, prefix: &str) -> String {
+    let mut parts = text.split(prefix);
+    let mut result = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let rest = part.strip_prefix('-').map_or(part, |rest| {
+            rest.trim_start_matches(|digit: char| digit.is_ascii_digit())
+        });
+        result.push_str("${case}");
+        result.push_str(rest);
+    }
+    result
+}
+
+#[cfg(test)]
+mod tests;

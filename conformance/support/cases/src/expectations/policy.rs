@@ -1,0 +1,177 @@
+//! Decides whether results are expected, given the target's known failures, the severities (tiers) of difference that the run
+//! counts, and how well each case's expected behaviour is supported.
+//!
+//! The decision is a `Standing`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::Standing;
+use super::standing::Rules;
+use crate::corpus::Corpus;
+use crate::tier::strength::CaseEvidence;
+use crate::tier::{Tier, finding};
+use crate::verdict::{CaseRun, RerunPolicy, Verdict};
+
+/// Once this many unexpected verdicts were confirmed by a rerun, the run has failed anyway and no further case is rerun.
+const CONFIRMATIONS_MAX: usize = 10;
+
+/// Decides whether the result of a case is expected.
+#[derive(Clone, Debug)]
+pub struct Policy {
+    #[doc(hidden)]
+    pub rules: Rules,
+    /// The least severe kind of difference that counts.
+    #[doc(hidden)]
+    pub tier: Tier,
+    /// How well each case's expectations are supported, by case id.
+    #[doc(hidden)]
+    pub case_evidence: BTreeMap<String, CaseEvidence>,
+}
+
+impl Policy {
+    /// A policy that counts differences at least as severe as `tier`.
+    pub fn new(corpus: &Corpus, rules: &Rules, tier: Tier) -> Self {
+        let cases = corpus.cases.iter();
+        Self {
+            rules: rules.clone(),
+            tier,
+            case_evidence: cases
+                .map(|case| (case.id.clone(), CaseEvidence::of(corpus, case)))
+                .collect(),
+        }
+    }
+
+    /// Decides which cases run a second time to confirm an unexpected verdict. `confirm_all` lifts the limit on such reruns,
+    /// for a run whose verdicts will be written to the expectation file.
+    pub fn into_rerun_policy(self, confirm_all: bool) -> RerunPolicy {
+        RerunPolicy {
+            // Returns true for a result that needs no rerun.
+            expects: Arc::new(move |run| match self.standing(run) {
+                Standing::Expected => true,
+                // No rerun: wrong data is a failure even if a second run would pass.
+                _ if self.has_unexpected_data_loss(run) => true,
+                // A failure on weak evidence is rerun only if it is a server error, which may be transient.
+                Standing::Weak => !run.is_server_error(),
+                Standing::Unexpected | Standing::Unsettled => false,
+            }),
+            proofs: if confirm_all {
+                usize::MAX
+            } else {
+                CONFIRMATIONS_MAX
+            },
+        }
+    }
+
+    /// Whether a case has returned wrong items that the expectation file does not list. Without such a file, a restore, export or
+    /// import that did not complete counts too.
+    fn has_unexpected_data_loss(&self, run: &CaseRun) -> bool {
+        let Some(failure) = &run.failure else {
+            return false;
+        };
+        if let Some(known) = self.rules.known_differences(&run.id) {
+            return known.misses_wrong_items_of(failure);
+        }
+        let request_succeeded = failure.answer.iter().all(|it| it.starts_with("HTTP 200"));
+        let is_data_failure = request_succeeded && Tier::of_failure(failure) == Tier::Data;
+        failure.has_wrong_items() || (is_data_failure && self.rules.expectations.is_none())
+    }
+
+    /// The result to report: the verdict is recomputed without the differences that are less severe than the policy's `tier`.
+    #[doc(hidden)]
+    pub fn restricted_to_tiers(&self, run: &CaseRun) -> CaseRun {
+        let is_counted = |it: &finding::Finding<'_>| it.tier() <= Some(self.tier);
+        match run
+            .failure
+            .as_ref()
+            .map(|failure| finding::verdict_counting_only(failure, is_counted))
+        {
+            None | Some((Verdict::Fail, _)) => run.clone(),
+            Some((verdict, reason)) => CaseRun {
+                verdict,
+                reason,
+                failure: None,
+                ..run.clone()
+            },
+        }
+    }
+
+    /// Whether a result is expected, unexpected, a failure on weak evidence, or inconclusive.
+    pub fn standing(&self, run: &CaseRun) -> Standing {
+        let case_evidence = self.case_evidence.get(&run.id);
+        let is_weak = case_evidence.is_some_and(|it| it.strength(run.failure.as_ref()).is_weak());
+        if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {
+            return self.rules.standing_up_to_tier(
+                self.tier,
+                &self.restricted_to_tiers(run),
+                is_weak,
+            );
+        }
+        let is_in_scope = |tier: Option<Tier>| tier.is_some_and(|tier| tier <= self.tier);
+        let known = self.rules.known_differences(&run.id);
+        let are_all_known_differences_ignored =
+            known.is_some_and(|known| !known.entries().any(|it| is_in_scope(it.tier)));
+        match run.verdict {
+            Verdict::Pass if are_all_known_differences_ignored && self.tier < Tier::Wording => {
+                Standing::Expected
+            }
+            _ => self.rules.standing_up_to_tier(self.tier, run, is_weak),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::corpus::Source;
+    use crate::expectations::{Expectations, Expected};
+
+    const ID: &str = "restore/all-items";
+
+    /// A failure with HTTP 500 in one step and, if `wrong_items` describes them, wrong items in another.
+    fn failed_run(wrong_items: Option<&str>) -> CaseRun {
+        let mut differences =
+            vec![json!({ "at": "(status)", "expected": "HTTP 200", "got": "HTTP 500" })];
+        differences.extend(wrong_items.map(
+            |got| json!({ "at": "steps/5 items of u -> ", "expected": "the item a", "got": got }),
+        ));
+        let failure = json!({ "step": "steps/4 items of t", "differences": differences, "answer": "HTTP 500" });
+        let run = json!({ "id": ID, "verdict": "fail", "failure": failure, "took_s": 0 });
+        serde_json::from_value(run).unwrap()
+    }
+
+    fn is_rerun(corpus: &Corpus, expectations: Option<Expectations>, run: &CaseRun) -> bool {
+        let rules = Rules {
+            expectations,
+            ..Rules::default()
+        };
+        let policy = Policy::new(corpus, &rules, Tier::Wording).into_rerun_policy(false);
+        !(policy.expects)(run)
+    }
+
+    #[test]
+    fn server_errors_are_rerun_but_new_wrong_items_are_not() {
+        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let (server_error, data_loss) = (failed_run(None), failed_run(Some("no items")));
+        for file in [None, Some(Expectations::default())] {
+            assert!(is_rerun(&corpus, file.clone(), &server_error));
+            assert!(!is_rerun(&corpus, file.clone(), &data_loss));
+            let failed_scan = failed_run(Some("HTTP 500 InternalServerError: later"));
+            assert!(is_rerun(&corpus, file, &failed_scan));
+        }
+        // The file lists the wrong items, but not the server error.
+        let mut known_failure = data_loss.failure.clone().unwrap();
+        known_failure.differences.remove(0);
+        let expected = Expected {
+            verdict: Verdict::Fail,
+            reason: String::new(),
+        };
+        let mut file = Expectations::default();
+        file.list(ID, expected, Some(&known_failure));
+        assert!(is_rerun(&corpus, Some(file.clone()), &data_loss));
+        let other_loss = failed_run(Some("the item b"));
+        assert!(!is_rerun(&corpus, Some(file), &other_loss));
+    }
+}

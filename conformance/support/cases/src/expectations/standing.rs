@@ -1,0 +1,113 @@
+//! How a verdict compares with the expected one.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::Expectations;
+use crate::tier::Tier;
+use crate::verdict::reason::ReasonKind;
+use crate::verdict::{CaseRun, Verdict};
+
+/// How a verdict compares with the expected one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Standing {
+    /// As expected.
+    Expected,
+    /// Not as expected: the run fails.
+    Unexpected,
+    /// A failure based on weak evidence, which is counted separately.
+    Weak,
+    /// Inconclusive: the case unexpectedly ended without a pass or a failure.
+    Unsettled,
+}
+
+/// The rules for comparing verdicts with expectations.
+#[derive(Clone, Debug, Default)]
+pub struct Rules {
+    /// The target's expectation file (its known failures), if it has one.
+    pub expectations: Option<Expectations>,
+    /// Whether a case that is unsupported, or never reaches the state that it tests, fails the run unless the expectation file
+    /// lists it.
+    pub wants_everything: bool,
+    /// Whether failures on weak evidence fail the run.
+    pub strict: bool,
+}
+
+impl Rules {
+    /// Compares a result with the expected one. `is_weak`: the case is based on weak evidence.
+    pub fn standing(&self, run: &CaseRun, is_weak: bool) -> Standing {
+        self.standing_up_to_tier(Tier::Wording, run, is_weak)
+    }
+
+    /// Like [`Self::standing`], but ignores differences that are less severe than `tier`.
+    pub(crate) fn standing_up_to_tier(&self, tier: Tier, run: &CaseRun, is_weak: bool) -> Standing {
+        if let Some((known, failure)) = self.known_differences(&run.id).zip(run.failure.as_ref()) {
+            return match known.compare(failure, tier).0 {
+                Standing::Unexpected if is_weak && !self.strict => Standing::Weak,
+                standing => standing,
+            };
+        }
+        let known = self
+            .expectations
+            .as_ref()
+            .and_then(|file| file.expectations.get(&run.id));
+        let expected_verdict = known.map_or(Verdict::Pass, |expected| expected.verdict);
+        match (run.verdict, expected_verdict) {
+            // The case was listed only because an earlier run missed a short-lived status, such as CREATING.
+            (Verdict::Pass, _)
+                if known.is_some_and(|known| {
+                    ReasonKind::parse(&known.reason) == ReasonKind::TransientStatusMissed
+                }) =>
+            {
+                Standing::Expected
+            }
+            // The case is suspended until a later `--resume` invocation.
+            (Verdict::Pending, _) => Standing::Expected,
+            (verdict, expected_verdict) if verdict == expected_verdict => Standing::Expected,
+            // A short-lived status, such as CREATING, is missed because of latency, not because of the target.
+            _ if run.missed_transient_status() => Standing::Expected,
+            // The target never reached the state under test. Earlier releases listed such cases as unspecified.
+            (_, Verdict::Unspecified) if run.is_not_shown() => Standing::Expected,
+            // A case that used to get a pass or a failure must not silently stop reaching the state under test.
+            (Verdict::Unspecified, _) if run.is_not_shown() && self.wants_everything => {
+                Standing::Unexpected
+            }
+            (Verdict::Unspecified, _) => Standing::Expected,
+            // A run with a shorter time limit cannot reproduce this known failure.
+            (Verdict::Indeterminate, Verdict::Fail)
+                if self
+                    .expectations
+                    .iter()
+                    .all(|file| file.timed_out_at_known_failure(run)) =>
+            {
+                Standing::Expected
+            }
+            (Verdict::Indeterminate, _) => Standing::Unsettled,
+            (Verdict::Fail, _) if is_weak && !self.strict && known.is_none() => Standing::Weak,
+            (Verdict::Unsupported, Verdict::Pass) if !self.wants_everything => Standing::Expected,
+            _ => Standing::Unexpected,
+        }
+    }
+
+    /// The verdict that the expectation file lists for a case.
+    pub(crate) fn expected_verdict(&self, id: &str) -> Option<Verdict> {
+        Some(self.expectations.as_ref()?.expectations.get(id)?.verdict)
+    }
+
+    /// What is known to differ in a case that is listed as failing.
+    #[doc(hidden)]
+    pub fn known_differences(&self, id: &str) -> Option<&super::KnownDifferences> {
+        let known = self.expectations.as_ref()?.differences.get(id);
+        known.filter(|_| self.expected_verdict(id) == Some(Verdict::Fail))
+    }
+
+    /// Why a verdict other than a pass was expected.
+    pub fn reason(&self, id: &str) -> Option<&str> {
+        let known = self
+            .expectations
+            .as_ref()
+            .and_then(|file| file.expectations.get(id))?;
+        Some(&known.reason)
+    }
+}

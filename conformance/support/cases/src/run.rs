@@ -1,0 +1,250 @@
+//! Runs cases against a target and returns verdicts.
+//!
+//! ```text
+//! many ── case ──┬── prepare    creates the case's tables
+//!                ├── suspend    saves and resumes a case that waits for days (crate::resume)
+//!                ├── step ──┬── call, pages ── send ── judge ── propagation   retries stale answers
+//!                │          ├── table, items, export ── poll
+//!                │          ├── put, objects, object ── files   the target's S3
+//!                │          ├── wait ── catch_up   the recovery window, and expired items
+//!                │          └── let, each
+//!                └── teardown   deletes the case's resources
+//! ```
+//!
+//! [`slots`] limits concurrency, and [`rerun`] repeats cases that others may have disturbed. A step ends its case early by
+//! returning a `Stop`. Time-outs and broken connections never fail a case, and throttles only as [`throttling`] says. For other
+//! causes of false failures, see [`attempt`], [`transient`], [`health`] and [`lacks`] (capabilities that the target does not offer).
+
+pub mod answer;
+mod attempt;
+mod call;
+mod case;
+mod catch_up;
+mod each;
+mod export;
+mod files;
+mod generated;
+mod health;
+mod identity;
+mod instances;
+mod items;
+pub mod judge;
+mod lacks;
+mod listed;
+mod live_table;
+mod many;
+mod mismatch;
+mod omitted_indexes;
+mod pages;
+mod poll;
+mod prepare;
+mod propagation;
+mod real_time;
+mod rerun;
+mod send;
+mod service_clock;
+mod session;
+mod short_page;
+mod slots;
+mod step;
+mod suspend;
+mod table;
+mod teardown;
+mod throttling;
+mod transient;
+mod values;
+mod wait;
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+pub use crate::verdict::{CaseRun, Failure, Observed, RerunPolicy, Verdict};
+pub use answer::Answer;
+#[cfg(feature = "embedded")]
+pub(crate) use attempt::run_on_tape;
+#[doc(hidden)]
+pub use call::CALL_WITHIN_S;
+pub use case::run_case;
+#[doc(hidden)]
+pub use export::EXPORT_WITHIN_S;
+#[doc(hidden)]
+pub use instances::run_on_instances;
+pub use lacks::UnsupportedCapabilities;
+pub use many::{TargetLost, run_many};
+#[doc(hidden)]
+pub use table::TABLE_WITHIN_S;
+#[doc(hidden)]
+pub use transient::relies_on_transient_status;
+
+pub use suspend::{format_timestamp, is_gone};
+pub use teardown::CreatedResources;
+
+use crate::aws::names;
+use crate::recording::Recorder;
+use crate::resume::ResumeStore;
+use crate::target::retry::Backoff;
+use identity::Identity;
+
+// Former names, kept for compatibility.
+#[allow(deprecated)]
+pub use crate::compat::{Expecting, Lost, Made, instant};
+
+/// The result of a case.
+pub mod verdict {
+    pub use crate::verdict::{
+        CONTINUED_LATE, CUT_SHORT, CaseRun, Failure, NOT_SHOWN, Observed, Verdict,
+    };
+}
+
+/// How cases are run.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// The prefix of this run's resource names: letters, digits and `-`.
+    pub prefix: String,
+    /// The longest wait of a case in real time, in seconds. It does not apply if the target's clock is simulated and can be
+    /// moved forward.
+    pub wait_s_max: f64,
+    /// The time limit of a poll, if it differs from `wait_s_max`.
+    pub poll_s_max: Option<f64>,
+    /// The initial pause before reconnecting. It doubles each time, and an unreachable target is given up after five pauses
+    /// (15.5 s in all by default). The backoff after HTTP 500 and throttles scales with this value.
+    pub reconnect_pause: Duration,
+    /// State that all cases of a run share.
+    pub shared: Arc<Shared>,
+    /// The state file of `--resume`. If set, cases that wait longer than `wait_s_max` are suspended and saved there.
+    pub keeper: Option<Arc<ResumeStore>>,
+    /// The rerun policy. If set, cases with unexpected verdicts run a second time.
+    pub expecting: Option<RerunPolicy>,
+}
+
+/// State that all cases of a run share.
+#[derive(Debug, Default)]
+pub struct Shared {
+    /// Set to end the run early: cases stop at their next step and clean up.
+    pub interrupted: AtomicBool,
+    /// Set if the target never reports that backups are available, so that later cases do not wait for that.
+    skips_backup_wait: AtomicBool,
+    /// The caller's partition, region and account, once they are known.
+    identity: tokio::sync::OnceCell<Identity>,
+    /// By how much the target's clock is ahead of this machine's, in seconds.
+    clock_ahead_s: tokio::sync::OnceCell<f64>,
+    /// The number of polls that got extra time because a resource was still in progress, and timed out anyway.
+    stuck_polls: AtomicUsize,
+    /// For each running case: since when it is at its current step, and what that step is.
+    current_steps: Mutex<BTreeMap<String, (Instant, String)>>,
+    throttles: AtomicUsize,
+    throttled_cases: Mutex<throttling::ThrottledCases>,
+    graces: real_time::Graces,
+    expiry: catch_up::ExpirySeen,
+    /// The capabilities that the target is declared not to offer.
+    lacks: UnsupportedCapabilities,
+    recorder: Option<Arc<Recorder>>,
+    /// If set, a prefix that overrides [`Options::prefix`], and the counter that numbers the cases.
+    prefix_override: Option<(String, AtomicUsize)>,
+}
+
+impl Shared {
+    /// The shared state for a target that is declared not to offer these capabilities.
+    pub fn with_unsupported(lacks: UnsupportedCapabilities) -> Self {
+        Self {
+            lacks,
+            ..Self::default()
+        }
+    }
+
+    /// Makes [`run_many`] record each case.
+    #[must_use]
+    pub fn with_recorder(self, recorder: Option<Arc<Recorder>>) -> Self {
+        Self { recorder, ..self }
+    }
+
+    /// Names the resources of all cases with this prefix and a shared counter, instead of [`Options::prefix`], so that one
+    /// clean-up by prefix covers many calls of [`run_many`].
+    #[must_use]
+    pub fn with_prefix(self, prefix: &str) -> Self {
+        Self {
+            prefix_override: Some((prefix.to_owned(), AtomicUsize::new(1))),
+            ..self
+        }
+    }
+
+    /// The capabilities that the target is declared not to offer.
+    pub fn lacks(&self) -> &UnsupportedCapabilities {
+        &self.lacks
+    }
+
+    /// The running step that has lasted longest: for how long, and its case and description.
+    #[doc(hidden)]
+    pub fn longest_step(&self) -> Option<(Duration, String)> {
+        let steps = self.current_steps();
+        let (id, (since, step)) = steps.iter().min_by_key(|(_, (since, _))| *since)?;
+        Some((since.elapsed(), format!("{id}, {step}")))
+    }
+
+    fn current_steps(&self) -> MutexGuard<'_, BTreeMap<String, (Instant, String)>> {
+        lock(&self.current_steps)
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+const RECONNECT_PAUSE: Duration = Duration::from_millis(500);
+
+impl Options {
+    /// Options with a fresh name prefix and the default wait limit of 90 s.
+    pub fn new() -> Self {
+        Self {
+            prefix: names::new_prefix(),
+            wait_s_max: 90.0,
+            poll_s_max: None,
+            reconnect_pause: RECONNECT_PAUSE,
+            shared: Arc::default(),
+            keeper: None,
+            expecting: None,
+        }
+    }
+
+    /// The prefix of the resource names of one attempt.
+    fn case_prefix(&self, number: usize) -> String {
+        match &self.shared.prefix_override {
+            Some((prefix, next)) => format!("{prefix}-{}", next.fetch_add(1, Ordering::Relaxed)),
+            None => format!("{}-{number}", self.prefix),
+        }
+    }
+
+    /// The retry policy of a case.
+    fn backoff(&self) -> Backoff {
+        Backoff::new(self.reconnect_pause / 50)
+    }
+
+    fn is_interrupted(&self) -> bool {
+        self.shared.interrupted.load(Ordering::Relaxed)
+    }
+
+    fn poll_s_max(&self) -> f64 {
+        self.poll_s_max.unwrap_or(self.wait_s_max)
+    }
+
+    /// Options for a resumable run. The distinct prefix keeps a plain `lookback sweep` from deleting its resources as leftovers.
+    pub fn resumable(store: Arc<ResumeStore>, wait_s_max: f64) -> Self {
+        Self {
+            prefix: names::new_resumable_prefix(),
+            wait_s_max,
+            keeper: Some(store),
+            ..Self::new()
+        }
+    }
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,391 @@
+//! The `export` step: waits for an export, reads all its files, and checks them.
+//!
+//! A missing file does not stop the other checks: a service that writes no manifests may still export the right items.
+
+mod content;
+
+use std::collections::BTreeSet;
+
+use lookback_client::ledger::Resource;
+use lookback_formats::Md5;
+use serde_json::{Value, json};
+
+use super::Answer;
+use super::files::{decompress, into_answer};
+use super::listed::{ListedItems, record_differences};
+use super::poll::Poll;
+use super::session::{Session, Stop};
+use crate::case::files::ExportStep;
+use crate::pattern::Difference;
+use crate::target::Request;
+use crate::target::buckets::{FetchedObject, ListedObject, S3Error};
+use crate::verdict::reason::NOT_SHOWN;
+use content::{ExportContent, parse_line};
+
+/// The default time limit for the export to complete (`within_s`), in seconds.
+pub const EXPORT_WITHIN_S: f64 = 1800.0;
+
+/// How S3 names the encryption by a KMS key.
+const KMS: &str = "aws:kms";
+
+impl Session<'_> {
+    pub(super) async fn run_export(&mut self, step: &ExportStep) -> Result<(), Stop> {
+        let arn = self.text(&step.export).await?;
+        let within_s = self
+            .quantity(step.within_s.as_ref(), EXPORT_WITHIN_S)
+            .await?;
+        let description = self.wait_until_completed(&arn, within_s).await?;
+        let mut content = ExportContent {
+            check: self.export_check(step).await?,
+            ..ExportContent::default()
+        };
+        let mut export_document = self.read_export(&arn, &description, &mut content).await?;
+        let expected_body = step.expect.as_ref().and_then(|it| it.body.as_ref());
+        if expected_body.is_some_and(|it| it.get("encryption").is_some()) {
+            self.add_encryption(&mut export_document).await?;
+        }
+        // Generated data reports unreadable files itself.
+        let is_listed = content.check.is_none() && step.lists().next().is_some();
+        let unread = unread_content(&export_document).filter(|_| is_listed);
+        let differences = match content.check {
+            Some(check) => {
+                let unreadable = export_document
+                    .pointer("/wrong/lines")
+                    .and_then(Value::as_array);
+                check.finish(unreadable.into_iter().flatten().filter_map(Value::as_str))
+            }
+            None => self.listed_differences(step, &export_document).await?,
+        };
+        if !differences.is_empty() {
+            self.replace_last_answer(&into_answer(export_document));
+            return Err(self.fail(differences));
+        }
+        let unread = unread.map(|difference| (difference, into_answer(export_document.clone())));
+        self.check_s3_data(export_document, step.expect.as_ref(), &step.bind)
+            .await?;
+        // An empty list or `lack` would otherwise hold for an export that could not be read.
+        match unread {
+            Some((difference, answer)) => {
+                self.replace_last_answer(&answer);
+                Err(self.fail(vec![difference]))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Compares an export with the items and change records that the step lists explicitly.
+    async fn listed_differences(
+        &mut self,
+        step: &ExportStep,
+        export_document: &Value,
+    ) -> Result<Vec<Difference>, Stop> {
+        let expected = ListedItems {
+            are: self.value(&json!(step.are)).await?,
+            contain: self.value(&json!(step.contain)).await?,
+            lack: self.value(&json!(step.lack)).await?,
+        };
+        let items = export_document.get("items").and_then(Value::as_array);
+        let items = items.cloned().unwrap_or_default();
+        let mut differences = expected.differences(self.case, &items);
+        if let Some(changes) = &step.changes {
+            let changes = self.value(changes).await?;
+            differences.extend(record_differences(&changes, export_document.get("records")));
+        }
+        Ok(differences)
+    }
+
+    /// Adds the distinct kinds of encryption that S3 reports for the manifests and data files; null stands for none.
+    async fn add_encryption(&self, export_document: &mut Value) -> Result<(), Stop> {
+        let (s3, text) = (self.buckets()?, |at| {
+            let value = export_document.pointer(at);
+            value.and_then(Value::as_str).unwrap_or_default()
+        });
+        let (bucket, folder) = (text("/description/S3Bucket"), text("/folder"));
+        let data_files = export_document.get("data").and_then(Value::as_array);
+        let data_keys = data_files
+            .into_iter()
+            .flatten()
+            .filter_map(|it| it.get("key")?.as_str());
+        let manifests = ["summary", "files"].map(|name| format!("{folder}manifest-{name}.json"));
+        let mut kinds = BTreeSet::new();
+        for key in data_keys.chain(manifests.iter().map(String::as_str)) {
+            match s3.encryption(bucket, key).await {
+                Err(S3Error::Missing(_)) => {}
+                kind => drop(kinds.insert(kind.map_err(|error| self.s3_error(error))?)),
+            }
+        }
+        // An S3 that ignores encryption, or gives every object the same, says nothing about what the export asked of it.
+        if !kinds.contains(&Some(KMS.to_owned())) && text("/description/S3SseAlgorithm") == "KMS"
+            || kinds.contains(&None)
+        {
+            let is_own = self.created.owns(&Resource::Bucket(bucket.to_owned()));
+            let put = s3.put_encrypted(bucket, "probe", Vec::new(), Some("alias/aws/s3"));
+            if !is_own
+                || put.await.is_err()
+                || s3.encryption(bucket, "probe").await != Ok(Some(KMS.to_owned()))
+            {
+                return Err(Stop::StateNotReached(format!(
+                    "{NOT_SHOWN}this S3 does not report the encryption that a client asks for"
+                )));
+            }
+        }
+        if let Some(members) = export_document.as_object_mut() {
+            members.insert("encryption".to_owned(), json!(kinds));
+        }
+        Ok(())
+    }
+
+    /// Polls until the export is COMPLETED, and returns its description.
+    async fn wait_until_completed(&mut self, arn: &str, within_s: f64) -> Result<Value, Stop> {
+        let request = Request {
+            caller: self.export_callers.get(arn).copied().unwrap_or_default(),
+            ..Request::of("DescribeExport", &json!({ "ExportArn": arn }))
+        };
+        let mut poll = Poll::new(self, within_s, None);
+        loop {
+            let answer: Answer = self.send(request.clone(), |_| false).await?;
+            self.check_supported(&request, &answer)?;
+            let description = answer.at("/ExportDescription");
+            let status = description.and_then(|it| it.get("ExportStatus")?.as_str());
+            let pointer = "/ExportDescription/ExportStatus";
+            match (status, description) {
+                (Some("COMPLETED"), Some(description)) => return Ok(description.clone()),
+                (Some("IN_PROGRESS"), _) => {}
+                (status, _) => {
+                    let got = status.map_or_else(|| answer.outline(), str::to_owned);
+                    return Err(self.fail(vec![Difference::words(pointer, "COMPLETED", got)]));
+                }
+            }
+            if !poll.pause(self).await? {
+                let difference = Difference::words(pointer, "COMPLETED", "IN_PROGRESS".to_owned());
+                return Err(poll.timed_out(self.fail(vec![difference])));
+            }
+        }
+    }
+
+    /// Reads the manifests and data files, and returns the JSON document that the step's `expect` and `bind` refer to.
+    async fn read_export(
+        &mut self,
+        arn: &str,
+        description: &Value,
+        content: &mut ExportContent,
+    ) -> Result<Value, Stop> {
+        let text = |member: &str| description.get(member).and_then(Value::as_str);
+        let bucket = text("S3Bucket").unwrap_or_default().to_owned();
+        let prefix = text("S3Prefix").unwrap_or_default();
+        let root = match prefix {
+            "" => "AWSDynamoDB/".to_owned(),
+            prefix if prefix.ends_with('/') => format!("{prefix}AWSDynamoDB/"),
+            prefix => format!("{prefix}/AWSDynamoDB/"),
+        };
+        let id = arn.rsplit('/').next().unwrap_or_default();
+        let folder = format!("{root}{id}/");
+        let listed = self.buckets()?.list(&bucket, &root).await;
+        let listed = listed.map_err(|error| self.s3_error(error))?;
+        let mut reader = ExportReader {
+            session: self,
+            bucket: &bucket,
+            inconsistencies: Inconsistencies::default(),
+        };
+        let summary = reader.manifest(&folder, "manifest-summary").await?;
+        let files = reader.manifest(&folder, "manifest-files").await?;
+        // `summary` and `files` each hold the S3 key and the text of a manifest.
+        let entries = files.as_ref().map(|files| {
+            files
+                .1
+                .lines()
+                .map(parse_manifest_entry)
+                .collect::<Vec<_>>()
+        });
+        let manifest_keys = entries
+            .iter()
+            .flatten()
+            .filter_map(|entry| entry.get("dataFileS3Key")?.as_str());
+        let mut keys: Vec<String> = manifest_keys.map(str::to_owned).collect();
+        if entries.is_none() {
+            // Without a manifest, every data file under the prefix is read, even those of other exports.
+            let is_data_file = |object: &&ListedObject| {
+                object.key.contains("/data/") && object.key.ends_with(".gz")
+            };
+            keys = listed
+                .iter()
+                .filter(is_data_file)
+                .map(|object| object.key.clone())
+                .collect();
+        }
+        let mut data_files = Vec::new();
+        for key in keys {
+            let expected = entries
+                .iter()
+                .flatten()
+                .find(|entry| entry.get("dataFileS3Key").and_then(Value::as_str) == Some(&key));
+            if let Some(object) = reader.data_file(&key, expected, content).await? {
+                data_files.push(object);
+            }
+        }
+        let inconsistencies = reader.inconsistencies.to_json();
+        let normalise_key = |key: &str| key.replace(&root, "").replace(id, "ID");
+        let sum = |list: &[Value], member: &str| -> Value {
+            list.iter()
+                .filter_map(|entry| entry.get(member)?.as_u64())
+                .sum::<u64>()
+                .into()
+        };
+        let parsed = summary
+            .as_ref()
+            .and_then(|(_, text)| serde_json::from_str::<Value>(text).ok());
+        Ok(json!({
+            "id": id, "folder": folder, "root": root, "description": description,
+            "keys": listed.iter().map(|object| normalise_key(&object.key)).collect::<Vec<_>>(),
+            "summary": parsed, "summary_text": summary.map(|(_, text)| text),
+            "files": entries, "files_text": files.map(|(_, text)| text),
+            "data": data_files, "items": content.items, "records": content.records, "lines": content.lines,
+            // The item count according to DescribeExport, the summary, the file manifest, and the data files themselves.
+            "sums": {
+                "described": description.get("ItemCount"),
+                "summary": parsed.as_ref().and_then(|parsed| parsed.get("itemCount")),
+                "files": entries.as_ref().map(|entries| sum(entries, "itemCount")),
+                "data": sum(&data_files, "items"),
+            },
+            "wrong": inconsistencies,
+        }))
+    }
+}
+
+/// A difference if part of the export's content could not be read. Only an empty file manifest shows that an export without
+/// data files is complete.
+fn unread_content(export_document: &Value) -> Option<Difference> {
+    let text_at = |pointer: &str| export_document.pointer(pointer).and_then(Value::as_str);
+    let has_data_files = export_document.pointer("/data/0").is_some();
+    let has_empty_manifest = text_at("/files_text").is_some_and(|text| text.trim().is_empty());
+    let got = match text_at("/wrong/lines/0") {
+        Some(_) => "a data file that is missing or cannot be parsed",
+        None if has_data_files || has_empty_manifest => return None,
+        None => "no data file",
+    };
+    Some(Difference::words("/items", "readable data files", got))
+}
+
+/// Inconsistencies between the manifests and the data files.
+#[derive(Default)]
+struct Inconsistencies {
+    /// The manifests whose checksum file is missing or wrong.
+    checksums: Vec<String>,
+    /// The data files whose MD5 differs from the manifest's.
+    md5s: Vec<String>,
+    /// The data files whose ETag differs from the manifest's.
+    etags: Vec<String>,
+    /// The data files whose item count differs from the manifest's.
+    counts: Vec<String>,
+    /// A message for each data file or line that is missing or cannot be parsed.
+    lines: Vec<String>,
+}
+
+impl Inconsistencies {
+    fn to_json(&self) -> Value {
+        json!({ "checksums": self.checksums, "md5s": self.md5s, "etags": self.etags, "counts": self.counts, "lines": self.lines })
+    }
+}
+
+/// Reads the objects of one export.
+struct ExportReader<'s, 'a> {
+    session: &'s Session<'a>,
+    bucket: &'s str,
+    inconsistencies: Inconsistencies,
+}
+
+impl ExportReader<'_, '_> {
+    async fn fetch(&self, key: &str) -> Result<Option<FetchedObject>, Stop> {
+        match self.session.buckets()?.get(self.bucket, key).await {
+            Ok(object) => Ok(Some(object)),
+            Err(S3Error::Missing(_)) => Ok(None),
+            Err(error) => Err(self.session.s3_error(error)),
+        }
+    }
+
+    /// Returns the key and the text of a manifest, and verifies its checksum file (EXPORT-FORMAT-018).
+    async fn manifest(
+        &mut self,
+        folder: &str,
+        name: &str,
+    ) -> Result<Option<(String, String)>, Stop> {
+        let key = format!("{folder}{name}.json");
+        let Some(object) = self.fetch(&key).await? else {
+            return Ok(None);
+        };
+        let checksum_file = match self.fetch(&format!("{folder}{name}.md5")).await? {
+            Some(checksum_file) => Some(checksum_file),
+            // The Developer Guide uses this name (EXPORT-FORMAT-003).
+            None => self.fetch(&format!("{folder}{name}.checksum")).await?,
+        };
+        let expected = checksum_file.map(|checksum_file| {
+            String::from_utf8_lossy(&checksum_file.bytes)
+                .trim()
+                .to_owned()
+        });
+        if expected != Some(Md5::of(&object.bytes).to_base64()) {
+            self.inconsistencies.checksums.push(format!(
+                "{name}: {}",
+                expected.unwrap_or_else(|| "no checksum".to_owned())
+            ));
+        }
+        Ok(Some((
+            key,
+            String::from_utf8_lossy(&object.bytes).into_owned(),
+        )))
+    }
+
+    /// Parses a data file into `content`, and compares it with its manifest entry `expected`. Returns the file's properties, such
+    /// as its size and item count; `None` if it is missing.
+    async fn data_file(
+        &mut self,
+        key: &str,
+        expected: Option<&Value>,
+        content: &mut ExportContent,
+    ) -> Result<Option<Value>, Stop> {
+        let Some(object) = self.fetch(key).await? else {
+            self.inconsistencies
+                .lines
+                .push(format!("{key}: there is no such object"));
+            return Ok(None);
+        };
+        let md5 = Md5::of(&object.bytes).to_base64();
+        let mut count = 0_u64;
+        match decompress(&object.bytes).map(String::from_utf8) {
+            Ok(Ok(text)) => {
+                for line in text.split_inclusive('\n') {
+                    count += 1;
+                    if let Err(why) = parse_line(key, line, content) {
+                        self.inconsistencies
+                            .lines
+                            .push(format!("{key}, line {count}: {why}"));
+                    }
+                }
+            }
+            Ok(Err(error)) => self.inconsistencies.lines.push(format!("{key}: {error}")),
+            Err(error) => self.inconsistencies.lines.push(format!("{key}: {error}")),
+        }
+        if let Some(expected) = expected {
+            let manifest_value =
+                |member: &str| expected.get(member).cloned().unwrap_or(Value::Null);
+            if manifest_value("md5Checksum") != json!(md5) {
+                self.inconsistencies.md5s.push(key.to_owned());
+            }
+            if manifest_value("etag") != json!(object.etag) {
+                self.inconsistencies.etags.push(key.to_owned());
+            }
+            if manifest_value("itemCount") != json!(count) {
+                self.inconsistencies.counts.push(key.to_owned());
+            }
+        }
+        let gzip = object.bytes.starts_with(&[0x1f, 0x8b]);
+        Ok(Some(
+            json!({ "key": key, "items": count, "md5": md5, "etag": object.etag, "size": object.bytes.len(), "gzip": gzip }),
+        ))
+    }
+}
+
+/// Parses a line of manifest-files.json. Invalid JSON is kept as a string.
+fn parse_manifest_entry(line: &str) -> Value {
+    serde_json::from_str(line).unwrap_or_else(|_| Value::from(line))
+}

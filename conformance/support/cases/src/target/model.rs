@@ -1,0 +1,147 @@
+//! The reference model as an in-process target. It uses no sockets and a simulated clock, and answers alike in every run.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use futures::future::{BoxFuture, ready};
+use lookback_reference::{Buckets as BucketMode, Caller as ModelCaller, Service, Settings};
+use tokio::runtime::Handle;
+
+use super::buckets::{Buckets, LocalBuckets};
+use super::{Description, Identities, RawAnswer, Request, Target, Unreachable};
+use lookback_reference_server::server::backend::Backend;
+use lookback_reference_server::storage::{
+    ModelHandle, Store, has_due_transfers, run_due_transfers,
+};
+
+/// Where the clock starts: 1 January 2026, in microseconds since the Unix epoch.
+const START_US: i64 = 1_767_225_600_000_000;
+/// How far each call advances the clock, so that no two calls share a millisecond.
+const CLOCK_STEP_PER_CALL_US: i64 = 1_000;
+
+/// The reference model, or another backend, as an in-process [`Target`].
+pub struct Model {
+    description: Description,
+    state: Arc<Mutex<State>>,
+    local_buckets: LocalBuckets,
+}
+
+struct State {
+    backend: Box<dyn Backend>,
+    now_us: i64,
+}
+
+impl Model {
+    /// The reference model, with buckets in memory.
+    pub fn new(settings: Settings) -> Self {
+        let service = Service::new(settings).with_buckets(BucketMode::Served);
+        Self::with(Box::new(service))
+    }
+
+    /// Wraps any backend, such as a model with a deliberate defect.
+    pub fn with(backend: Box<dyn Backend>) -> Self {
+        let description = Description {
+            name: "model".to_owned(),
+            url: None,
+            movable_clock: true,
+            http: false,
+            lacks: [].into(),
+            identities: Identities::default(),
+        };
+        let local_buckets = LocalBuckets {
+            store: Arc::new(Store::memory()),
+            owner: description.identities.access_key.clone(),
+        };
+        Self {
+            description,
+            state: Arc::new(Mutex::new(State {
+                backend,
+                now_us: START_US,
+            })),
+            local_buckets,
+        }
+    }
+
+    /// Replaces the in-memory buckets.
+    #[must_use]
+    pub fn with_store(mut self, store: Store) -> Self {
+        self.local_buckets.store = Arc::new(store);
+        self
+    }
+
+    /// Runs the exports and imports that are due, on a blocking thread.
+    async fn run_due_exports_and_imports(&self) -> Result<(), Unreachable> {
+        let shared = SharedState(Arc::clone(&self.state));
+        if !has_due_transfers(&shared) {
+            return Ok(());
+        }
+        let (store, runtime) = (Arc::clone(&self.local_buckets.store), Handle::current());
+        let work =
+            tokio::task::spawn_blocking(move || run_due_transfers(&shared, &store, &runtime));
+        work.await
+            .map_err(|error| Unreachable::Broken(error.to_string()))
+    }
+
+    fn answer(&self, request: &Request) -> RawAnswer {
+        let started = Instant::now();
+        let (account, _, region) = self.description.identities.of(request.caller);
+        let caller = ModelCaller::new(account, region);
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.now_us += CLOCK_STEP_PER_CALL_US;
+        let now_us = state.now_us;
+        let answer =
+            state
+                .backend
+                .answer(now_us, &caller, request.target.as_deref(), &request.body);
+        RawAnswer {
+            status: answer.status,
+            headers: Vec::new(),
+            body: answer.body,
+            latency: started.elapsed(),
+        }
+    }
+}
+
+impl Target for Model {
+    fn describe(&self) -> &Description {
+        &self.description
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
+        Box::pin(async move {
+            self.run_due_exports_and_imports().await?;
+            let answer = self.answer(request);
+            // If the request started an export, write its `_started` marker before returning.
+            self.run_due_exports_and_imports().await?;
+            Ok(answer)
+        })
+    }
+
+    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let passed_us = i64::try_from(time.as_micros()).unwrap_or(i64::MAX);
+        state.now_us = state.now_us.saturating_add(passed_us);
+        drop(state);
+        Box::pin(self.run_due_exports_and_imports())
+    }
+
+    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
+        let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        Box::pin(ready(Ok(state.now_us as f64 / 1e6)))
+    }
+
+    fn buckets(&self) -> Option<&dyn Buckets> {
+        Some(&self.local_buckets)
+    }
+}
+
+/// Gives the export and import workers access to the model.
+struct SharedState(Arc<Mutex<State>>);
+
+impl ModelHandle for SharedState {
+    fn enter<R>(&self, work: impl FnOnce(&mut Service, i64) -> R) -> Option<R> {
+        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let now_us = state.now_us;
+        state.backend.files().map(|service| work(service, now_us))
+    }
+}

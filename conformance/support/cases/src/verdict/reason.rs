@@ -1,0 +1,148 @@
+//! The kinds of reason for a verdict other than pass or fail.
+//!
+//! Released reports, expectations and `--resume` files store a reason as text, so its start encodes its kind. This module
+//! holds those prefixes and their only parser.
+
+use lookback_client::Unreachable;
+
+/// The start of a [reason](super::CaseRun::reason) when the run's time limit ended a poll before the case's own limit.
+pub const CUT_SHORT: &str = "not settled in time";
+
+/// The start of a [reason](super::CaseRun::reason) when the target never reached the state that the case tests.
+pub const NOT_SHOWN: &str = "not shown: ";
+
+/// The start of a [reason](super::CaseRun::reason) when a suspended case was resumed too late for its failure to count.
+pub const CONTINUED_LATE: &str = "continued too late";
+
+/// The start of a reason when a transient status ended before the request that tests it was answered.
+pub(crate) const STATUS_MISSED: &str = "not shown: the status ended too soon: ";
+
+/// Something that a case needs from the test setup. Its absence says nothing about what the service offers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Prerequisite {
+    MovableClock,
+    TwoAccounts,
+    TwoRegions,
+    S3,
+    /// A whole bucket, instead of a prefix in the bucket of `--bucket`.
+    DedicatedBucket,
+    /// A target that is reached over HTTP, instead of in this process.
+    Http,
+}
+
+impl Prerequisite {
+    const ALL: [Self; 6] = [
+        Self::MovableClock,
+        Self::TwoAccounts,
+        Self::TwoRegions,
+        Self::S3,
+        Self::DedicatedBucket,
+        Self::Http,
+    ];
+
+    /// The reason of a case that lacks this prerequisite.
+    pub fn reason(self) -> String {
+        let hint = match self {
+            Self::S3 => ": --s3-endpoint",
+            Self::DedicatedBucket => ": run it without --bucket",
+            _ => "",
+        };
+        format!("{}{hint}", self.prefix())
+    }
+
+    fn prefix(self) -> &'static str {
+        match self {
+            Self::MovableClock => "needs a movable clock",
+            Self::TwoAccounts => "needs two accounts",
+            Self::TwoRegions => "needs two regions",
+            Self::S3 => "needs S3",
+            Self::DedicatedBucket => "needs a bucket of its own",
+            Self::Http => "needs HTTP",
+        }
+    }
+}
+
+/// Why a case neither passed nor failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReasonKind {
+    /// The run's time limit ended a poll before the case's own limit.
+    RunTimeLimit,
+    /// A suspended case was resumed too late for its failure to count.
+    ResumedLate,
+    /// A transient status, such as CREATING, ended before it could be tested. That depends on latency and load.
+    TransientStatusMissed,
+    /// The target never reached the state that the case tests, for another cause than a missed transient status.
+    StateNotReached,
+    /// The test setup lacks something that the case needs.
+    Missing(Prerequisite),
+    /// A request got no usable response ([`Unreachable::Broken`]).
+    RequestFailed,
+    /// Any other reason, such as an operation that the target does not offer.
+    Other,
+}
+
+impl ReasonKind {
+    pub fn parse(reason: &str) -> Self {
+        // `STATUS_MISSED` starts with `NOT_SHOWN`, so it has to come first.
+        let prefixes = [
+            (STATUS_MISSED, Self::TransientStatusMissed),
+            (NOT_SHOWN, Self::StateNotReached),
+            (CUT_SHORT, Self::RunTimeLimit),
+            (CONTINUED_LATE, Self::ResumedLate),
+        ];
+        let prerequisites = Prerequisite::ALL.map(|it| (it.prefix(), Self::Missing(it)));
+        let mut kinds = prefixes.into_iter().chain(prerequisites);
+        match kinds.find(|(prefix, _)| reason.starts_with(prefix)) {
+            Some((_, kind)) => kind,
+            // Such a reason starts with the step that sent the request.
+            None if reason.contains(&Unreachable::Broken(String::new()).to_string()) => {
+                Self::RequestFailed
+            }
+            None => Self::Other,
+        }
+    }
+
+    /// Whether the case never saw the state that it tests, including a transient status.
+    pub fn is_state_not_reached(self) -> bool {
+        matches!(self, Self::StateNotReached | Self::TransientStatusMissed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_reason_of_each_prerequisite_parses_back() {
+        for prerequisite in Prerequisite::ALL {
+            let kind = ReasonKind::parse(&prerequisite.reason());
+            assert_eq!(kind, ReasonKind::Missing(prerequisite));
+        }
+    }
+
+    /// The texts are literal because stored files contain them.
+    #[test]
+    fn stored_reasons_keep_their_kind() {
+        use ReasonKind::*;
+        for (reason, kind) in [
+            ("not settled in time, the case allows 300 s", RunTimeLimit),
+            ("continued too late by 90 s: steps/3", ResumedLate),
+            ("not shown: the status was never CREATING", StateNotReached),
+            (
+                "not shown: the status ended too soon: CREATING",
+                TransientStatusMissed,
+            ),
+            ("needs a movable clock", Missing(Prerequisite::MovableClock)),
+            ("needs S3: --s3-endpoint", Missing(Prerequisite::S3)),
+            ("CreateBackup: HTTP 501", Other),
+        ] {
+            assert_eq!(ReasonKind::parse(reason), kind, "{reason}");
+        }
+    }
+
+    #[test]
+    fn a_failed_request_is_recognised_behind_its_step() {
+        let reason = format!("steps/0 Scan: {}", Unreachable::Broken("reset".to_owned()));
+        assert_eq!(ReasonKind::parse(&reason), ReasonKind::RequestFailed);
+    }
+}

@@ -1,0 +1,48 @@
+//! Verifies DynamoDB exports on disk or in S3, using only their files.
+//!
+//! Call [`verify()`] with [`Options`] to get a [`Report`]. The other modules are its stages:
+//!
+//! 1. [`place`] and [`objects`] open a folder or a bucket; [`manifests`] checks the manifests and the layout.
+//! 2. [`pool`] runs [`inflate`] (decompression) and [`scan`] (validation of each record) on all cores.
+//! 3. [`spill`] stores digests of the records, partitioned by key, in memory and then in temporary files.
+//! 4. [`compare`] finds duplicate keys and differences between exports; [`lookup`] rereads the records to report.
+//!
+//! [`verify_with`] also accepts a live [`table`] on either side of the comparison. [`band`] checks whether writes within a
+//! restore's allowed time window explain the differences of the restored table. [`access`] finds the credentials for
+//! tables and buckets.
+//!
+//! A record's digests take 32 bytes, or 64 when exports are compared. They overflow to disk, so memory use is bounded.
+
+mod cancel;
+mod compared_inputs;
+mod compat;
+mod inputs;
+mod keys;
+mod locate;
+mod overlap;
+mod parts;
+mod periods;
+mod reformatted;
+mod repair;
+
+pub mod access;
+pub mod band;
+pub mod compare;
+pub mod finding;
+pub mod inflate;
+#[doc(hidden)]
+pub mod invariant;
+pub mod lookup;
+pub mod manifests;
+pub mod objects;
+pub mod place;
+pub mod pool;
+pub mod report;
+pub mod scan;
+pub mod spill;
+pub mod table;
+pub mod verify;
+
+pub use cancel::Cancel;
+pub use report::Report;
+pub use verify::{Extras, Options, Verified, check_manifests, verify, verify_as, verify_with};
