@@ -16,6 +16,7 @@ pub enum ApiError {
     Named {
         /// The part of `__type` after `#`.
         name: &'static str,
+        /// The error message.
         message: String,
     },
 }
