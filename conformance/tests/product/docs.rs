@@ -196,23 +196,17 @@ fn marked_section<'p>(page: &'p str, name: &str) -> Option<&'p str> {
 #[test]
 fn documented_benchmark_figures_match_the_measurements() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let pages = pages();
-    let sections = |name: &'static str| {
-        let pages = pages.iter();
-        pages.filter_map(move |(path, page)| Some((path, marked_section(page, name)?)))
-    };
-    let measured = std::fs::read_to_string(root.join("docs/benchmarks.json"));
-    let report = measured.map(|text| lookback_bench::report::Report::read(&text).unwrap());
-    let (headline, full_tables) = match &report {
-        Ok(report) => (table::headline(report), table::markdown(report)),
-        // Without measurements, every page must say so.
-        Err(_) => ["Nothing was measured yet.\n"; 2].map(str::to_owned).into(),
-    };
-    assert!(sections("speed").count() > 0 && sections("bench").count() > 0);
-    for (path, text) in sections("speed") {
-        assert_eq!(text, headline, "{}: {REGENERATE_HINT}", path.display());
+    let read = |name: &str| std::fs::read_to_string(root.join(name)).unwrap();
+    let report = lookback_bench::report::Report::read(&read("docs/benchmarks.json")).unwrap();
+    let headline = table::headline(&report);
+    for name in ["README.md", "docs/benchmarks.md"] {
+        let page = read(name);
+        let shown = marked_section(&page, "speed");
+        assert_eq!(shown, Some(headline.as_str()), "{name}: {REGENERATE_HINT}");
     }
-    for (path, text) in sections("bench") {
-        assert_eq!(text, full_tables, "{}: {REGENERATE_HINT}", path.display());
-    }
+    let conditions = table::measured(&report);
+    assert!(
+        read("docs/benchmarks.md").contains(&conditions),
+        "docs/benchmarks.md must say: {conditions}"
+    );
 }
