@@ -156,7 +156,7 @@ async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
     }
 }
 
-/// Finds and loads the corpus: the test cases, and the requirements that they cite.
+/// Finds and loads the corpus.
 fn load_corpus(folder: Option<&std::path::Path>) -> Result<(Source, Corpus), CommandError> {
     let corpus_source = Source::find(folder)?;
     let corpus = Corpus::load(&corpus_source)?;

@@ -34,7 +34,7 @@ const HEADLINE_MARKERS: (&str, &str) = ("<!-- speed:begin -->\n", "<!-- speed:en
 /// Runs the command and returns the exit status.
 ///
 /// # Errors
-/// There is nothing to compare, a service does not answer, or a file cannot be read or written.
+/// There is nothing to compare, a service does not respond, or a file cannot be read or written.
 pub async fn run(args: &BenchArgs) -> Result<u8, CommandError> {
     let report = match &args.report {
         Some(path) => read_report(path)?,

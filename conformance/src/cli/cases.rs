@@ -6,7 +6,7 @@ use super::args::CasesArgs;
 
 use super::{CommandError, load_corpus, print};
 
-/// Prints each test case's id, the id of the requirement that it checks, and its title.
+/// Prints each test case's id, the id of the clause that it checks, and its title.
 ///
 /// # Errors
 /// The corpus cannot be read.

@@ -1,11 +1,11 @@
-//! `lookback clauses`: shows which requirements are covered by test cases.
+//! `lookback clauses`: shows which clauses are covered by test cases.
 
 use super::args::ClausesArgs;
 use super::{CommandError, load_corpus, print};
 
 use crate::corpus::coverage;
 
-/// Prints the coverage of each group of requirements. With `--open`, prints instead the observable requirements that have
+/// Prints the coverage of each group of clauses. With `--open`, prints instead the observable clauses that have
 /// neither a test case nor a stated exemption, in the groups marked as fully covered.
 ///
 /// # Errors

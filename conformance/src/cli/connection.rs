@@ -12,7 +12,6 @@ use super::args::url;
 
 /// The default access key. Emulators read a 12-digit key as the account id.
 pub const ACCESS_KEY: &str = "111122223333";
-/// The default secret key.
 const SECRET_KEY: &str = "lookback";
 /// The default region.
 pub const REGION: &str = "us-east-1";
@@ -159,7 +158,6 @@ impl At {
         }
     }
 
-    /// The options for the client.
     pub(super) fn connect_options(&self) -> ConnectOptions {
         ConnectOptions {
             identities: self.identities(),
@@ -173,7 +171,7 @@ impl At {
     /// Connects to the service at `url`, which appears as `name` in reports.
     ///
     /// # Errors
-    /// No DynamoDB answers there, or an option is invalid.
+    /// No DynamoDB responds there, or an option is invalid.
     pub async fn connect(&self, url: &str, name: &str) -> Result<Endpoint, CommandError> {
         Ok(self.connect_options().connect(url, name).await?)
     }

@@ -1,4 +1,4 @@
-//! `lookback explore`: runs random request sequences (programs) on a service and on a reference, and compares the responses.
+//! `lookback explore`: runs random programs on a service and on a reference, and compares the responses.
 //! Item programs read and write items; recovery programs back up, restore, export and import tables.
 
 pub mod args;
@@ -91,7 +91,6 @@ impl Session<'_> {
         let args = self.args;
         // Rejects contradictory options early.
         args.focus()?;
-        // `args.at` holds the connection options: endpoint, keys and region.
         super::setup::require_address(
             args.target.as_deref(),
             args.at.endpoint.is_some() || args.aws.aws || args.start_cmd.is_some(),
@@ -195,7 +194,6 @@ impl Session<'_> {
         };
 
         let mut summary = Summary::default();
-        // `lost` is the reason why a run ended early.
         let should_continue = |summary: &Summary| {
             summary.lost.is_none() && (plan.keeps_going || !summary.has_new_findings())
         };

@@ -22,7 +22,7 @@ use crate::target::one_clock;
 const LIMITS: (Duration, Duration) = (Duration::from_secs(1_800), Duration::from_secs(600));
 /// The least time for the search that follows the ledger's clean-up.
 const SEARCH_LIMIT_MIN: Duration = Duration::from_secs(30);
-/// How long the clean-up waits for the answers to requests that were under way.
+/// How long the clean-up waits for the responses to requests that were under way.
 const IN_FLIGHT_LIMIT: Duration = Duration::from_secs(40);
 /// How often a long clean-up says what it waits for.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);

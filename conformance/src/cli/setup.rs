@@ -21,7 +21,7 @@ use crate::target::model::Model;
 use crate::target::{Description, Target, reference};
 use lookback_client::RateLimitedTarget;
 
-/// The service under test (the target) of a run.
+/// The target of a run.
 pub struct TargetSetup {
     factory: Box<dyn Fn() -> Arc<dyn Target> + Send + Sync>,
     /// The target's name and capabilities.
@@ -161,7 +161,7 @@ pub(super) fn require_address(target: Option<&str>, has_address: bool) -> Result
 /// Connects to real DynamoDB, or to a substitute at `--endpoint`, and prints and returns the line that names the account.
 ///
 /// # Errors
-/// There are no credentials, the service does not answer or rejects ListTables, or `--bucket` cannot be listed.
+/// There are no credentials, the service does not respond or rejects ListTables, or `--bucket` cannot be listed.
 pub async fn connect_to_aws(
     args: &AwsArgs,
     connection: &At,

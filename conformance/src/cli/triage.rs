@@ -36,7 +36,7 @@ pub struct TriageArgs {
     pub expectations: PathBuf,
 }
 
-/// Prompts for each group of unexpected verdicts and returns the exit status. The file is saved after each answer.
+/// Prompts for each group of unexpected verdicts and returns the exit status. The file is saved after each of the user's choices.
 ///
 /// # Errors
 /// A file cannot be read or written.

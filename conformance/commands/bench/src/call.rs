@@ -22,7 +22,7 @@ pub enum Failure {
     /// The service does not support the operation.
     #[error("not offered")]
     Lacks,
-    /// The request was rejected, or not answered.
+    /// The request was rejected, or got no response.
     #[error("{0}")]
     Other(String),
 }
@@ -45,8 +45,7 @@ impl Caller {
 
     /// Calls an operation and parses its response.
     ///
-    /// # Errors
-    /// The operation is unsupported, or the request was rejected or not answered.
+    /// # Errors The operation is unsupported, or the request was rejected or got no response.
     pub async fn call(&mut self, operation: &str, body: &Value) -> Result<Value, Failure> {
         let body = body.to_string();
         let request = wire::operation(&self.host, operation, body.as_bytes());
@@ -57,8 +56,7 @@ impl Caller {
 
     /// Sends a prepared request and returns the body of a successful response.
     ///
-    /// # Errors
-    /// The operation is unsupported, or the request was rejected or not answered.
+    /// # Errors The operation is unsupported, or the request was rejected or got no response.
     pub async fn succeed(&mut self, operation: &str, request: &[u8]) -> Result<Vec<u8>, Failure> {
         match self.send(request).await? {
             (200, body) => Ok(body),
@@ -78,7 +76,7 @@ impl Caller {
     /// Sends any request and returns the status and the body.
     ///
     /// # Errors
-    /// No answer came.
+    /// No response came.
     pub async fn send(&mut self, request: &[u8]) -> Result<(u16, Vec<u8>), Failure> {
         let result = tokio::time::timeout(TIMEOUT, self.connection.send(request)).await;
         let result = result

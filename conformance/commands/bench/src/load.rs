@@ -1,4 +1,4 @@
-//! A closed-loop load generator: each connection sends its next request as soon as the last one is answered.
+//! A closed-loop load generator: each connection sends its next request as soon as the last response arrives.
 
 use std::time::{Duration, Instant};
 
@@ -23,7 +23,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(120);
 pub struct Slice {
     /// The number of requests that succeeded.
     pub answers: usize,
-    /// The number of requests that were rejected, processed only in part, or not answered.
+    /// The number of requests that were rejected, were processed only in part, or got no response.
     pub failures: usize,
     /// Successful requests per second, summed over the connections. Each connection is timed up to its own last successful
     /// response, so that requests in flight at the end do not penalise slow services.

@@ -32,7 +32,6 @@ const REPEAT_BELOW_MS: f64 = 1_000.0;
 const FILL_SHARE: f64 = 0.35;
 /// The share of the time budget for backups, restores and exports.
 const BACKUP_SHARE: f64 = 0.25;
-/// Timeout for filling a small table.
 const SMALL_FILL_TIMEOUT: Duration = Duration::from_secs(60);
 /// The request body that advances the clock of Lookback's own server. It is sent after the tables are filled, because the
 /// latest restorable time lags by some minutes.

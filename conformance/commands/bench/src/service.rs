@@ -10,7 +10,7 @@ use crate::call::{Caller, Failure};
 use crate::process::{LaunchSpec, Process};
 use crate::ratio::median;
 
-/// How long a service may take from its start to its first answer.
+/// How long a service may take from its start to its first response.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// Poll interval during startup.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
@@ -24,7 +24,7 @@ pub struct Service {
     pub address: SocketAddr,
     /// Its process, if the benchmark started it.
     pub process: Option<Process>,
-    /// From the start to the first answer, in milliseconds: the median over repeated starts.
+    /// From the start to the first response, in milliseconds: the median over repeated starts.
     pub start_ms: Option<f64>,
 }
 
@@ -73,7 +73,7 @@ impl Service {
     /// Starts a service repeatedly on a free port to time its startup, and keeps the last instance.
     ///
     /// # Errors
-    /// The service does not start, or does not answer.
+    /// The service does not start, or does not respond.
     pub async fn start(spec: &LaunchSpec, times: usize) -> Result<Self, CommandError> {
         let error_with = |reason: String| CommandError(format!("{}: {reason}", spec.name));
         let mut took_ms = Vec::new();

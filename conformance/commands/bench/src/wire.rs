@@ -124,7 +124,7 @@ impl Connection {
         self.exchange(request).await
     }
 
-    /// The body of the last answer.
+    /// The body of the last response.
     pub fn body(&self) -> &[u8] {
         let buffered = || self.buffer.get(self.body.clone()).unwrap_or_default();
         self.dechunked.as_deref().unwrap_or_else(buffered)

@@ -15,7 +15,6 @@ pub const ITEMS: usize = 10_000;
 const SEED: u128 = 19;
 /// The number of items in a Query page.
 const PAGE_ITEMS: usize = 25;
-/// The number of writes in a transaction.
 const TRANSACTION_WRITES: usize = 10;
 /// The number of writes in a BatchWriteItem request.
 pub const BATCH: usize = 25;

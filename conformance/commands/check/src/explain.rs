@@ -1,6 +1,6 @@
 //! Renders a test case as an AWS CLI script that a user can read, change and run by hand against any endpoint.
 //!
-//! The script prints each request, its answer and what the case expects; it gives no verdict. Requests that the AWS CLI cannot
+//! The script prints each request, its response and what the case expects; it gives no verdict. Requests that the AWS CLI cannot
 //! express, such as a wrong header or a time with a fraction of a second, are signed and sent by curl.
 //!
 //! - [`steps`]: the commands of each step; [`request`]: the command of one request; [`functions`]: the shell functions they call;

@@ -90,13 +90,13 @@ pub struct CaseReport {
     pub id: String,
     /// The title of the case.
     pub title: String,
-    /// The id of the requirement (clause) that the case is reported under.
+    /// The id of the clause that the case is reported under.
     pub clause: String,
     /// What that clause states.
     pub statement: String,
     /// The strength of its evidence.
     pub strength: Strength,
-    /// The sources of the requirement, then the cited observations of DynamoDB, each with its class of evidence.
+    /// The sources of the clause, then the cited observations of DynamoDB, each with its class of evidence.
     pub evidence: Vec<String>,
     /// The verdict.
     pub verdict: Verdict,
@@ -111,7 +111,7 @@ pub struct CaseReport {
     /// Where and why it failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure: Option<crate::run::Failure>,
-    /// Answers that were recorded without being checked.
+    /// Responses that were recorded without being checked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observed: Vec<crate::run::Observed>,
     /// Resources that clean-up could not delete.

@@ -1,6 +1,6 @@
 //! Regression check of the history checker: recorded histories must keep their known verdicts.
 //!
-//! A history (or trace) is the log of a run's calls and answers. `corpus/traces/NAME.jsonl` is one, and
+//! A trace is a saved history. `corpus/traces/NAME.jsonl` is one, and
 //! `corpus/traces/NAME.verdict.json` its [`ExpectedVerdict`].
 
 use lookback_checker::history;

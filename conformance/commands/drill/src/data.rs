@@ -1,4 +1,4 @@
-//! Compares the items of the restored table (the *copy*) with an export or with the live table.
+//! Compares the items of the copy with an export or with the live table.
 //!
 //! A restore may read each item at any time within a tolerance window around the restored instant. Reports call that window
 //! the *band*.

@@ -137,7 +137,6 @@ pub async fn wait_for_location(
     }
     match (export.text("/ExportStatus"), export.text("/ExportManifest")) {
         ("COMPLETED", "") => Err(CommandError("the service's export has no manifest; leave out --bucket to compare with the live table".to_owned())),
-        // `root` is `s3://BUCKET`, or a local folder that holds the bucket's objects.
         ("COMPLETED", manifest) => Ok(format!("{}/{manifest}", bucket.root)),
         (status, _) => Err(CommandError(format!(
             "the export is {status} ({}: {}); check the permissions on the bucket (docs/drill.md)",

@@ -1,4 +1,4 @@
-//! Plans a restore drill, using read-only calls: what to restore into a temporary table (the *copy*), and what to compare it
+//! Plans a restore drill, using read-only calls: what to restore into a temporary table, the *copy*, and what to compare it
 //! with.
 
 mod text;

@@ -80,7 +80,7 @@ impl Service {
         }
     }
 
-    /// This client, for requests that the drill can do without. A service may always answer those with HTTP 500.
+    /// This client, for requests that the drill can do without. A service may always respond to those with HTTP 500.
     pub fn impatient(&self) -> Self {
         Self {
             patience: Duration::ZERO,

@@ -56,10 +56,10 @@ const KINDS: [(SettingKind, &str); 15] = [
     (SettingKind::ResourcePolicy, "resource policy"),
 ];
 
-/// How often a setting is read while its requests fail, although the service answers others.
+/// How often a setting is read while its requests fail, although the service responds to others.
 const ATTEMPTS: u32 = 6;
 
-/// Whether the reason why a setting was not compared is a server error or a request without an answer.
+/// Whether the reason why a setting was not compared is a server error or a request without a response.
 fn may_be_an_outage(reason: &str) -> bool {
     let signs = ["HTTP 5", "cannot connect", "no answer", "request failed"];
     signs.iter().any(|sign| reason.contains(sign)) && !reason.contains("HTTP 4")

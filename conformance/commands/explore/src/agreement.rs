@@ -1,5 +1,5 @@
 //! Finds responses on which several services agree with each other but not with the reference model. These are the most
-//! likely defects of the model. The services (targets) must have run the same random request sequences (programs).
+//! likely defects of the model. The targets must have run the same programs.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,7 +37,7 @@ impl Agreement {
     }
 }
 
-/// The targets that gave one answer to a request, with their classifications.
+/// The targets that gave one response to a request, with their classifications.
 type Respondents = BTreeMap<String, Option<Class>>;
 
 /// The responses on which at least `targets_min` targets agree: those without evidence first, then the most frequent. The
@@ -218,7 +218,7 @@ mod tests {
         ]
     }
 
-    /// Known causes for target `b`, in which a recorded response settles the answer that contains `text`.
+    /// Known causes for target `b`, in which a recorded response settles the response that contains `text`.
     fn known_causes_with_evidence(text: &str) -> KnownCauses {
         KnownCauses {
             target: "b".to_owned(),

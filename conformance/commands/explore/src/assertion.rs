@@ -1,7 +1,7 @@
-//! Converts a shrunk random sequence of item operations (a program) into a test case that asserts the model's response.
+//! Converts a shrunk item program into a test case that asserts the model's response.
 //!
-//! This is done only for differences in the returned items or in the outcome of a condition, which documented requirements
-//! determine. For other differences the model may be the one that is wrong, so [`case_file`] only records the response.
+//! This is done only for differences in the returned items or in the outcome of a condition, which clauses determine. For
+//! other differences the model may be the one that is wrong, so [`case_file`] only records the response.
 
 use std::sync::Arc;
 
@@ -21,8 +21,8 @@ use crate::side::{Outcome, Side};
 
 const CONDITION_FAILED: &str = "ConditionalCheckFailedException";
 
-/// The text of a case that passes on the model and fails on the target. `None` if no documented requirement supports the
-/// assertion, or if running the case does not give those two results.
+/// The text of a case that passes on the model and fails on the target. `None` if no clause supports the assertion, or
+/// if running the case does not give those two results.
 pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Option<String> {
     // `cause` describes the difference. Its kind is `Accepted` or `Refused` if only one service rejected the request, `at` is
     // its path in the response, and `Tier::Data` is the severity of wrong or lost items.

@@ -1,4 +1,4 @@
-//! Runs random request sequences (programs) of item operations concurrently on two services. One such run is a campaign.
+//! Runs item programs concurrently on two services. One such run is a campaign.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -62,7 +62,7 @@ impl Pair {
         program_result
     }
 
-    /// Polls an unreachable target, and returns whether it answered before the attempts ran out.
+    /// Polls an unreachable target, and returns whether it responded before the attempts ran out.
     async fn reconnects(&self) -> bool {
         let target = (self.target)();
         let probe = Request::of("ListTables", &json!({ "Limit": 1 }));
@@ -130,7 +130,7 @@ pub struct CampaignResult {
     pub steps: u64,
     /// Programs that were run.
     pub programs: u64,
-    /// Calls that were answered differently.
+    /// Calls whose responses differed.
     pub different: u64,
     /// The operations and parameters that were used.
     pub coverage: Coverage,
@@ -138,7 +138,7 @@ pub struct CampaignResult {
     pub causes: BTreeMap<(Option<usize>, Cause), Occurrences>,
     /// Operations that the target does not have.
     pub missing: BTreeSet<String>,
-    /// Calls that the target throttled or answered with HTTP 502, 503 or 504. They are not compared.
+    /// Calls that were throttled or got HTTP 502, 503 or 504. They are not compared.
     pub indeterminate: u64,
     /// How often the target became unreachable and recovered.
     pub deaths: u64,

@@ -1,5 +1,4 @@
-//! Converts a random sequence of item operations (a program) into a test case file (docs/cases.md) that records responses
-//! without asserting them.
+//! Converts an item program into a test case file (docs/cases.md) that records responses without asserting them.
 
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Map, Value, json};
@@ -116,7 +115,7 @@ fn with_case_prefix(table: &Value) -> Value {
     serde_json::from_str(&text).unwrap_or_default()
 }
 
-/// The id of the requirement that covers an operation in general.
+/// The id of the clause that covers an operation in general.
 fn requirement_id(operation: &str) -> &'static str {
     match operation {
         "PutItem" => "ITEM-003",

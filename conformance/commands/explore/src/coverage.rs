@@ -1,4 +1,4 @@
-//! Counts the operations, parameters and errors that random sequences of item operations (programs) exercise.
+//! Counts the operations, parameters and errors that item programs exercise.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -11,7 +11,7 @@ use super::message::{EquivalentMessages, template};
 use super::normalise;
 use super::side::{Outcome, raw};
 
-/// In what way two answers differ.
+/// In what way two responses differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
@@ -25,7 +25,7 @@ pub enum Kind {
     Message,
     /// Both accept, or both reject with the same error, but the bodies differ.
     Body,
-    /// One of them does not answer at all.
+    /// One of them does not respond at all.
     Unanswered,
 }
 
@@ -39,10 +39,10 @@ pub struct Cause {
     /// The path in the response body at which they differ. Empty unless the kind is [`Kind::Body`].
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub at: String,
-    /// The answer of the reference service, without quoted names and values. For [`Kind::Body`], the shape of its value at
+    /// The response of the reference service, without quoted names and values. For [`Kind::Body`], the shape of its value at
     /// `at`, such as "a list" or "nothing".
     pub expected: String,
-    /// The answer of the target, in the same form as `expected`.
+    /// The response of the target, in the same form as `expected`.
     pub found: String,
 }
 

@@ -1,5 +1,5 @@
-//! Runs one random sequence of item operations (a program) on the target and on the reference service, and compares their
-//! responses. Each service, with the program's tables on it, is a [`Side`].
+//! Runs one item program on the target and on the reference service, and compares their responses. Each service, with the
+//! program's tables on it, is a [`Side`].
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,7 @@ pub use crate::compat::Executed;
 /// The path prefix of a difference that was found by reading an updated item back.
 pub(crate) const READ_BACK_PREFIX: &str = "(stored)";
 
-/// One step that was answered differently.
+/// One step whose responses differed.
 #[derive(Clone, Debug)]
 pub struct Difference {
     /// The index of the step, counting the CreateTable requests first.
@@ -28,9 +28,9 @@ pub struct Difference {
     pub request: String,
     /// The class of differences that it belongs to.
     pub cause: Cause,
-    /// The answer of the reference service.
+    /// The response of the reference service.
     pub expected: String,
-    /// The answer of the target.
+    /// The response of the target.
     pub found: String,
 }
 
@@ -41,13 +41,13 @@ pub struct ProgramResult {
     pub steps: u64,
     /// The operations and parameters that were used.
     pub coverage: Coverage,
-    /// How many calls were answered differently.
+    /// How many calls got different responses.
     pub different: u64,
     /// The differences in those calls. One response may differ in several places.
     pub differences: Vec<Difference>,
     /// Operations that the target does not have.
     pub missing: BTreeSet<String>,
-    /// Calls that the target throttled or answered with HTTP 502, 503 or 504. They are not compared.
+    /// Calls that were throttled or got HTTP 502, 503 or 504. They are not compared.
     pub indeterminate: u64,
     /// Why the target cannot be reached any more.
     pub lost: Option<String>,

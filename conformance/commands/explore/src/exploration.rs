@@ -9,7 +9,7 @@ use crate::known::{KnownCauses, Matchers};
 use crate::recovery::Summary;
 use crate::report::{Report, VERSION};
 
-/// The results of both kinds of random request sequences (programs): item operations, and backups and restores. A kind that
+/// The results of item programs and of recovery programs. A kind that
 /// did not run has a program count of zero.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]

@@ -65,7 +65,7 @@ pub struct Measurement {
     pub steps: u64,
     /// How many of them the model accepted.
     pub accepted: u64,
-    /// How many were answered differently.
+    /// How many got different responses.
     pub differences: u64,
 }
 
@@ -77,7 +77,7 @@ pub struct Classification {
     pub about: String,
     /// The kind of evidence.
     pub class: Class,
-    /// The ids of the requirements, recorded responses or documents that support it. Empty if undecided.
+    /// The ids of the clauses, records or documents that support it. Empty if undecided.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cite: Vec<String>,
     /// Regular expression for the operation; absent: any.
@@ -89,10 +89,10 @@ pub struct Classification {
     /// Regular expression for the path in the body.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<String>,
-    /// Regular expression for what the model answers.
+    /// Regular expression for what the model returns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub model: Option<String>,
-    /// Regular expression for what the target answers.
+    /// Regular expression for what the target returns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub found: Option<String>,
     /// Regular expression for the request's body.

@@ -1,7 +1,7 @@
 //! Runs random request sequences (programs) against a service, and reports where it differs from the reference model.
 //!
 //! - [`recovery::Explorer`] runs and shrinks programs of backups, restores, exports and imports.
-//! - [`campaign::explore`] runs programs of item operations on two services and compares every answer; [`shrink::shrink`]
+//! - [`campaign::explore`] runs programs of item operations on two services and compares every response; [`shrink::shrink`]
 //!   minimises one, and [`assertion`] or [`case_file`] turns it into a test case.
 //! - [`exploration::Exploration`] is the report of both. [`expectations`] and [`known`] decide which differences fail a run.
 //! - [`save`] shrinks the new findings of a run and saves them as cases; [`corpus`] maintains the files of known differences.

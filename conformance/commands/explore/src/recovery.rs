@@ -1,4 +1,4 @@
-//! Runs random sequences (programs) of backups, restores, exports and imports against a service.
+//! Runs recovery programs against a service.
 //!
 //! Each program runs as a test case that asserts only guaranteed behaviour, so a failing one can be saved unchanged. A failure
 //! counts only if the reference model passes the same case.

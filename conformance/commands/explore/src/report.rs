@@ -1,4 +1,4 @@
-//! The report of a differential test that sends random request sequences (programs) to a target and a reference service.
+//! The report of a differential test that sends programs to a target and a reference service.
 //!
 //! Differences between the two services are grouped into classes, called causes ([`Cause`]). A cause is classified if
 //! it matches an entry in the target's file of known differences ([`KnownCauses`]).
@@ -20,7 +20,7 @@ pub use crate::compat::{About, Line};
 
 /// The version of the JSON report.
 pub const VERSION: u32 = 2;
-/// The text report truncates each request and answer to this many characters.
+/// The text report truncates each request and response to this many characters.
 const SHOWN_CHARS_MAX: usize = 600;
 /// The text report lists at most this many unclassified causes.
 const CAUSES_SHOWN_MAX: usize = 40;
@@ -44,14 +44,14 @@ pub struct Report {
     pub accepted: u64,
     /// The duration of the run, in seconds.
     pub took_s: f64,
-    /// Calls that the target throttled or answered with HTTP 502, 503 or 504. They are not compared.
+    /// Calls that were throttled or got HTTP 502, 503 or 504. They are not compared.
     pub indeterminate: u64,
     /// How often the target became unreachable and recovered.
     #[serde(default)]
     pub deaths: u64,
     /// Operations that the target does not have.
     pub missing: Vec<String>,
-    /// Calls that were answered differently.
+    /// Calls whose responses differed.
     pub differences: u64,
     /// The classes of those differences: the most severe first, then the most frequent.
     pub causes: Vec<CauseReport>,
@@ -75,9 +75,9 @@ pub struct CauseReport {
     /// The index of the matching entry in the target's file of known differences; `None` if the difference is new. The index
     /// after the last entry means that none matches, but the difference is in `--expectations` or less severe than `--tier`.
     pub judged: Option<usize>,
-    /// The reference service's answer to the first request.
+    /// The reference service's response to the first request.
     pub expected: String,
-    /// The target's answer to that request.
+    /// The target's response to that request.
     pub found: String,
     /// Every request with this cause, in program order.
     pub examples: Vec<Example>,
@@ -136,7 +136,7 @@ impl Report {
             for (number, example) in cause_report.examples.into_iter().enumerate() {
                 let judged = matchers.find(&cause_report.cause, &example.request);
                 let key = (judged, cause_report.cause.clone());
-                // Full answers are stored only for the first request. The others get the cause's summary of them.
+                // Full responses are stored only for the first request. The others get the cause's summary of them.
                 let answer = |full_answer: &String, summary: &String| {
                     if number == 0 { full_answer } else { summary }.clone()
                 };
@@ -333,7 +333,6 @@ fn sort_causes(mut causes: Vec<CauseReport>) -> Vec<CauseReport> {
     causes
 }
 
-/// Truncates a text for the terminal.
 pub(super) fn truncate(text: &str) -> String {
     match text.char_indices().nth(SHOWN_CHARS_MAX) {
         Some((at, _)) => format!("{}...", text.get(..at).unwrap_or_default()),

@@ -1,4 +1,4 @@
-//! Shrinks the random request sequences (programs) that showed new differences, and saves each as a test case.
+//! Shrinks the programs that showed new differences, and saves each as a test case.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

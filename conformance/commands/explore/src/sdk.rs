@@ -14,7 +14,7 @@ use crate::campaign::TargetFactory;
 use crate::expectations::Gate;
 use crate::recovery::{Finding, Summary};
 
-/// Collects the answers that the SDK cannot parse: for each operation, the first error.
+/// Collects the responses that the SDK cannot parse: for each operation, the first error.
 #[derive(Clone, Debug, Default)]
 pub struct SdkCheck(Arc<Mutex<BTreeMap<String, String>>>);
 

@@ -1,4 +1,4 @@
-//! Shrinks a random request sequence (a program) to the smallest one that two services still answer differently.
+//! Shrinks a program to the smallest one to which two services still respond differently.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

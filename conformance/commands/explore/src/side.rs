@@ -1,4 +1,4 @@
-//! Runs a random request sequence (a program) on one of the two services that are compared.
+//! Runs a program on one of the two services that are compared.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -22,11 +22,11 @@ pub(crate) const WAIT_MAX: Duration = Duration::from_secs(1_800);
 /// The outcome of a call.
 #[derive(Clone, Debug)]
 pub enum Outcome {
-    /// An answer.
+    /// A response.
     Answer(Box<Answer>),
     /// The pages of a Query or Scan, joined.
     Pages(Value),
-    /// The call got no answer.
+    /// The call got no response.
     Nothing(Unreachable),
 }
 
@@ -40,7 +40,7 @@ impl Outcome {
         }
     }
 
-    /// The error type, if the service answered with an error.
+    /// The error type, if the service returned an error.
     pub fn error(&self) -> Option<&str> {
         match self {
             Self::Answer(answer) if !answer.is_ok() => Some(answer.error().unwrap_or("(no type)")),
@@ -66,7 +66,7 @@ pub struct Side {
     arns: BTreeMap<&'static str, String>,
     ledger: Mutex<Ledger>,
     wait_max: Duration,
-    /// Set once a table has not become ACTIVE in time. Later answers then say nothing about the service.
+    /// Set once a table has not become ACTIVE in time. Later responses then say nothing about the service.
     timed_out: OnceLock<TimedOut>,
 }
 
@@ -95,7 +95,7 @@ impl Side {
         self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Creates the tables and waits until they are ACTIVE. Returns the answers to CreateTable.
+    /// Creates the tables and waits until they are ACTIVE. Returns the responses to CreateTable.
     pub async fn prepare(&mut self, program: &Program) -> Vec<Outcome> {
         let mut outcomes = Vec::new();
         for (name, table) in [FIRST_TABLE, SECOND_TABLE].into_iter().zip(&program.tables) {
@@ -281,7 +281,7 @@ impl Side {
     }
 }
 
-/// The raw answer, for a quick comparison of bytes.
+/// The raw response, for a quick comparison of bytes.
 pub fn raw(outcome: &Outcome) -> Option<&RawAnswer> {
     match outcome {
         Outcome::Answer(answer) => Some(&answer.raw),

@@ -1,8 +1,8 @@
 //! Runs the admin operations of a soak test: backups, restores, exports and table deletions, concurrently with the load.
 //!
-//! An *artefact* is a backup, a restore or an export. The items of each are recorded in the history. Failures are counted in
-//! [`Notes`]. An operation is left out if the target *lacks* a capability that it needs: the user has declared so with `--lacks`,
-//! or the target has answered that it does not implement it. The module `lacks` has the names of the capabilities.
+//! The items of each are recorded in the history. Failures are counted in [`Notes`]. An operation is left out if the target
+//! *lacks* a capability that it needs: the user has declared so with `--lacks`, or the target has responded that it does not
+//! implement it. The module `lacks` has the names of the capabilities.
 
 mod admin_client;
 mod deletion;

@@ -27,7 +27,7 @@ pub enum Fate {
     Spared,
     /// The request never reaches the target; the connection breaks.
     Reset,
-    /// The request is carried out; the connection breaks before the answer.
+    /// The request is carried out; the connection breaks before the response.
     AnswerDropped,
     /// The request is delayed.
     Delayed(Duration),

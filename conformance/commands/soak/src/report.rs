@@ -113,7 +113,6 @@ impl Report {
             let checks = counted(incomplete_checks, "check");
             unjudged.push(format!("{checks} could not be completed"));
         }
-        // An artefact is a backup, restore or export whose items were read.
         if self.stats.artefacts.is_empty() {
             unjudged.push("no backup, restore or export was read".to_owned());
         } else if self.stats.artefact_items == 0 {

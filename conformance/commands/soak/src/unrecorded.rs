@@ -60,7 +60,7 @@ impl Target for Unrecorded<'_> {
             let raw = self.caller.target.call(request).await?;
             let interval_us = (called_us, time.now_us());
             drop(clock_guard);
-            // Only the headers of these answers tell the time, and their bodies may be large.
+            // Only the headers of these responses tell the time, and their bodies may be large.
             let answer = Answer { raw, json: None };
             self.caller
                 .observe_clock(&request.operation, interval_us, &answer);

@@ -29,7 +29,7 @@ const REFERENCE_ARGS: [&str; 7] = [
 /// `--peers`, then those of `--start-cmd`.
 ///
 /// # Errors
-/// There is none, or one of them does not answer.
+/// There is none, or one of them does not respond.
 pub async fn services(
     args: &BenchArgs,
     progress: &mut dyn FnMut(&str),

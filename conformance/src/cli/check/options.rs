@@ -53,7 +53,7 @@ impl CheckArgs {
             selection.ids.extend(add_case_file(corpus, path)?);
         }
         if !self.case_files.is_empty() {
-            // Lint the user's own cases. With a misspelt requirement id, a case would count as only weakly supported, and
+            // Lint the user's own cases. With a misspelt clause id, a case would count as only weakly supported, and
             // its failure would not affect the exit status.
             let findings = lint::cases(corpus).into_iter();
             for finding in findings.filter(|finding| finding.about.starts_with(OWN)) {
@@ -182,7 +182,6 @@ impl CheckArgs {
         }
     }
 
-    /// The settings of the embedded model.
     pub(super) fn model_settings(&self) -> Settings {
         model_settings(
             self.choices.unwrap_or(ChoiceMode::Exact),

@@ -1,4 +1,4 @@
-//! The options of `lookback explore`, which runs random request sequences (programs). Item programs read and write items;
+//! The options of `lookback explore`. Item programs read and write items;
 //! recovery programs back up, restore, export and import tables.
 
 use std::path::{Path, PathBuf};
@@ -297,7 +297,6 @@ impl ExploreArgs {
         Ok(settings)
     }
 
-    /// The command that repeats this run.
     pub(super) fn repeat_command(&self, seed: u64) -> String {
         let options = [
             ("endpoint", self.at.endpoint.clone()),

@@ -26,7 +26,7 @@ use crate::target::{Target, reference};
 
 /// One side of the comparison: the service under test, or the one it is compared with.
 pub struct Service {
-    /// Creates the target on which one random request sequence (a program) runs.
+    /// Creates the target on which one program runs.
     pub factory: TargetFactory,
     pub name: String,
     /// Whether this is the in-process reference model, of which each program gets a fresh instance.

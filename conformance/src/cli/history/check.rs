@@ -100,7 +100,6 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
         steps_max: args.search_steps,
         ..Options::default()
     };
-    // Artefacts are backups, restores and exports.
     run_summary.has_artefacts = !trace.artefacts.is_empty();
     let verdict = judge_trace(&trace, &contract, &options);
     let mut conclusion = Conclusion::of(&verdict);

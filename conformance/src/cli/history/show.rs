@@ -102,7 +102,7 @@ impl Columns {
         self.line(&time, &client, &took, &request, &answer::describe(returned))
     }
 
-    /// The line of a backup, restore or export. `anchor_us` is the time that it nominally captures.
+    /// The line of a backup, restore or export.
     fn backup_or_restore(&self, artefact: &Artefact, filter: &Filter<'_>) -> String {
         let mut description = format!("{} {} of {}", artefact.kind, artefact.id, artefact.table);
         if let Some(call) = artefact.call {

@@ -122,7 +122,7 @@ pub fn json(checked: &CheckedHistory, conclusion: &Conclusion) -> String {
         let witness = &violation.witness;
         json!({
             "rule": violation.rule.name(),
-            // How well the violated guarantee is established, and the ids of the requirements that state it.
+            // How well the violated guarantee is established, and the ids of the clauses that state it.
             "grade": violation.grade,
             "clauses": violation.clauses,
             "summary": witness.summary,
@@ -159,15 +159,14 @@ pub fn json(checked: &CheckedHistory, conclusion: &Conclusion) -> String {
     format!("{document:#}\n")
 }
 
-/// One piece of evidence for a violation, as JSON. `words` is its description, `what` a short label, `lane` its row in the
-/// timeline diagram, `artefact` the id of a backup, restore or export, and `anchor_us` the time that this nominally captures.
+/// One piece of evidence for a violation, as JSON.
 fn fact_json(fact: &Fact) -> Value {
     let (call, artefact) = match fact.source {
         Source::Call(id) => (Some(id), None),
         Source::Artefact(id) => (None, Some(id)),
         Source::Table | Source::Other => (None, None),
     };
-    // When the call was sent and answered.
+    // When the call was sent, and when its response arrived.
     let (from_us, to_us) = fact.shown_us;
     json!({
         "words": fact.words,
@@ -177,7 +176,7 @@ fn fact_json(fact: &Fact) -> Value {
         "call": call,
         "artefact": artefact,
         "from_us": from_us,
-        // A call that was never answered has no end.
+        // A call that got no response has no end.
         "to_us": (to_us < i64::MAX).then_some(to_us),
         "allowed_us": fact.allowed_us,
         "anchor_us": fact.anchor_us,

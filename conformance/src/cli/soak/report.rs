@@ -55,7 +55,6 @@ pub fn text(report: &Report) -> String {
         let counts = counts.iter().map(|(name, count)| format!("{count} {name}"));
         counts.collect::<Vec<_>>().join(", ")
     };
-    // "Artefacts" are the backups, restores and exports that the run read back, counted by kind.
     if stats.artefacts.is_empty() {
         line("artefacts", "none");
     } else {

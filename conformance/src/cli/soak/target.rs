@@ -38,7 +38,7 @@ impl SoakTarget {
     /// Connects to the target that the options name, or starts the embedded server.
     ///
     /// # Errors
-    /// The service does not answer, or cannot be reached through a proxy.
+    /// The service does not respond, or cannot be reached through a proxy.
     pub async fn start(args: &SoakArgs, load: &LoadSettings) -> Result<Self, CommandError> {
         if args.aws.aws {
             if load.faults {

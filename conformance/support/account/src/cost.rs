@@ -224,7 +224,7 @@ impl Meter {
         let consumed = members
             .remove("ConsumedCapacity")
             .and_then(|it| serde_json::from_str(it.get()).ok());
-        // A failed condition is billed too, but its answer does not report the consumed capacity.
+        // A failed condition is billed too, but its response does not report the consumed capacity.
         let units = consumed.as_ref().map_or(
             (request.body.len() as u64).div_ceil(prices::WRITE_UNIT_BYTES) as f64,
             |it| sum_members_named(it, "CapacityUnits"),

@@ -1,6 +1,6 @@
 //! Implements `--bucket`: each bucket that a test run would create becomes a folder in an existing bucket.
 //!
-//! Locations are translated in requests, and translated back in answers and manifests, so the tests need no changes.
+//! Locations are translated in requests, and translated back in responses and manifests, so the tests need no changes.
 //! Data files pass through untouched. A request that cannot be confined to a folder is sent untranslated, so it never
 //! reaches the real bucket.
 
@@ -240,7 +240,7 @@ impl SharedBucket {
         )
     }
 
-    /// Downloads an object. Manifests and their checksum files are translated back.
+    /// Manifests and their checksum files are translated back.
     async fn fetch(&self, bucket: &str, key: &str) -> Result<FetchedObject, S3Error> {
         let (s3, name, key) = (self.s3()?, &self.location.name, self.real_key(bucket, key)?);
         let mut object = s3.get(name, &key).await?;

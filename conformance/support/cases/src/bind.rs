@@ -48,7 +48,6 @@ impl Bindings {
         self.values.insert(name.into(), value.into());
     }
 
-    /// Unbinds a name and returns its value.
     pub(crate) fn take(&mut self, name: &str) -> Option<Value> {
         self.values.remove(name)
     }

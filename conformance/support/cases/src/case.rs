@@ -3,7 +3,7 @@
 //! - the types here define the format, and `corpus/case.schema.json` is generated from them;
 //! - [`load`]: parses and validates a [`Case`]; every error names the file, the line and the remedy;
 //! - [`check`]: validation beyond the types (patterns, pointers, unbound names);
-//! - [`lint`]: checks that need the whole test suite (unknown requirement ids, table names that clean-up would miss).
+//! - [`lint`]: checks that need the whole corpus (unknown clause ids, table names that clean-up would miss).
 
 pub mod check;
 mod datasets;
@@ -35,7 +35,7 @@ pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
 pub use table::TableSpec;
 
-/// A test of one behaviour: a title, the documented requirements that it checks, and the steps.
+/// A test of one behaviour: a title, the clauses that it checks, and the steps.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(title = "A Lookback case")]
@@ -53,10 +53,10 @@ pub struct Case {
     pub schema: Option<String>,
     /// One sentence that states the expected behaviour.
     pub title: String,
-    /// Ids of the documented requirements (clauses) that this case checks. A failure is reported under the first.
+    /// Ids of the clauses that this case checks. A failure is reported under the first.
     #[schemars(length(min = 1))]
     pub clauses: Vec<String>,
-    /// Ids of the recorded observations of DynamoDB that support the expected answers.
+    /// Ids of the recorded observations of DynamoDB that support the expected responses.
     #[serde(default)]
     pub records: Vec<String>,
     /// The optional capabilities that the service under test must have.
@@ -71,14 +71,14 @@ pub struct Case {
     /// What is done and expected, in order. A mismatch ends the case only if later steps depend on it.
     #[schemars(length(min = 1))]
     pub steps: Vec<Step>,
-    /// The reason why the right answer is unknown. The answers are recorded, and no target fails.
+    /// The reason why the right response is unknown. The responses are recorded, and no target fails.
     pub unspecified: Option<String>,
     /// Background for the reader.
     pub why: Option<String>,
 }
 
 impl Case {
-    /// The id of the requirement that a failure is reported under; empty only if the case was not validated.
+    /// The id of the clause that a failure is reported under; empty only if the case was not validated.
     pub fn clause(&self) -> &str {
         self.clauses.first().map_or("", String::as_str)
     }

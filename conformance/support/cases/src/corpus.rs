@@ -1,4 +1,4 @@
-//! The corpus: clauses (requirements), records (observations of DynamoDB), test cases and expected results. It is read from a
+//! The corpus: clauses, records, test cases and expected results. It is read from a
 //! folder or embedded in the binary.
 //!
 //! - [`source`]: where the files come from; [`clause`] and [`record`]: what they hold.
@@ -20,18 +20,18 @@ pub use clause::{Clause, Strength};
 pub use record::{Conflict, Record};
 pub use source::Source;
 
-/// The test suite: the cases, and the requirements and observations of DynamoDB that they rest on.
+/// The cases, and the clauses and records that they rest on.
 #[derive(Clone, Debug, Default)]
 pub struct Corpus {
     /// Sorted by id.
     pub cases: Vec<Case>,
-    /// Requirements, by id.
+    /// Clauses, by id.
     pub clauses: BTreeMap<String, Clause>,
     /// Observations of the real service, by id.
     pub records: BTreeMap<String, Record>,
     /// Contradictions between records, by id.
     pub conflicts: BTreeMap<String, Conflict>,
-    /// The requirement groups that are marked as fully covered: each observable requirement has a case or a stated exemption.
+    /// The clause groups that are marked as fully covered: each observable clause has a case or a stated exemption.
     pub complete: BTreeSet<String>,
 }
 
@@ -75,7 +75,7 @@ struct RecordFile {
     conflicts: Vec<Conflict>,
 }
 
-/// `clauses/index.json`: the groups of requirements that are marked as fully covered by cases.
+/// `clauses/index.json`: the groups of clauses that are marked as fully covered by cases.
 #[derive(Deserialize)]
 struct Index {
     complete: BTreeSet<String>,
@@ -119,8 +119,8 @@ impl Corpus {
         Ok(corpus)
     }
 
-    /// The strength of the evidence for a case: the highest if it cites an observation that AWS has verified, else that of its
-    /// first requirement.
+    /// The strength of the evidence for a case: the highest if it cites a record that AWS has verified, else that of its
+    /// first clause.
     pub fn strength(&self, case: &Case) -> Strength {
         if self.is_verified_by_aws(case) {
             return Strength::VerifiedByAws;

@@ -220,7 +220,6 @@ impl Expectations {
                 .is_none_or(|known| known.explains_timeout(reason))
     }
 
-    /// Records one result as expected.
     fn record_expected(&mut self, run: &CaseRun, prefix: &str) {
         // A generated reason starts with `steps/`, and is replaced if the differences have changed. A hand-written one is kept.
         let are_differences_unchanged = self.differences.contains_key(&run.id)

@@ -7,7 +7,7 @@
 //!
 //! | stage | modules |
 //! | --- | --- |
-//! | case | [`case`]: the file format; [`bind`]: `${...}` and computed values; [`pattern`]: what an answer must match; [`corpus`]: clauses, records and cases |
+//! | case | [`case`]: the file format; [`bind`]: `${...}` and computed values; [`pattern`]: what a response must match; [`corpus`]: clauses, records and cases |
 //! | verdict | [`verdict`]: the result of a case; [`tier`]: whether a difference is in data, behaviour or wording; [`expectations`]: known failures |
 //! | run | [`target`]: the service; [`run`]: sends the steps; [`recording`] and [`resume`]: runs that are replayed, or take days; [`aws`]: runs that cost money |
 

@@ -1,4 +1,4 @@
-//! Matches answers against patterns, and locates each difference.
+//! Matches responses against patterns, and locates each difference.
 //!
 //! A pattern is JSON. Scalars must be equal, an object asks for at least its members, an array for the same
 //! length and order; an object with one member that starts with `$` is an operator (`docs/cases.md`).

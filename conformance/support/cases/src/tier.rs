@@ -1,10 +1,10 @@
-//! Severity tiers: whether a difference between the expected and the actual answer concerns data, behaviour or wording.
+//! Severity tiers: whether a difference between the expected and the actual response concerns data, behaviour or wording.
 //!
 //! A case does not declare tiers. They are derived from what a step compares, so they also apply to users' own cases.
 //!
 //! - `finding`: the differences of a failure, each with its step and tier;
 //! - `path`: the recovery path, that is, the kind of backup, export or import that the compared items went through;
-//! - `strength`: how well the requirement that a failure violates is supported by documentation and observation.
+//! - `strength`: how well the clause that a failure violates is supported by documentation and observation.
 
 #[doc(hidden)]
 pub mod finding;
@@ -32,7 +32,7 @@ const ITEM_READS: [&str; 5] = [
     "Query",
     "Scan",
 ];
-/// The members of those operations' answers that hold or count the items.
+/// The members of those operations' responses that hold or count the items.
 const ITEM_MEMBERS: [&str; 4] = ["Item", "Items", "Responses", "Count"];
 /// The members that hold the items in the JSON document that an `export` step builds from the exported files.
 const EXPORT_MEMBERS: [&str; 3] = ["Items", "items", "records"];
@@ -134,7 +134,6 @@ fn is_data(label: &str, at: &str, expected: &str) -> bool {
     }
 }
 
-/// Whether an operation returns items.
 pub(crate) fn reads_items(operation: &str) -> bool {
     ITEM_READS.contains(&operation)
 }

@@ -32,7 +32,7 @@ pub enum Verdict {
     Unsupported,
     /// No verdict because of a throttle, a time-out or a connection failure.
     Indeterminate,
-    /// The correct answer is unknown, so the actual one was only recorded.
+    /// The correct response is unknown, so the actual one was only recorded.
     Unspecified,
     /// Suspended: a later run with the same `--resume FILE` finishes it.
     Pending,
@@ -69,10 +69,10 @@ pub struct Failure {
     pub step: String,
     /// The expected and the actual values.
     pub differences: Vec<Difference>,
-    /// The request whose answer was checked last.
+    /// The request whose response was checked last.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
-    /// The answer to that request.
+    /// The response to that request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answer: Option<String>,
 }
@@ -95,12 +95,12 @@ impl Failure {
     }
 }
 
-/// An answer that was recorded without being checked.
+/// A response that was recorded without being checked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Observed {
     /// The step.
     pub step: String,
-    /// The answer.
+    /// The response.
     pub answer: String,
 }
 
@@ -118,7 +118,7 @@ pub struct CaseRun {
     /// The details of a failure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failure: Option<Failure>,
-    /// Answers that were recorded without a check.
+    /// Responses that were recorded without a check.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observed: Vec<Observed>,
     /// Resources that clean-up could not delete.

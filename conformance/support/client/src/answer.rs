@@ -138,7 +138,7 @@ pub fn shortened(text: &str, limit: usize) -> String {
     format!("{kept}... ({} characters)", text.chars().count())
 }
 
-/// Adapts the length and checksum headers of an answer to a rewritten body. A header that was wrong stays wrong.
+/// Adapts the length and checksum headers of a response to a rewritten body. A header that was wrong stays wrong.
 #[doc(hidden)]
 pub fn adapt_headers(headers: &mut [(String, String)], old: &[u8], new: &[u8]) {
     for (name, value) in headers {

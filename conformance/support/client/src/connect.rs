@@ -38,13 +38,13 @@ pub enum ConnectError {
     /// The S3 endpoint is not a valid URL.
     #[error("--s3-endpoint: {0}")]
     S3Endpoint(String),
-    /// Nothing answers at this URL.
+    /// Nothing responds at this URL.
     #[error("{0} does not answer ({1}); start the service or correct --endpoint")]
     Unreachable(String, Unreachable),
-    /// Some other kind of server answers at this URL.
+    /// Some other kind of server responds at this URL.
     #[error("{0} answers, but not as a DynamoDB does ({1}); correct --endpoint, also its path")]
     NotDynamoDb(String, String),
-    /// AWS does not answer in this region.
+    /// AWS does not respond in this region.
     #[error("DynamoDB in {0} does not answer ({1}); check the name of the region")]
     RegionUnreachable(String, Unreachable),
     /// AWS rejects the first request in this region.
@@ -64,7 +64,7 @@ impl ConnectOptions {
     /// Connects to the service at `url`, which is called `name` in reports.
     ///
     /// # Errors
-    /// No DynamoDB answers there, or an option is invalid.
+    /// No DynamoDB responds there, or an option is invalid.
     pub async fn connect(&self, url: &str, name: &str) -> Result<Endpoint, ConnectError> {
         let endpoint = Endpoint::connect(
             url,
@@ -95,7 +95,7 @@ impl ConnectOptions {
 /// Connects to real DynamoDB in a region, or to a substitute at `url`.
 ///
 /// # Errors
-/// It does not answer, or rejects ListTables.
+/// It does not respond, or rejects ListTables.
 pub async fn connect_aws(
     credentials: SharedCredentialsProvider,
     region: &str,
@@ -110,7 +110,7 @@ pub async fn connect_aws(
 /// [`Endpoint::aws`] that needs further configuration or wrapping.
 ///
 /// # Errors
-/// It does not answer, or rejects ListTables.
+/// It does not respond, or rejects ListTables.
 pub async fn connect_paced(endpoint: Arc<dyn Target>) -> Result<RateLimitedTarget, ConnectError> {
     let region = &endpoint.describe().identities.region.clone();
     let target = RateLimitedTarget::new(endpoint);

@@ -169,7 +169,7 @@ impl Endpoint {
             mut headers,
         } = SignedRequest::new(request, &url, signer)?;
         if self.clock.is_some() {
-            // This client waits by advancing the clock, so the server must answer status polls immediately.
+            // This client waits by advancing the clock, so the server must respond to status polls immediately.
             headers.push((clock::AT_ONCE.to_owned(), "true".to_owned()));
         }
         let (started, body) = (Instant::now(), Some(request.body.clone()));

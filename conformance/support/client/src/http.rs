@@ -189,7 +189,7 @@ mod tests {
                     assert_ne!(connection.read(&mut request).await.unwrap(), 0);
                     let answer = b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}";
                     connection.write_all(answer).await.unwrap();
-                    // The next request is read and never answered.
+                    // The next request is read and gets no response.
                     drop(connection.read(&mut request).await);
                 });
             }

@@ -1,7 +1,7 @@
 //! What a run owns, and so may delete.
 //!
-//! A table, backup, bucket or object is the run's if its name has the run's prefix, or if an answer said that the run's request
-//! created it. The [`Ledger`] learns that from requests and answers, so it does not rely on the listings under test.
+//! A table, backup, bucket or object is the run's if its name has the run's prefix, or if a response said that the run's request
+//! created it. The [`Ledger`] learns that from requests and responses, so it does not rely on the listings under test.
 //! [`GuardedTarget`] keeps one below a command, and [`Ledger::clean_up`] deletes what it holds.
 
 mod guard;
@@ -26,7 +26,7 @@ pub(crate) const NOT_SENT: &str = "not sent";
 /// and files after the exports that write them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Resource {
-    /// The backups of this table whose ARNs are unknown, because an answer was lost. Some emulators forget them with their table.
+    /// The backups of this table whose ARNs are unknown, because a response was lost. Some emulators forget them with their table.
     BackupsOf(Caller, String),
     /// A backup, by its ARN.
     Backup(Caller, String),
@@ -162,7 +162,7 @@ impl Ledger {
         self.remaining.iter()
     }
 
-    /// Enters what a request has created or deleted. `answer` is `None` if the request may have arrived, but no answer did.
+    /// Enters what a request has created or deleted. `answer` is `None` if the request may have arrived, but no response did.
     pub fn note(&mut self, request: &Request, answer: Option<&Answer>) {
         if !is_noted(&request.operation) {
             return;

@@ -8,7 +8,5 @@ pub const ANSWER_S_MAX: u64 = 30;
 pub const BODY_BYTES_MAX: usize = 64 << 20;
 /// The slowest expected upload. It extends the response timeout of large uploads.
 pub(crate) const UPLOAD_BYTES_PER_S_MIN: u64 = 50_000;
-/// The most pages of one listing.
 pub(crate) const LISTING_PAGES_MAX: usize = 10_000;
-/// The most entries of one listing.
 pub(crate) const LISTING_ENTRIES_MAX: usize = 2_000_000;

@@ -18,7 +18,7 @@ pub enum ListError {
     /// The pages do not end.
     #[error("{0} returns {1}")]
     Endless(&'static str, EndlessListing),
-    /// No answer came.
+    /// No response came.
     #[error(transparent)]
     Unreachable(#[from] Unreachable),
 }

@@ -9,17 +9,16 @@ use crate::{Answer, RawAnswer, Request, Target, Unreachable};
 const SERVER_ERROR_TRIES: u32 = 6;
 /// The maximum number of attempts of a throttled request.
 const THROTTLE_TRIES: u32 = 10;
-/// Attempts before a target that does not answer is given up. They allow for the restart of a crashed service.
+/// Attempts before a target that does not respond is given up. They allow for the restart of a crashed service.
 const CONNECTION_TRIES: u32 = 6;
 /// The first pause after an HTTP 500.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 /// The first pause after a lost connection, as a multiple of the one after an HTTP 500.
 const CONNECTION_PAUSE_UNITS: u32 = 50;
-/// The longest pause.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// The pauses between the tries of one request. They double: 0.3 s in all after HTTP 500, 10 s after throttles, and 15.5 s
-/// without an answer.
+/// without a response.
 #[derive(Clone, Debug)]
 pub struct Backoff {
     unit: Duration,
@@ -83,7 +82,7 @@ impl Backoff {
         sleep(self.pause(first, self.lost_connections, CONNECTION_TRIES)).await
     }
 
-    /// Like [`Self::retries`], for a request that got no answer.
+    /// Like [`Self::retries`], for a request that got no response.
     #[doc(hidden)]
     pub async fn retries_unanswered(&mut self, error: &Unreachable) -> bool {
         if let Unreachable::Timeout(waited_s) = error {
@@ -107,7 +106,7 @@ impl Backoff {
     /// Sends a request that is safe to repeat, and retries every transient failure. A success is returned unparsed.
     ///
     /// # Errors
-    /// No answer came to the last attempt.
+    /// No response came to the last attempt.
     #[doc(hidden)]
     pub async fn send(
         mut self,
@@ -119,7 +118,7 @@ impl Backoff {
                 Ok(raw) if raw.status == 200 => return Ok(raw),
                 Ok(raw) => {
                     let answer = Answer::new(raw);
-                    // If the clock does not answer, the next attempt shows whether the service does.
+                    // If the clock does not respond, the next attempt shows whether the service does.
                     if !self.retries(target, &answer).await.unwrap_or(true) {
                         return Ok(answer.raw);
                     }
@@ -164,7 +163,7 @@ async fn sleep(pause: Option<Duration>) -> bool {
 }
 
 impl Unreachable {
-    /// Whether another attempt may get an answer. Missing credentials, a denial by a policy or by the ledger, and a broken
+    /// Whether another attempt may get a response. Missing credentials, a denial by a policy or by the ledger, and a broken
     /// clock stay as they are.
     #[doc(hidden)]
     pub fn is_transient(&self) -> bool {
@@ -185,7 +184,7 @@ impl Unreachable {
 /// Sends a request that is safe to repeat. Returns the first non-transient response, or the last one if retries run out.
 ///
 /// # Errors
-/// No answer came.
+/// No response came.
 pub async fn call(target: &dyn Target, request: &Request) -> Result<Answer, Unreachable> {
     let mut backoff = Backoff::default();
     loop {
@@ -204,7 +203,7 @@ mod tests {
     use super::*;
     use crate::scripted::{Reply, Scripted, error};
 
-    /// Whether a request succeeds although the target replies with `failure` for `outage_s` seconds.
+    /// Whether a request succeeds although the target responds with `failure` for `outage_s` seconds.
     async fn survives(backoff: Backoff, failure: Reply, outage_s: u64) -> bool {
         let end = Instant::now() + Duration::from_secs(outage_s);
         let target = Scripted::new(move |_, _| match Instant::now() < end {

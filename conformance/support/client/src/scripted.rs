@@ -1,4 +1,4 @@
-//! A target for tests, whose answers come from a function.
+//! A target for tests, whose responses come from a function.
 
 use std::sync::Mutex;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::{Description, Identities, RawAnswer, Request, Target, Unreachable};
 
-/// An HTTP status and a body, or no answer.
+/// An HTTP status and a body, or no response.
 pub type Reply = Result<(u16, Value), Unreachable>;
 type Script = dyn FnMut(&str, &Value) -> Reply + Send;
 

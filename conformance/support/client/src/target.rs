@@ -49,7 +49,7 @@ pub struct Description {
     pub identities: Identities,
 }
 
-/// What a case may ask of a target beyond answering calls.
+/// What a case may ask of a target beyond responding to calls.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]

@@ -106,7 +106,7 @@ impl Wait {
         let description = target.describe();
         if description.movable_clock && self.moved < self.virtual_limit {
             let pause = self.next_pause(self.moved, VIRTUAL_PAUSES, self.virtual_limit);
-            // A clock that does not answer belongs to a service that is down for the moment, which only real time can mend.
+            // A clock that does not respond belongs to a service that is down for the moment, which only real time can fix.
             if target.wait(pause).await.is_ok() {
                 self.moved += pause;
                 return Ok(());

@@ -36,7 +36,7 @@ impl PlacedFault {
     /// Picks the fault, if any, that `seed` assigns to a call. The result does not depend on the
     /// calls of other operations.
     ///
-    /// Delays are never chosen: they cost real time, and one that exceeds a timeout acts like a lost answer.
+    /// Delays are never chosen: they cost real time, and one that exceeds a timeout acts like a lost response.
     pub fn draw(seed: u64, operation: &str, nth: u64) -> Option<Self> {
         let seeded_rng =
             |key: u64, number: u64| Rand64::new((u128::from(key) << 64) | u128::from(number));

@@ -17,7 +17,7 @@ use lookback_client::{Description, Need, RawAnswer, Request, Target, Unreachable
 
 use crate::{LaunchSpec, PreloadedClock, Process, free_port, one_clock};
 
-/// How long a service may take from its start to its first answer.
+/// How long a service may take from its start to its first response.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
 /// After this time, the user is told what the start is waiting for.
 const START_NOTICE_AFTER: Duration = Duration::from_secs(15);
@@ -146,7 +146,7 @@ fn url(port: u16) -> String {
     format!("http://127.0.0.1:{port}")
 }
 
-/// Starts the process, and waits until it answers a request. A port may be open long before that, as with containers.
+/// Starts the process, and waits until it responds to a request. A port may be open long before that, as with containers.
 async fn start_process(spec: &LaunchSpec, port: u16) -> Result<Process, CommandError> {
     let process = Process::start(spec, port);
     let mut process =

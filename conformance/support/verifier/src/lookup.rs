@@ -132,7 +132,6 @@ pub(crate) fn read_lines(
     else {
         return Ok(());
     };
-    // `shown` is the file's location, formatted for messages.
     let read_error = |cause: &dyn std::fmt::Display| {
         CommandError(format!(
             "reading {} broke off: {cause}; try again",

@@ -67,7 +67,6 @@ impl<const N: usize> Spill<N> {
         Some(partition.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// The index of an entry's partition.
     fn partition_of(&self, entry: &[u8; N]) -> usize {
         let mut rest = entry.as_slice();
         let key = u128::from_be_bytes(take(&mut rest));

@@ -64,7 +64,7 @@ pub struct Extras {
     pub keeps_differences: bool,
     /// Ends the verification early.
     pub cancel: Cancel,
-    /// Whether an outage of S3 is waited out from the first request on. Otherwise S3 has to answer once before that.
+    /// Whether an outage of S3 is waited out from the first request on. Otherwise S3 has to respond once before that.
     #[doc(hidden)]
     pub is_patient: bool,
 }

@@ -19,7 +19,7 @@ const GENERATED_COST: usize = 35;
 /// servers with these `settings`. The results are sorted by id.
 ///
 /// # Errors
-/// A server does not start, or stops answering.
+/// A server does not start, or stops responding.
 pub async fn run_on_two_servers(
     first_server: Arc<dyn Target>,
     settings: Settings,

@@ -68,7 +68,7 @@ fn is_time(name: &str, value: &Value) -> bool {
         || name == "IncrementalExportSpecification"
 }
 
-/// Whether an expectation is about a part of the answer that the AWS CLI does not print.
+/// Whether an expectation is about a part of the response that the AWS CLI does not print.
 fn is_hidden_by_cli(expectation: &Expectation) -> bool {
     let has_members = expectation.body.is_some() || !expectation.absent.is_empty();
     expectation.empty.is_some()

@@ -15,7 +15,7 @@ use crate::case::{
 };
 use crate::run;
 
-/// The endings of the pointers at which answers have strings that need no escapes.
+/// The endings of the pointers at which responses have strings that need no escapes.
 const PLAIN_ENDINGS: [&str; 9] = [
     "Arn", "Id", "Name", "Status", "Token", "S3Key", "Manifest", "/__type", "/folder",
 ];
@@ -155,7 +155,7 @@ impl Script {
         }
     }
 
-    /// Emits the assignment that takes a value from the last answer.
+    /// Emits the assignment that takes a value from the last response.
     pub fn bind(&mut self, name: &str, pointer: &str) {
         let kind = kind_at(pointer);
         let function = match kind {
@@ -373,7 +373,7 @@ fn computed_export_members(expectation: &Expectation) -> BTreeSet<&str> {
         .collect()
 }
 
-/// The kind of the value at a pointer into an answer, by the naming conventions of the API.
+/// The kind of the value at a pointer into a response, by the naming conventions of the API.
 fn kind_at(pointer: &str) -> Kind {
     if pointer.ends_with("Time") {
         Kind::Number

@@ -1,4 +1,4 @@
-//! Describes the evidence for a case: the sources of its requirement (clause), then its observations of DynamoDB (records).
+//! Describes the evidence for a case: the sources of its clause, then its records.
 
 use super::links;
 use crate::corpus::Corpus;
@@ -37,7 +37,7 @@ const CLASSES: [(char, &str); 5] = [
     ('D', "documented"),
 ];
 
-/// One line for each source of the requirement `clause` and each observation in `records`, each followed by its link, if any.
+/// One line for each source of `clause` and each of `records`, each followed by its link, if any.
 pub(super) fn citation_lines(corpus: &Corpus, clause: &str, records: &[String]) -> Vec<String> {
     let clause = corpus.clauses.get(clause).into_iter();
     let record_link = |id: &str| links::source_url(corpus.records.get(id)?.source.as_deref()?);

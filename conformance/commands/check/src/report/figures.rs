@@ -26,7 +26,7 @@ pub struct Figures {
     pub unsupported: usize,
     /// No verdict because of a throttle, a time-out or a connection failure.
     pub indeterminate: usize,
-    /// The correct answer is unknown.
+    /// The correct response is unknown.
     pub unspecified: usize,
     /// Suspended until they are due (`--resume`).
     #[serde(default)]

@@ -1,4 +1,4 @@
-//! Builds URLs for the sources that the test suite cites.
+//! Builds URLs for the sources that the corpus cites.
 //!
 //! A citation starts with a tag that names the source, such as `DG` for the Developer Guide or `DOC` for the API Reference. A
 //! locator may follow: a page, an operation or a test.
@@ -59,7 +59,6 @@ const REPOSITORIES: [(&[&str], &str, &str, &str); 10] = [
     (&["dynalite"], "mhart/dynalite", "HEAD", "test"),
 ];
 
-/// Whether a line of evidence is a link.
 pub(super) fn is_link(line: &str) -> bool {
     line.starts_with("https://") && !line.contains(char::is_whitespace)
 }

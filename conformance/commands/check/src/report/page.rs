@@ -3,7 +3,7 @@
 //! All content is in the markup. The script adds filters and copy buttons, and detaches hidden cases from the document.
 //!
 //! - [`head`]: target, totals, conformance levels and changes; [`matrix`]: capabilities by verdict;
-//! - [`cases`]: every case with its evidence; [`answer`]: an answer with its differences marked.
+//! - [`cases`]: every case with its evidence; [`answer`]: a response with its differences marked.
 
 mod answer;
 mod cases;

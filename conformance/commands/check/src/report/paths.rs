@@ -1,7 +1,6 @@
 //! A table that shows, for each service and recovery path, whether the right data comes back.
 //!
-//! A recovery path is a kind of backup, export or import. The `data-*` cases send generated edge-case items through one: unusual
-//! keys, extreme values and large sizes.
+//! The `data-*` cases send generated edge-case items through each path: unusual keys, extreme values and large sizes.
 
 use std::collections::BTreeMap;
 

@@ -38,7 +38,7 @@ impl From<&Report> for Column {
 }
 
 impl Column {
-    /// The verdict counts that a target's file of known failures implies for the whole test suite. Unlisted cases count as
+    /// The verdict counts that a target's file of known failures implies for the whole corpus. Unlisted cases count as
     /// passes.
     pub fn of_expectations(corpus: &Corpus, known: &Expectations) -> Self {
         let verdicts: Vec<_> = corpus

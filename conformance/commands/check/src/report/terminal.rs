@@ -20,7 +20,7 @@ use lines::Lines;
 #[allow(deprecated)]
 pub use crate::compat::laid_out;
 
-/// The length limit of requests and answers, in characters. The other formats show more.
+/// The length limit of requests and responses, in characters. The other formats show more.
 const SHOWN_CHARS_MAX: usize = 240;
 /// How many ids of unexpected cases, and of inconclusive ones, are listed at the end.
 const IDS_MAX: usize = 20;
@@ -83,7 +83,7 @@ pub fn with_outcome(report: &Report, layout: Layout, outcome: &Outcome) -> Strin
     }
 }
 
-/// Renders the headline and details of a single case, wrapped at `columns`. Long requests and answers are truncated.
+/// Renders the headline and details of a single case, wrapped at `columns`. Long requests and responses are truncated.
 pub fn one(case: &CaseReport, columns: Option<usize>) -> String {
     let rendered = case::render(case, SHOWN_CHARS_MAX, columns);
     lines::wrapped(&headline(case), 6, columns) + &rendered

@@ -8,7 +8,7 @@ use crate::expectations::{Expectations, Expected};
 use crate::pattern::Difference;
 use crate::run::{CaseRun, Failure, Verdict};
 
-/// A small test suite: seven cases, and two requirements, one with strong evidence and one with weak evidence.
+/// A small corpus: seven cases, and two clauses, one with strong evidence and one with weak evidence.
 pub(super) fn corpus() -> Corpus {
     let clause = |id: &str, strength: &str| {
         let text = format!(

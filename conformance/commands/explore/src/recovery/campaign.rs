@@ -1,4 +1,4 @@
-//! Probes which recovery features a service offers, then runs random backup and restore sequences (programs) in batches.
+//! Probes which recovery features a service offers, then runs recovery programs in batches.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;

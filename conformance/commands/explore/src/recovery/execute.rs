@@ -1,5 +1,4 @@
-//! Runs random backup and restore sequences (programs) as test cases, and maps each failure back to the program step that
-//! caused it.
+//! Runs recovery programs as test cases, and maps each failure back to the program step that caused it.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

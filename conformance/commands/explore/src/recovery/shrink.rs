@@ -1,4 +1,4 @@
-//! Shrinks a failing backup and restore sequence (a program) to the smallest one that fails in the same way.
+//! Shrinks a failing recovery program to the smallest one that fails in the same way.
 
 use std::time::{Duration, Instant};
 

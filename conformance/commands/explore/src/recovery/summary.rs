@@ -1,4 +1,4 @@
-//! The results of the random backup and restore sequences (programs) and of the saved regression cases.
+//! The results of the recovery programs and of the saved regression cases.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -22,7 +22,7 @@ pub struct Finding {
     pub tier: Tier,
     /// What differs, without names, times or values.
     pub cause: String,
-    /// The id of the documented requirement behind the expectation; empty if there is none.
+    /// The id of the clause behind the expectation; empty if there is none.
     pub clause: String,
     /// The full description of one occurrence.
     pub detail: String,

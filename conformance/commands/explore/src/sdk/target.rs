@@ -31,7 +31,6 @@ const SIGNING_HEADERS: [&str; 5] = [
     "x-amz-target",
 ];
 
-/// One call of the SDK.
 struct Call {
     target: Arc<dyn Target>,
     request: Request,

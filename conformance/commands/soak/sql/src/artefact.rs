@@ -1,6 +1,4 @@
 //! Takes and restores backups during the load. The rows of each restored copy are recorded in the history.
-//!
-//! An *artefact* is a kind of backup in a profile, and the restored rows of one table in the history.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};

@@ -69,7 +69,7 @@ pub struct CommandOutput {
     /// The addresses of the started server or the restored copy, one for each database under test.
     #[serde(default)]
     pub url: Urls,
-    /// The backup's nominal time on the server's clock, in microseconds since the Unix epoch.
+    /// The backup's anchor on the server's clock, in microseconds since the Unix epoch.
     #[serde(default)]
     pub anchor_us: Option<i64>,
 }

@@ -64,7 +64,7 @@ pub fn commands(profile: &Profile) -> Vec<(String, &str)> {
     let mut all = Vec::new();
     let server = profile.server.as_ref();
     all.extend(server.map(|it| ("start of the server".to_owned(), it.start.as_str())));
-    // One entry for each kind of backup. `take` creates the backup, and `drop` removes the restored copy.
+    // One entry for each kind of backup.
     for backup in &profile.artefacts {
         let parts = [
             ("prepare", backup.prepare.as_deref()),

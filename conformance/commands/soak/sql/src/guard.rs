@@ -45,7 +45,6 @@ impl Guard {
 /// restored copies, runs the commands in `$LB_CLEANUP`, stops the server if `own_server` is set, and deletes the run's
 /// folder.
 fn script(profile: &Profile, own_server: bool) -> String {
-    // Each kind of backup (`artefacts`) may have a `drop` command, which removes its restored copy.
     let drops = profile.artefacts.iter().filter_map(|it| it.drop.as_deref());
     let drops: String = drops.map(|drop| format!("(\n{drop}\n)\n")).collect();
     let server = profile.server.as_ref().filter(|_| own_server);

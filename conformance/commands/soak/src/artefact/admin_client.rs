@@ -1,6 +1,6 @@
 //! Implements [`Admin`], through which `lookback-traffic` runs its backup, restore and export procedures on the target.
 //!
-//! Each procedure yields an [`Artefact`]: the history entry with the items of that backup, restore or export.
+//! Each procedure yields an [`Artefact`].
 
 use std::ops::Deref;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Reads the items and indexes of a restored table into an [`Artefact`], the history entry of a backup, restore or export.
+//! Reads the items and indexes of a restored table into an [`Artefact`].
 
 use std::time::Duration;
 

@@ -11,7 +11,6 @@ use serde_json::{Value, json};
 use super::{AdminError, Driver};
 use lookback_client::Answer;
 
-/// The first pause of a poll.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 /// The longest pause of a poll on a real clock, and on a movable one.
 const PAUSES_MAX: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(120));
@@ -178,7 +177,6 @@ impl Driver {
         .await
     }
 
-    /// Waits until a table is gone.
     pub(super) async fn wait_until_deleted(&self, table: &str) -> Result<(), AdminError> {
         let body = json!({ "TableName": table });
         self.poll("DescribeTable", &body, |answer| match answer {

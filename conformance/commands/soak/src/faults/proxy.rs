@@ -270,7 +270,7 @@ fn describe(delivery: &Delivery) -> Option<(&'static str, Option<String>)> {
 mod tests {
     use super::*;
 
-    /// A proxy, and its upstream listener, which never answers.
+    /// A proxy, and its upstream listener, which never responds.
     async fn proxy_to_silent_target() -> (Proxy, TcpListener) {
         let upstream = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let url = format!("http://{}", upstream.local_addr().unwrap());

@@ -16,7 +16,7 @@ pub use crate::compat::restart_within;
 
 /// How long the command may always take.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long the target may take to answer again.
+/// How long the target may take to respond again.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A command that kills the target and starts it again.
@@ -90,7 +90,7 @@ fn describe_exit(status: ExitStatus) -> String {
     }
 }
 
-/// Restarts the target and waits until it answers again, or until a timeout. The history gets the fault `restart-begun`,
+/// Restarts the target and waits until it responds again, or until a timeout. The history gets the fault `restart-begun`,
 /// then `restarted` or `restart-failed` when the command ends, and `unreachable` if the target stays away.
 ///
 /// # Errors

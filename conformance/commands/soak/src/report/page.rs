@@ -107,7 +107,7 @@ fn figure(name: &str, count: u64, caption: &str, is_bad: bool) -> Markup {
 }
 
 /// One violation with its witness: the recorded facts that contradict each other. Its clauses are the ids of the violated
-/// requirements.
+/// clauses.
 fn violation_section(violation: &Violation) -> Markup {
     html! {
         section {

@@ -27,8 +27,7 @@ pub fn metered_model(estimate: &Estimate) -> Arc<dyn Target> {
 
 /// Estimates the cost of running `cases` to their end on a service that lacks the `unsupported` capabilities.
 ///
-/// # Errors
-/// The model did not answer a request.
+/// # Errors The model did not respond to a request.
 pub async fn estimate_cases(
     cases: impl IntoIterator<Item = &Case>,
     unsupported: UnsupportedCapabilities,

@@ -1,4 +1,4 @@
-//! Expands a case file with a `datasets` member into one case per dataset. A dataset is a seeded generator of test items.
+//! Expands a case file with a `datasets` member into one case per dataset.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The expected answer of a step.
+//! The expected response of a step.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// What an answer must look like. Without `status` and `error`: success, HTTP 200.
+/// What a response must look like. Without `status` and `error`: success, HTTP 200.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Expectation {
@@ -19,7 +19,7 @@ pub struct Expectation {
     /// A regular expression, or several of which one must be found in the message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<OneOrMany>,
-    /// A pattern for the JSON answer.
+    /// A pattern for the JSON response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub body: Option<Value>,
     /// JSON pointers that must not exist.
@@ -40,7 +40,7 @@ pub struct Expectation {
 }
 
 impl Expectation {
-    /// Whether an answer with this error could be what is expected.
+    /// Whether a response with this error could be what is expected.
     pub fn allows_error(&self, name: &str) -> bool {
         self.error
             .as_ref()

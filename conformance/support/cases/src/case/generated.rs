@@ -1,7 +1,6 @@
 //! Generated data in steps: the call `$write`, and `{"$data": ...}` in place of a list of items.
 //!
-//! A dataset is a seeded generator of test items, together with the rounds (batches) of writes that it has made so far. The
-//! `data` fields hold a dataset as untyped JSON, because it may be a variable that is bound only when the step runs.
+//! The `data` fields hold a dataset as untyped JSON, because it may be a variable that is bound only when the step runs.
 
 use std::num::NonZeroU16;
 

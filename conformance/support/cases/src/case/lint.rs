@@ -1,5 +1,4 @@
-//! Lints that need the whole test suite (the corpus): its cases, its documented requirements (clauses) and its observations of
-//! DynamoDB (records).
+//! Lints that need the whole corpus.
 
 use std::collections::BTreeSet;
 
@@ -69,8 +68,7 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
     findings
 }
 
-/// Finds observable clauses (requirements) that have neither a case nor a stated exemption, in the groups marked as fully
-/// covered.
+/// Finds observable clauses that have neither a case nor a stated exemption, in the groups marked as fully covered.
 pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
     let cited: BTreeSet<&str> = corpus
         .cases

@@ -48,7 +48,7 @@ pub struct CallStep {
     pub input: Value,
     /// What must come back. Default: success.
     pub expect: Option<Expectation>,
-    /// Name -> JSON pointer into the answer. A missing pointer fails the case.
+    /// Name -> JSON pointer into the response. A missing pointer fails the case.
     #[serde(default)]
     pub bind: BTreeMap<String, String>,
     /// The caller. Default: the run's own account and region.
@@ -62,9 +62,9 @@ pub struct CallStep {
     pub within_s: Option<Quantity>,
     /// The pause between two calls, in seconds. Default: 0.25, growing.
     pub every_s: Option<Quantity>,
-    /// With `until`: what each answer before the last one must fulfil.
+    /// With `until`: what each response before the last one must fulfil.
     pub always: Option<Expectation>,
-    /// `true`: the answer is recorded, not checked.
+    /// `true`: the response is recorded, not checked.
     #[serde(default)]
     pub observe: bool,
     /// A reason. If `expect` or `until` does not hold, the target never reached the tested state, and the case is unsupported.

@@ -31,7 +31,7 @@ impl Problem {
     }
 }
 
-/// Deserialises the step at `pointer`. Its kind is given by its *verb*: the one member that is in [`VERBS`].
+/// Deserialises the step at `pointer`.
 pub fn step_at(pointer: &str, value: Value) -> Result<Step, Problem> {
     let Value::Object(members) = &value else {
         return Err(Problem::new(pointer, "a step is an object", verb_help()));

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 // Former names, kept for compatibility.
 pub use crate::compat::How;
 
-/// One requirement of the specification: what a conforming service does.
+/// One promise of the documentation: what a conforming service does.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Clause {
     /// `<GROUP>-<NNN>`.

@@ -1,4 +1,4 @@
-//! Reports which clauses (requirements) are covered by test cases.
+//! Reports which clauses are covered by test cases.
 
 use std::collections::BTreeMap;
 

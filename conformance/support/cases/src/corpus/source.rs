@@ -18,7 +18,7 @@ static BUILT_IN: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     serde_json::from_str(&text).unwrap_or_default()
 });
 
-/// Where the test suite is read from: a folder, or the copy that is built into the program.
+/// Where the corpus is read from: a folder, or the copy that is built into the program.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Source {
     /// This folder, which holds `cases/` and `clauses/`.

@@ -10,7 +10,7 @@ const EXPECTED_CHARS_MAX: usize = 150;
 /// A checksum of the expected and the actual text. It ignores the order of items, attributes and the elements of a set, which is
 /// undefined, but not the order within a string, a number or a list (`L`).
 pub(super) fn checksum(finding: &Finding<'_>) -> String {
-    // A truncated answer is left out, because the order decides which part was kept. Of an error, only status and type count.
+    // A truncated response is left out, because the order decides which part was kept. Of an error, only status and type count.
     let got = match finding.got {
         got if got.ends_with(" characters)") => "",
         got if got.starts_with("HTTP ") => finding.status_and_error(),

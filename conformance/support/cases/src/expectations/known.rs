@@ -1,6 +1,6 @@
 //! The known differences of a failing case, in a form that is the same in every run.
 //!
-//! An entry is a text `TIER | STEP | LOCATION` (the tier is the severity), with the number of differences that it allows. For a
+//! An entry is a text `TIER | STEP | LOCATION`, with the number of differences that it allows. For a
 //! wrong HTTP status, the location is followed by the returned error type. For wrong items, it is followed by a checksum of the
 //! difference, so that a new loss of data in the same step makes a new entry.
 
@@ -245,7 +245,6 @@ impl KnownDifferences {
     }
 }
 
-/// The entries that record a finding.
 fn entries_of(finding: &Finding<'_>) -> Vec<String> {
     if let Some(checksums) = appended_checksums(finding) {
         return checksums

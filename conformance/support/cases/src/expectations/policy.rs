@@ -1,5 +1,5 @@
-//! Decides whether results are expected, given the target's known failures, the severities (tiers) of difference that the run
-//! counts, and how well each case's expected behaviour is supported.
+//! Decides whether results are expected, given the target's known failures, the tiers that the run counts, and how well each
+//! case's expected behaviour is supported.
 //!
 //! The decision is a `Standing`.
 

@@ -1,7 +1,4 @@
 //! Tests of how results are compared with an expectation file, and of how that file is updated.
-//!
-//! `Rules::standing` says how a verdict compares with the expected one; `Unsettled` is inconclusive. Its boolean argument says
-//! whether the case rests on weak evidence.
 
 use std::collections::BTreeMap;
 

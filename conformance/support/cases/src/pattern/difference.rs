@@ -1,4 +1,4 @@
-//! A mismatch between an answer and its expectation, at one JSON pointer.
+//! A mismatch between a response and its expectation, at one JSON pointer.
 
 use std::fmt;
 

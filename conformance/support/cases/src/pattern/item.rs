@@ -43,7 +43,6 @@ pub fn differs(expected: &Value, actual: &Value) -> Option<String> {
         .map(|name| format!("also {name}: {}", shown(actual)))
 }
 
-/// Whether two items are equal.
 pub(crate) fn items_equal(left: &Value, right: &Value) -> bool {
     differs(left, right).is_none()
 }

@@ -1,5 +1,4 @@
-//! Analyses a recording. Finds responses that differ from the reference model's, and collects the responses in *unspecified*
-//! cases, whose correct result is not yet known.
+//! Analyses a recording. Finds responses that differ from the reference model's, and collects the responses in unspecified cases.
 //!
 //! Each case is run again on the model. The last response of each step is compared with the recorded one in full, including the
 //! parts that the case does not check.
@@ -45,9 +44,9 @@ pub(super) struct CaseAnalysis {
     failure: Option<String>,
     /// One line for each value that the service and the model return differently.
     model_differences: BTreeSet<String>,
-    /// Whether any answer was compared with the model's.
+    /// Whether any response was compared with the model's.
     is_compared_with_model: bool,
-    /// The service's answers, if the case is unspecified (the right answer is unknown) and ran up to its last step.
+    /// The service's responses, if the case is unspecified (the right response is unknown) and ran up to its last step.
     unspecified_case_answers: Vec<String>,
     /// The reason why an unspecified case ended before its last step.
     early_stop_reason: Option<String>,
@@ -61,7 +60,7 @@ impl CaseAnalysis {
             ..Self::default()
         };
         let reason = run.reason.as_deref().unwrap_or_default();
-        // An unspecified case ends at the first answer that it does not expect. Its reason then names that step and mismatch
+        // An unspecified case ends at the first response that it does not expect. Its reason then names that step and mismatch
         // after "; recorded at ".
         let first_mismatch = reason
             .split_once("; recorded at ")
@@ -142,7 +141,7 @@ fn last_answers(events: &[Event]) -> BTreeMap<(&str, &str), (&Sent, &Received)> 
     answers
 }
 
-/// The values at each path of an answer, regardless of the order of lists.
+/// The values at each path of a response, regardless of the order of lists.
 type ValuesByPath = BTreeMap<String, BTreeSet<String>>;
 
 /// Collects the leaf values of `value` by path. Resource names in a path become `~`, and volatile values are masked.

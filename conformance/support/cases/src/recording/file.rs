@@ -64,7 +64,7 @@ pub(super) struct Header {
 pub(super) struct Entry {
     pub case: String,
     pub verdict: Verdict,
-    /// Set if the target was found broken afterwards, which invalidates these answers. Holds the reason.
+    /// Set if the target was found broken afterwards, which invalidates these responses. Holds the reason.
     #[serde(rename = "void", default, skip_serializing_if = "Option::is_none")]
     pub invalid_reason: Option<String>,
     pub events: Vec<Event>,
@@ -139,7 +139,7 @@ impl Recorder {
     }
 
     /// Redacts and writes the events of a case. `is_target_broken` means that the target was found to be broken after the case
-    /// ran, so the recorded answers prove nothing.
+    /// ran, so the recorded responses prove nothing.
     pub(crate) async fn append(
         self: &Arc<Self>,
         case: &Case,

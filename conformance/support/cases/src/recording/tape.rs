@@ -1,4 +1,4 @@
-//! A *tape* is the ordered log of one case's requests, answers and other inputs, for recording and replay.
+//! A *tape* is the ordered log of one case's requests, responses and other inputs, for recording and replay.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -73,7 +73,7 @@ pub(crate) struct Sent {
 }
 
 impl Sent {
-    /// Whether the request or a successful answer holds items.
+    /// Whether the request or a successful response holds items.
     pub fn carries_items(&self) -> bool {
         match self.operation.as_str() {
             "s3:GetObject" => !self.address.contains("/manifest-"),
@@ -133,7 +133,7 @@ enum Mode {
     Replay,
 }
 
-/// The ordered log of a case's requests, answers and other inputs. It records them or replays them; the default does neither.
+/// The ordered log of a case's requests, responses and other inputs. It records them or replays them; the default does neither.
 #[derive(Debug, Default)]
 pub(crate) struct Tape {
     mode: Mode,
@@ -252,7 +252,7 @@ impl Tape {
             .unwrap_or(live)
     }
 
-    /// Records a duration that the answers depend on, such as a wait. A replay with a different duration is abandoned.
+    /// Records a duration that the responses depend on, such as a wait. A replay with a different duration is abandoned.
     pub fn require_same_seconds(&self, name: &str, seconds: f64) {
         if self.input_seconds(name, seconds) != seconds {
             self.state().diverge(format!("{name} {seconds}"));
@@ -283,7 +283,7 @@ impl Tape {
     }
 
     /// Awaits `live`, which sends `request`, and records both request and result. A replay instead returns the next recorded
-    /// answer, provided that the recorded request matches.
+    /// response, provided that the recorded request matches.
     pub(super) async fn exchange(
         &self,
         request: Sent,
@@ -305,7 +305,7 @@ impl Tape {
                     answer,
                 } if recorded.matches(&request) => return answer,
                 Event::Exchange { .. } => break,
-                // The recorded run waited before its next request and the case no longer does, so that answer does not apply.
+                // The recorded run waited before its next request and the case no longer does, so that response does not apply.
                 Event::Input(name, _) if name == "wait_s" => break,
                 _ => {}
             }

@@ -10,7 +10,7 @@ use super::tape::{Received, Sent, Tape};
 use crate::target::buckets::{Buckets, FetchedObject, ListedObject, S3Error};
 use crate::target::{Caller, Description, RawAnswer, Request, Target, Unreachable};
 
-/// A target whose requests and answers are recorded, or replayed from a recording.
+/// A target whose requests and responses are recorded, or replayed from a recording.
 pub(crate) struct TapedTarget<'a> {
     pub(super) tape: &'a Tape,
     pub(super) description: &'a Description,
@@ -21,7 +21,7 @@ pub(crate) struct TapedTarget<'a> {
 }
 
 impl Tape {
-    /// Wraps `live` so that its requests and answers are recorded here.
+    /// Wraps `live` so that its requests and responses are recorded here.
     pub fn wrap_target<'a>(&'a self, live: &'a dyn Target) -> TapedTarget<'a> {
         TapedTarget {
             tape: self,

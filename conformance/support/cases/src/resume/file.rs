@@ -143,7 +143,6 @@ fn with_suffix(path: &Path, ending: &str) -> PathBuf {
     PathBuf::from(name)
 }
 
-/// Serialises the state.
 fn text(state: &State) -> Result<String, serde_json::Error> {
     serde_json::to_string_pretty(&Envelope {
         format: "lookback-resume".to_owned(),

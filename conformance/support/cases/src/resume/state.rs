@@ -101,7 +101,7 @@ pub struct Waiting {
     pub polled_s: f64,
     /// The variables of the case.
     pub bindings: Bindings,
-    /// The answers recorded so far.
+    /// The responses recorded so far.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observed: Vec<Observed>,
     /// The tables that existed at suspension, and must still exist at resumption.

@@ -67,7 +67,7 @@ pub(super) struct Attempt<'a> {
     pub next_duration_check: Option<DurationCheck>,
 }
 
-/// Runs a single case for recording or replay. `target` writes its requests and answers to `tape`, or reads them from it.
+/// Runs a single case for recording or replay. `target` writes its requests and responses to `tape`, or reads them from it.
 #[cfg(feature = "embedded")]
 pub(crate) async fn run_on_tape(
     target: &dyn Target,

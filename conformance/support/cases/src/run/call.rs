@@ -1,4 +1,4 @@
-//! The `call` step: sends one request exactly as written, and checks, polls or records the answer.
+//! The `call` step: sends one request exactly as written, and checks, polls or records the response.
 
 use serde_json::Value;
 

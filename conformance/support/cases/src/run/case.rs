@@ -40,7 +40,6 @@ pub async fn run_case(
     .await
 }
 
-/// Runs one attempt of a case.
 pub(super) async fn run_attempt(
     target: &dyn Target,
     case: &Case,
@@ -210,7 +209,7 @@ fn verdict(
             (Verdict::Unspecified, Some(why), None)
         }
         (Err(Stop::Unsupported(why)), _) => (Verdict::Unsupported, Some(why), None),
-        // The target never reached the state under test. The case has a known right answer, so it counts as unsupported, which
+        // The target never reached the state under test. The case has a known right response, so it counts as unsupported, which
         // reduces the reported coverage.
         (Err(Stop::StateNotReached(why)), None) => (Verdict::Unsupported, Some(why), None),
         (Err(Stop::StateNotReached(why) | Stop::NotPromised(why)), _) => {

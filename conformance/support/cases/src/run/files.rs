@@ -131,13 +131,12 @@ impl<'a> Session<'a> {
             .await
     }
 
-    /// Downloads an object.
     pub(super) async fn fetch(&self, bucket: &str, key: &str) -> Result<FetchedObject, Stop> {
         let fetched = self.buckets()?.get(bucket, key).await;
         fetched.map_err(|error| self.s3_error(error))
     }
 
-    /// Checks data from S3 as if it were the body of an answer.
+    /// Checks data from S3 as if it were the body of a response.
     pub(super) async fn check_s3_data(
         &mut self,
         body: Value,
@@ -159,7 +158,7 @@ impl<'a> Session<'a> {
         self.bind(bind, &answer, false)
     }
 
-    /// Makes a failure show this data instead of the last DynamoDB answer.
+    /// Makes a failure show this data instead of the last DynamoDB response.
     pub(super) fn replace_last_answer(&mut self, answer: &Answer) {
         if let Some((request, _)) = self.last_exchange.take() {
             self.last_exchange = Some((request, Some(answer.clone())));
@@ -167,7 +166,7 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Wraps a value as a successful answer.
+/// Wraps a value as a successful response.
 pub(super) fn into_answer(body: Value) -> Answer {
     let raw = RawAnswer {
         status: 200,

@@ -52,7 +52,7 @@ fn indeterminate(case: &Case, reason: String) -> CaseRun {
     }
 }
 
-/// Tracks whether the target still answers the `List*` requests that it answered before the first case.
+/// Tracks whether the target still responds to the `List*` requests that it responded to before the first case.
 #[derive(Default)]
 pub(super) struct Health {
     /// The listing requests that serve as health checks.

@@ -1,4 +1,4 @@
-//! Checks an answer against an expectation.
+//! Checks a response against an expectation.
 
 use regex::Regex;
 use serde_json::Value;
@@ -67,7 +67,7 @@ pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectati
     })
 }
 
-/// The differences between an expectation and an answer; empty if the answer meets the expectation.
+/// The differences between an expectation and a response; empty if the response meets the expectation.
 pub fn differences(expectation: &Expectation, answer: &Answer) -> Vec<Difference> {
     compare(expectation, answer, true)
 }
@@ -216,7 +216,7 @@ fn compare_variants(
     }
 }
 
-/// Ranks how far an answer is from one alternative of `any_of`. A difference only in message text or extra members is the
+/// Ranks how far a response is from one alternative of `any_of`. A difference only in message text or extra members is the
 /// closest, and a wrong status or error type the farthest.
 fn mismatch_distance(differences: &[Difference]) -> (bool, usize, usize) {
     let is_wrong_status_or_error = |it: &Difference| it.at == "(status)" || it.at == "(error)";

@@ -363,7 +363,7 @@ fn can_continue_after(step: &Step, findings: &[Finding<'_>], answer: Option<&Ans
         }
         Step::Call(_) | Step::Pages(_) if is_read(step) => !findings
             .any(|it| TRANSIENT_STATUSES.contains(&it.got.trim_matches('"')) || has_failed(it)),
-        // The `$write` pseudo-operation sends many generated writes. It records a few wrong answers itself, and fails only if
+        // The `$write` pseudo-operation sends many generated writes. It records a few wrong responses itself, and fails only if
         // the data cannot be used: for example, too many writes had an unexpected result, or the table does not exist.
         Step::Call(call) if call.call.starts_with('$') => false,
         Step::Call(_) => {
@@ -414,7 +414,7 @@ fn is_poll(step: &Step) -> bool {
     matches!(step, Step::Call(call) if call.until.is_some())
 }
 
-/// The variables that a step sets, each with its JSON pointer into the answer.
+/// The variables that a step sets, each with its JSON pointer into the response.
 fn bound_variables(step: &Step) -> Option<&BTreeMap<String, String>> {
     match step {
         Step::Call(step) => Some(&step.bind),

@@ -29,10 +29,10 @@ const MOVABLE_CLOCK_PAUSE_S_MAX: f64 = 20.0;
 /// With `--resume`, polls with at least this time limit are continued by a later invocation, in seconds.
 const SUSPENDABLE_S_MIN: f64 = 3600.0;
 
-/// How long an answer may stay the same before a poll that cannot end with a verdict is given up, in seconds.
+/// How long a response may stay the same before a poll that cannot end with a verdict is given up, in seconds.
 const GIVE_UP_UNCHANGED_S: f64 = 20.0;
 
-/// How long an answer may stay the same before its case releases its concurrency slot to another case, in seconds.
+/// How long a response may stay the same before its case releases its concurrency slot to another case, in seconds.
 const RELEASE_SLOT_UNCHANGED_S: f64 = 3.0;
 
 /// How long a `Describe*` response with no in-progress status, or the rejection of an invalid request, may be stale, in seconds.
@@ -42,7 +42,7 @@ const LISTING_STALE_S: f64 = 60.0;
 /// After this many extended polls have timed out on a pending status, no further poll is extended.
 pub(super) const STUCK_POLLS_MAX: usize = 8;
 
-/// Whether an answer says that the service is still working on something.
+/// Whether a response says that the service is still working on something.
 pub(super) fn is_pending(answer: &Answer) -> bool {
     let text = String::from_utf8_lossy(&answer.raw.body);
     // `ING"` matches the end of a status such as CREATING or DELETING.
@@ -55,7 +55,7 @@ pub(super) fn is_item_operation(operation: &str) -> bool {
     operation.contains("Item") || matches!(operation, "Query" | "Scan")
 }
 
-/// The seconds after which an unchanged answer without a pending status counts as final; `None` if that is unknown.
+/// The seconds after which an unchanged response without a pending status counts as final; `None` if that is unknown.
 fn final_after_s(operation: &str, answer: &Answer) -> Option<f64> {
     match operation {
         "DescribeTable" | "DescribeBackup" | "DescribeExport" | "DescribeImport"
@@ -105,7 +105,7 @@ pub(super) struct Poll {
     /// A fixed pause, if the case sets one. Otherwise pauses grow.
     every_s: Option<f64>,
     next_pause_s: f64,
-    /// The elapsed time when the last request was sent. The limit is compared with this, so that a slow answer cannot end the
+    /// The elapsed time when the last request was sent. The limit is compared with this, so that a slow response cannot end the
     /// poll early.
     elapsed_at_request_s: f64,
     /// The time that this poll has already taken in earlier invocations of the program (`--resume`).
@@ -116,11 +116,11 @@ pub(super) struct Poll {
     pause_s_max: f64,
     /// Whether pauses advance the target's clock instead of taking real time.
     has_movable_clock: bool,
-    /// The last answer, and how long the poll had lasted when it first came.
+    /// The last response, and how long the poll had lasted when it first came.
     last_answer: Option<(Vec<u8>, f64)>,
     /// Whether a time-out fails the case. Only such a poll is extended beyond the run's `poll_s_max`.
     can_fail: bool,
-    /// Whether more time would not change the answer.
+    /// Whether more time would not change the response.
     is_answer_final: bool,
     real_time: Option<RealTime>,
 }
@@ -185,7 +185,7 @@ impl Poll {
         }
     }
 
-    /// Applies when the run's time limit is shorter than the case's. Returns whether to stop now, because the answer is final or
+    /// Applies when the run's time limit is shorter than the case's. Returns whether to stop now, because the response is final or
     /// no verdict is possible. Extends the poll up to `wait_s_max` if that can produce a verdict.
     fn should_stop_else_extend(&mut self, session: &Session<'_>) -> bool {
         let Some((request, Some(answer))) = &session.last_exchange else {
@@ -216,7 +216,7 @@ impl Poll {
         };
         self.last_answer = Some((answer.raw.body.clone(), since_s));
         let unchanged_s = self.elapsed_at_request_s - since_s;
-        // A poll with a limit of an hour or more waits for a change that no status announces, so its answer is never final.
+        // A poll with a limit of an hour or more waits for a change that no status announces, so its response is never final.
         let final_s = final_after_s(&request.operation, answer)
             .filter(|final_s| *final_s <= wait_s_max && self.within_s < SUSPENDABLE_S_MIN);
         if !self.can_fail || (final_s.is_none() && case_remaining_s > wait_s_max) {
@@ -285,7 +285,7 @@ impl Poll {
         Ok(true)
     }
 
-    /// The result of a time-out: `fail` if the case's own limit was reached or the answer is final. Otherwise the case is
+    /// The result of a time-out: `fail` if the case's own limit was reached or the response is final. Otherwise the case is
     /// suspended or indeterminate.
     pub fn timed_out(&self, fail: Stop) -> Stop {
         if self.is_limited_by_run() && self.can_suspend {

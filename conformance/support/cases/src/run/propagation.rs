@@ -1,6 +1,6 @@
-//! Propagation delays: shortly after a change, a correct service may still answer as it did before.
+//! Propagation delays: shortly after a change, a correct service may still respond as it did before.
 //!
-//! Only answers that match a known delay are retried, and only for a limited time. A case that tests the delay itself polls
+//! Only responses that match a known delay are retried, and only for a limited time. A case that tests the delay itself polls
 //! explicitly (`until`), with its own time limit (`within_s`).
 
 use super::Answer;
@@ -8,7 +8,7 @@ use super::poll::Poll;
 use super::session::{Session, Stop};
 use crate::case::Expectation;
 
-/// A known kind of temporarily stale answer.
+/// A known kind of temporarily stale response.
 struct PropagationDelay {
     /// The operations that start the delay; empty if the error itself shows that the condition is temporary.
     started_by: &'static [&'static str],
@@ -16,7 +16,7 @@ struct PropagationDelay {
     affects: &'static [&'static str],
     /// The maximum duration, in seconds.
     within_s: f64,
-    /// Whether an unexpected answer looks like this delay.
+    /// Whether an unexpected response looks like this delay.
     matches_answer: fn(&Answer, &Expectation) -> bool,
 }
 
@@ -105,7 +105,6 @@ fn is_unexpected_success_body(answer: &Answer, expectation: &Expectation) -> boo
     answer.is_ok() && !expectation.wants_error()
 }
 
-/// Whether this operation starts a propagation delay.
 pub(super) fn starts_delay(operation: &str) -> bool {
     DELAYS
         .iter()
@@ -113,7 +112,7 @@ pub(super) fn starts_delay(operation: &str) -> bool {
 }
 
 impl Session<'_> {
-    /// If a propagation delay may explain the last answer, pauses and returns true: the request should be retried. All tries of a
+    /// If a propagation delay may explain the last response, pauses and returns true: the request should be retried. All tries of a
     /// step share `poll`.
     pub(super) async fn wait_for_propagation(
         &mut self,
@@ -136,7 +135,7 @@ impl Session<'_> {
         }
     }
 
-    /// The seconds for which a propagation delay may still explain the last answer; `None` if no delay applies.
+    /// The seconds for which a propagation delay may still explain the last response; `None` if no delay applies.
     async fn delay_left_s(&self, expectation: &Expectation) -> Result<Option<f64>, Stop> {
         let Some((request, Some(answer))) = &self.last_exchange else {
             return Ok(None);
@@ -157,7 +156,7 @@ impl Session<'_> {
         let Some(delay_started_s) = delay_started_s.copied().reduce(f64::max) else {
             return Ok(None);
         };
-        // A slow answer shows the state at the time of its request.
+        // A slow response shows the state at the time of its request.
         let requested_at_s = self.clock_s().await? - answer.raw.latency.as_secs_f64().floor();
         let left_s = delay_started_s + delay.within_s - requested_at_s;
         Ok(Some(left_s).filter(|left_s| *left_s > 0.0))

@@ -1,6 +1,6 @@
 //! Continues a poll in real time once its virtual time is used up: a service may work in threads and on real timers.
 //!
-//! While a status is pending, the poll lasts up to `wait_s_max`. Any other answer has a shorter time to change, its *grace*.
+//! While a status is pending, the poll lasts up to `wait_s_max`. Any other response has a shorter time to change, its *grace*.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;

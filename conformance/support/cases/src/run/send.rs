@@ -38,7 +38,7 @@ impl Session<'_> {
         self.exchange(&request, is_idempotent, expected).await
     }
 
-    /// Like [`Self::send`], with a predicate on the whole answer. `is_idempotent` says that a retry after HTTP 5xx cannot
+    /// Like [`Self::send`], with a predicate on the whole response. `is_idempotent` says that a retry after HTTP 5xx cannot
     /// change the result.
     pub(super) async fn exchange(
         &mut self,
@@ -57,7 +57,7 @@ impl Session<'_> {
         self.attempt.tape.record_event(|| Event::Step(self.step()));
         let mut quota_waited_s = 0.0;
         let mut backoff = self.options.backoff();
-        // The failure and HTTP status of the last 5xx answer to a non-idempotent write, which may have taken effect.
+        // The failure and HTTP status of the last 5xx response to a non-idempotent write, which may have taken effect.
         let mut server_error = None;
         // DescribeLimits allows one call a minute: the only documented rate limit whose period is longer than the backoff.
         let mut may_wait_a_minute = request.operation == "DescribeLimits";

@@ -40,7 +40,7 @@ pub(super) enum Stop {
     Indeterminate(String),
     /// The target never reached the state that the case tests.
     StateNotReached(String),
-    /// The answer differs from behaviour observed on DynamoDB, but no documentation promises that behaviour.
+    /// The response differs from behaviour observed on DynamoDB, but no documentation promises that behaviour.
     NotPromised(String),
     /// The step takes so long that a later invocation must resume it.
     Suspend(Suspension),
@@ -61,7 +61,7 @@ pub(super) struct Session<'a> {
     /// The values of the `${name}` variables.
     pub bindings: Bindings,
     pub created: Ledger,
-    /// The answers that were recorded without a check.
+    /// The responses that were recorded without a check.
     pub observed: Vec<Observed>,
     /// The failures that the case has continued past.
     pub mismatches: Mismatches,
@@ -96,7 +96,7 @@ pub(super) struct Session<'a> {
     /// Whether generated items are being read. `last_exchange` then keeps only a page's raw bytes, because cloning its parsed
     /// JSON is slow.
     pub is_reading_bulk: bool,
-    /// The last request and its answer.
+    /// The last request and its response.
     pub last_exchange: Option<(Request, Option<Answer>)>,
 }
 
@@ -227,7 +227,7 @@ impl Session<'_> {
             .map_err(|error| self.fail_to_bind("a bound name", &error))
     }
 
-    /// Records an answer without checking it.
+    /// Records a response without checking it.
     pub fn observe(&mut self, answer: &Answer) {
         self.observed.push(Observed {
             step: self.step(),

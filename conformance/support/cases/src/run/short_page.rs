@@ -8,7 +8,7 @@ use super::session::{Session, Stop};
 use crate::target::Request;
 use lookback_client::adapt_headers;
 
-/// A List operation: the members with its entries, the cursor of an answer, that of a request, and the limit; and the default
+/// A List operation: the members with its entries, the cursor of a response, that of a request, and the limit; and the default
 /// limit.
 #[rustfmt::skip]
 const LISTINGS: [(&str, [&str; 4], usize); 5] = [
@@ -19,7 +19,7 @@ const LISTINGS: [(&str, [&str; 4], usize); 5] = [
     ("ListTagsOfResource", ["Tags", "NextToken", "NextToken", ""], usize::MAX),
 ];
 
-/// The one requirement that a short page breaks: a limit counts entries after the filters.
+/// The one clause that a short page breaks: a limit counts entries after the filters.
 const FULL_PAGES_CLAUSE: &str = "LIST-BACKUPS-021";
 
 impl Session<'_> {

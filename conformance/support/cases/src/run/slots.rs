@@ -13,7 +13,6 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 /// case.
 pub(super) const LEND_SLOT_AFTER: Duration = Duration::from_secs(2);
 
-/// The slots of one run.
 pub(super) struct Slots {
     count: usize,
     pool: Arc<Pool>,

@@ -34,7 +34,7 @@ impl Session<'_> {
                 let outcome = self.run_step(step).await;
                 shared.current_steps().remove(id);
                 match outcome {
-                    // A case whose right answer is unknown (`unspecified`) does not continue after a mismatch.
+                    // A case whose right response is unknown (`unspecified`) does not continue after a mismatch.
                     Err(Stop::Fail(failure)) if self.case.unspecified.is_none() => {
                         let failure = self.name_origin(step, *failure).await;
                         self.handle_step_failure(step, failure)?
@@ -64,7 +64,7 @@ impl Session<'_> {
         }
     }
 
-    /// Runs a `call` step. If an intermediate answer of its poll violates the invariant in `always`, that is recorded and the
+    /// Runs a `call` step. If an intermediate response of its poll violates the invariant in `always`, that is recorded and the
     /// poll continues without the invariant, because later steps need the awaited state.
     async fn run_call_past_invariant_failure(&mut self, step: &CallStep) -> Result<(), Stop> {
         let outcome = self.run_call(step).await;

@@ -195,7 +195,7 @@ pub(super) enum TableState {
     Absent,
 }
 
-/// Describes a table, with retries. The error is for an answer that proves nothing about it, such as a throttle, or for none.
+/// Describes a table, with retries. The error is for a response that proves nothing about it, such as a throttle, or for none.
 pub(super) async fn table_state(
     target: &dyn Target,
     caller: Caller,

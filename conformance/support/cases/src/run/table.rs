@@ -29,7 +29,7 @@ impl Session<'_> {
             .map(drop)
     }
 
-    /// Polls until the table has `status`, and returns the last answer. The status `GONE` means that the table does not exist.
+    /// Polls until the table has `status`, and returns the last response. The status `GONE` means that the table does not exist.
     pub(super) async fn wait_for_table_status(
         &mut self,
         name: &str,

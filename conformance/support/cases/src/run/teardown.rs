@@ -88,7 +88,7 @@ impl CreatedResources {
             .map(|(caller, name)| (*caller, name.as_str()))
     }
 
-    /// Adds the backups that ListBackups shows for the tracked tables, in case the answer to a CreateBackup was lost. Only
+    /// Adds the backups that ListBackups shows for the tracked tables, in case the response to a CreateBackup was lost. Only
     /// tables with a name of Lookback's are considered: another name may have had an earlier table, whose backups survive it.
     pub async fn find_backups(&mut self, target: &dyn Target) {
         let mut ledger = self.added_to(Ledger::default());
@@ -122,7 +122,7 @@ impl CreatedResources {
         }
     }
 
-    /// Tracks the resources that an answered request has created or deleted.
+    /// Tracks the resources that a request has created or deleted, according to its response.
     pub fn note_answer(&mut self, request: &Request, answer: &Answer) {
         let mut ledger = self.added_to(Ledger::default());
         ledger.note(request, Some(answer));

@@ -1,4 +1,4 @@
-//! Tests of the case runner, against a mock target that returns scripted answers.
+//! Tests of the case runner, against a mock target that returns scripted responses.
 
 use std::collections::VecDeque;
 use std::sync::Mutex;
@@ -26,7 +26,7 @@ mod verdicts;
 /// An HTTP status and a JSON body, or a connection error.
 type ScriptedAnswer = Result<(u16, Value), Unreachable>;
 
-/// Returns the scripted answers in order, and then repeats the last one.
+/// Returns the scripted responses in order, and then repeats the last one.
 struct ScriptedTarget {
     description: Description,
     answers: Mutex<VecDeque<ScriptedAnswer>>,

@@ -1,7 +1,7 @@
 //! Decides when a throttle is a defect. Every other throttle is retried, and counted.
 //!
 //! A case that cites the rate of an operation, and is throttled in it, runs a second time: alone, after a pause, and with each
-//! call of that operation *paced*, that is, sent a whole interval after the answer to the previous one. However slow the machine
+//! call of that operation *paced*, that is, sent a whole interval after the response to the previous one. However slow the machine
 //! or the network is, the service cannot then have received them faster than documented, so any throttle fails the case.
 
 use std::collections::BTreeSet;
@@ -42,7 +42,7 @@ pub(super) struct ThrottledCases {
     pub paced: BTreeSet<String>,
 }
 
-/// When the last paced call was answered: on this machine, and on the target's clock.
+/// When the last paced call got its response: on this machine, and on the target's clock.
 pub(super) type PacedAnswer = Option<(Instant, f64)>;
 
 impl Shared {
@@ -62,7 +62,7 @@ fn is_rate_error(answer: &Answer) -> bool {
     answer.is_throttle() && answer.raw.status < 500
 }
 
-/// Whether an answer is a throttle that the case has to judge like any other answer, because a job must not cause it.
+/// Whether a response is a throttle that the case has to judge like any other response, because a job must not cause it.
 pub(super) fn is_caused_by_job(case: &Case, request: &Request, answer: &Answer) -> bool {
     let uses_capacity = super::poll::is_item_operation(&request.operation)
         || answer.error() == Some("ProvisionedThroughputExceededException");

@@ -1,7 +1,7 @@
 //! A step that relies on a transient status fails only with proof that the status still held.
 //!
 //! No minimum duration is promised for CREATING, UPDATING, DELETING or IN_PROGRESS, so a slow network can deliver a request after
-//! the status has ended. The proof is a DescribeTable or DescribeImport answer that still shows the status after the mismatch.
+//! the status has ended. The proof is a DescribeTable or DescribeImport response that still shows the status after the mismatch.
 //! Where the request itself may have ended the status, the proof is a control experiment: another [`attempt`](super::attempt) at
 //! the case, which omits the request and measures how long the status lasts.
 
@@ -17,7 +17,7 @@ use crate::target::Request;
 use crate::tier::path::flattened;
 use crate::verdict::reason::{NOT_SHOWN, STATUS_MISSED};
 
-/// In a control attempt, the status has to last this many times the interval from its start to the answer of the omitted request.
+/// In a control attempt, the status has to last this many times the interval from its start to the response of the omitted request.
 const DURATION_MARGIN: f64 = 4.0;
 
 /// The operations that trigger a transient status, each with the JSON pointer to the table name in its request, and the status.
@@ -41,11 +41,11 @@ pub(super) struct TransientStatus {
     table: Value,
     /// The name of the index, where the status is that of a new index.
     index: Option<Value>,
-    /// The request whose answer shows the status.
+    /// The request whose response shows the status.
     describe: Request,
     /// The target's time just before the call that triggered the status.
     triggered_at_s: f64,
-    /// Whether the answer to the triggering call showed the status.
+    /// Whether the response to the triggering call showed the status.
     was_reported: bool,
     /// Whether a step has asserted the status, which makes it part of the behaviour under test.
     is_asserted_by_case: bool,
@@ -94,8 +94,8 @@ pub(super) fn ignoring_backup_progress(
     differences
 }
 
-/// Whether the right answer to one of these steps depends on a transient status. The status is tracked as in a run in which
-/// every answer is the expected one.
+/// Whether the right response to one of these steps depends on a transient status. The status is tracked as in a run in which
+/// every response is the expected one.
 pub fn relies_on_transient_status(steps: &[Step]) -> bool {
     let mut tracked: Option<TransientStatus> = None;
     for step in flattened(steps) {
@@ -139,7 +139,7 @@ impl TransientStatus {
         Some(transient)
     }
 
-    /// The status that a step triggers if it is answered as expected.
+    /// The status that a step triggers if it gets the expected response.
     fn expected_after(step: &CallStep) -> Option<Self> {
         if step.expect.as_ref().is_some_and(Expectation::wants_error) {
             return None;
@@ -209,7 +209,7 @@ impl TransientStatus {
         pattern.is_some_and(|pattern| requires_status(pattern, self.status))
     }
 
-    /// Whether the right answer to a step depends on the status.
+    /// Whether the right response to a step depends on the status.
     pub fn affects_answer(&self, step: &CallStep, expectation: &Expectation) -> bool {
         if step.call == self.describe.operation {
             return self.is_required(expectation);
@@ -234,7 +234,7 @@ impl TransientStatus {
             || (expectation.wants_error() && (self.is_asserted_by_case || expects_in_use_error))
     }
 
-    /// Whether an answer shows the table, index or import in this status.
+    /// Whether a response shows the table, index or import in this status.
     fn is_reported_in(&self, answer: &Answer) -> bool {
         let table = answer
             .at("/Table")
@@ -279,7 +279,7 @@ impl TransientStatus {
 }
 
 impl Session<'_> {
-    /// Ends the case unless the resource still had the transient status when the target gave this answer.
+    /// Ends the case unless the resource still had the transient status when the target gave this response.
     pub(super) async fn verify_status_held(
         &mut self,
         transient: &TransientStatus,
@@ -338,7 +338,7 @@ impl Session<'_> {
 
     /// Asks the service whether the resource is still in this status.
     async fn still_holds(&mut self, transient: &TransientStatus) -> Result<bool, Stop> {
-        // Preserve `last_exchange`, so that a failure shows the step's request and answer rather than this check's.
+        // Preserve `last_exchange`, so that a failure shows the step's request and response rather than this check's.
         let last = self.last_exchange.take();
         let answer = self.send(transient.describe.clone(), |_| false).await?;
         self.last_exchange = last;

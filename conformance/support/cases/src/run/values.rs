@@ -1,4 +1,4 @@
-//! Sets the `${name}` variables of a case: to computed values (a `let` step), or to parts of an answer (a step's `bind` member).
+//! Sets the `${name}` variables of a case: to computed values (a `let` step), or to parts of a response (a step's `bind` member).
 
 use std::collections::BTreeMap;
 
@@ -38,7 +38,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Sets each variable in `pointers` to the value at its JSON pointer in the answer. A missing value fails the case, or
+    /// Sets each variable in `pointers` to the value at its JSON pointer in the response. A missing value fails the case, or
     /// becomes null if `lenient`.
     pub(super) fn bind(
         &mut self,
@@ -57,7 +57,7 @@ impl Session<'_> {
     }
 }
 
-/// The mismatch to report when an answer has no value at `pointer` for the variable `name`.
+/// The mismatch to report when a response has no value at `pointer` for the variable `name`.
 pub(super) fn nothing_to_bind(name: &str, pointer: &str) -> Difference {
     Difference::new(pointer, format!("a value to bind as {name}"), None)
 }

@@ -69,8 +69,8 @@ impl Session<'_> {
     /// Waits in short sleeps, and ends the case if the run is interrupted meanwhile.
     pub(super) async fn wait_interruptibly(&self, seconds: f64) -> Result<(), Stop> {
         let (started, mut left_s) = (Instant::now(), seconds);
-        // Use a single sleep on a movable clock, when a recorded run is replayed, or when there is no wait limit: a run that estimates costs
-        // simulates waits of months, which must not take millions of sleeps.
+        // Use a single sleep on a movable clock, when a recorded run is replayed, or when there is no wait limit: a run that estimates
+        // costs simulates waits of months, which must not take millions of sleeps.
         let interval_s = if self.options.wait_s_max.is_finite()
             && !self.attempt.tape.is_replay()
             && !self.has_movable_clock()

@@ -1,4 +1,4 @@
-//! The reference model as an in-process target. It uses no sockets and a simulated clock, and answers alike in every run.
+//! The reference model as an in-process target. It uses no sockets and a simulated clock, and responds alike in every run.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};

@@ -21,7 +21,7 @@ pub enum StartError {
     /// It does not start.
     #[error(transparent)]
     Server(#[from] Error),
-    /// It does not answer.
+    /// It does not respond.
     #[error(transparent)]
     Unreachable(#[from] Unreachable),
 }

@@ -85,7 +85,7 @@ impl RecoveryPath {
         }
     }
 
-    /// The id of the documented requirement which guarantees that this path returns the right items.
+    /// The id of the clause which guarantees that this path returns the right items.
     pub fn guarantee_clause(self) -> &'static str {
         match self {
             Self::Backup => "CONSISTENCY-001",

@@ -1,6 +1,6 @@
 //! Determines how strong the evidence for a failure is.
 //!
-//! A case is reported under the first clause (requirement) that it cites. If that clause is only inferred, a failure counts as
+//! A case is reported under the first clause that it cites. If that clause is only inferred, a failure counts as
 //! weak evidence. But wrong items also violate the documented guarantee of their backup, export or import, and the strength of
 //! that guarantee then applies instead.
 
@@ -14,12 +14,12 @@ use crate::verdict::Failure;
 /// The clause by which reads return what was written.
 const LIVE_READS_CLAUSE: &str = "ITEM-024";
 
-/// The requirements that the failures of one case can rest on, and how well each is supported.
+/// The clauses that the failures of one case can rest on, and how well each is supported.
 #[derive(Clone, Debug)]
 pub struct CaseEvidence {
     /// How well the case's own expectations are supported.
     pub case_strength: Strength,
-    /// The best supported requirement that the case cites, with its id.
+    /// The best supported clause that the case cites, with its id.
     strongest_cited: Option<(Strength, String)>,
     /// For each kind of backup, export or import, how well its guarantee of right items is supported.
     guarantees: Vec<(RecoveryPath, Strength)>,
@@ -51,7 +51,7 @@ impl CaseEvidence {
         }
     }
 
-    /// Finds a well supported requirement that wrong data violates, and returns its strength and id. Returns `None` if there is
+    /// Finds a well supported clause that wrong data violates, and returns its strength and id. Returns `None` if there is
     /// none, or if the case's own expectations are already well supported.
     ///
     /// The guarantee of `path` applies only if `were_items_returned`: it says which items are right, not which requests must be
@@ -74,7 +74,7 @@ impl CaseEvidence {
         clauses.find(|(strength, _)| self.case_strength.is_weak() && !strength.is_weak())
     }
 
-    /// Like [`Self::stronger_clause_for_wrong_data`], for the first data difference of a failure that has such a requirement.
+    /// Like [`Self::stronger_clause_for_wrong_data`], for the first data difference of a failure that has such a clause.
     /// A difference that a live table shows too violates the clause of live reads.
     pub fn stronger_clause_for_failure(
         &self,
@@ -117,7 +117,7 @@ impl CaseEvidence {
         (paths.len() > 1).then(|| cited.unwrap_or(path.guarantee_clause()))
     }
 
-    /// How well the requirement that this failure violates is supported.
+    /// How well the clause that this failure violates is supported.
     pub fn strength(&self, failure: Option<&Failure>) -> Strength {
         self.stronger_clause_for_failure(failure)
             .map_or(self.case_strength, |(strength, _)| strength)

@@ -14,7 +14,7 @@ pub const NOT_SHOWN: &str = "not shown: ";
 /// The start of a [reason](super::CaseRun::reason) when a suspended case was resumed too late for its failure to count.
 pub const CONTINUED_LATE: &str = "continued too late";
 
-/// The start of a reason when a transient status ended before the request that tests it was answered.
+/// The start of a reason when a transient status ended before the request that tests it got its response.
 pub(crate) const STATUS_MISSED: &str = "not shown: the status ended too soon: ";
 
 /// Something that a case needs from the test setup. Its absence says nothing about what the service offers.

@@ -36,7 +36,7 @@ impl GuardedTarget {
         self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits for the requests whose answers may still add to the ledger, for at most `limit`.
+    /// Waits for the requests whose responses may still add to the ledger, for at most `limit`.
     pub async fn wait_until_idle(&self, limit: Duration) {
         self.in_flight.wait_until_idle(limit).await;
     }

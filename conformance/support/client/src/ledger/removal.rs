@@ -25,7 +25,7 @@ pub enum Outcome {
     Refused(String),
     /// The service returned only server errors.
     Failing(String),
-    /// The service does not answer.
+    /// The service does not respond.
     Unreachable(String),
 }
 
@@ -64,7 +64,7 @@ pub struct Cleanup {
     pub deleted: Vec<Resource>,
     /// The resources that may remain, each with the reason.
     pub left: Vec<(Resource, String)>,
-    /// Whether the service did not answer, so that the rest was not tried.
+    /// Whether the service did not respond, so that the rest was not tried.
     pub met_outage: bool,
 }
 

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::{RateLimitedTarget, authorization_problem, is_rate_exceeded};
 use crate::target::{Description, Identities, RawAnswer, Request, Target, Unreachable};
 
-/// Throttles the first calls, then answers after a while.
+/// Throttles the first calls, then responds after a while.
 struct SlowTarget {
     description: Description,
     calls_to_throttle: usize,

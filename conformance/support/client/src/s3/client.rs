@@ -245,7 +245,7 @@ impl Buckets for S3Client {
             }
             let listed = self.send("GET", &url, "the buckets", None).await?;
             let listing = String::from_utf8_lossy(&listed.bytes);
-            // DynamoDB answers the same request, `GET /`, with a line of text about its health.
+            // DynamoDB responds to the same request, `GET /`, with a line of text about its health.
             if !listing.contains("<?xml") && !listing.contains("ListAllMyBucketsResult") {
                 return Err(S3Error::NoS3(self.url.to_string()));
             }

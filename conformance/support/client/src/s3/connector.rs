@@ -31,14 +31,14 @@ impl HttpConnector for Connector {
 
 /// How long an outage is waited out by a [`Retrying`] that is patient. A signature is valid for 15 minutes.
 const PATIENCE: Duration = Duration::from_secs(600);
-/// The unit of the pauses. An endpoint that has never answered may be the wrong one, and is given up after three seconds.
+/// The unit of the pauses. An endpoint that has never responded may be the wrong one, and is given up after three seconds.
 const PAUSE_UNIT: Duration = Duration::from_millis(2);
 
 /// Like [`Connector`], but repeats failed requests by the shared retry policy, in place of that of `object_store`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Retrying {
     transport: Arc<Transport>,
-    /// Whether an outage is waited out, as it is once the endpoint has answered. `None` if it never is.
+    /// Whether an outage is waited out, as it is once the endpoint has responded. `None` if it never is.
     is_patient: Option<Arc<AtomicBool>>,
 }
 

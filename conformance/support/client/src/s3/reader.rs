@@ -83,7 +83,7 @@ impl BucketReader {
         })
     }
 
-    /// Waits out an outage of up to ten minutes from now on, and not only once the endpoint has answered.
+    /// Waits out an outage of up to ten minutes from now on, and not only once the endpoint has responded.
     #[doc(hidden)]
     pub fn be_patient(&self) {
         self.http.be_patient();

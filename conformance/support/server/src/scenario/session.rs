@@ -59,7 +59,7 @@ struct State {
     calls_by_operation: BTreeMap<String, u64>,
     /// The number of faults injected so far, by the hash of the request's operation and content.
     faults_by_request: BTreeMap<u64, u8>,
-    /// The hashes of the reads that were answered since the last write.
+    /// The hashes of the reads that were served since the last write.
     reads: BTreeSet<u64>,
     /// The real instant up to which elapsed time has been added to the server's clock.
     clock_synced_at: Instant,
@@ -202,7 +202,7 @@ impl Session {
         }
     }
 
-    /// Counts a call. Returns its fault, and whether it repeats an answered read.
+    /// Counts a call. Returns its fault, and whether it repeats a read that was served.
     fn record(&self, operation: &str, content: &[u8]) -> (Option<Fault>, bool) {
         let mut hasher = DefaultHasher::new();
         (operation, content).hash(&mut hasher);

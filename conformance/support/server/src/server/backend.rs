@@ -2,10 +2,10 @@
 
 use lookback_reference::{Answer, Caller, Service};
 
-/// Answers operations, one at a time.
+/// Serves operations, one at a time.
 pub trait Backend: Send + 'static {
-    /// Answers one request at `now_us` (microseconds since the Unix epoch; it may repeat and never goes
-    /// back). `target` is the X-Amz-Target header as received, `body` the raw bytes.
+    /// Responds to one request at `now_us` (microseconds since the Unix epoch; it may repeat and never
+    /// goes back). `target` is the X-Amz-Target header as received, `body` the raw bytes.
     fn answer(&mut self, now_us: i64, caller: &Caller, target: Option<&str>, body: &[u8])
     -> Answer;
 

@@ -49,7 +49,7 @@ pub async fn serve(
                 continue;
             }
         };
-        // Nagle's algorithm would hold small answers back for the client's delayed acknowledgement.
+        // Nagle's algorithm would hold small responses back for the client's delayed acknowledgement.
         let _ = stream.set_nodelay(true);
         let connection = serve_connection(stream, Arc::clone(&state), connections.watcher());
         match threads.as_ref().and_then(Threads::next) {
@@ -61,7 +61,7 @@ pub async fn serve(
     connections.shutdown().await;
 }
 
-/// Answers the requests of one client.
+/// Responds to the requests of one client.
 async fn serve_connection(stream: TcpStream, state: Arc<State>, watcher: Watcher) {
     // Register the socket with this thread's runtime.
     let moved = stream.into_std().and_then(TcpStream::from_std);

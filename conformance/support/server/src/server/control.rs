@@ -1,6 +1,6 @@
 //! The HTTP route that reads and moves the server's clock. It is small enough for any emulator to offer it.
 //!
-//! | request | answer |
+//! | request | response |
 //! |---|---|
 //! | `GET /_lookback/clock` | `{"now": 1763640000.25}`: epoch seconds |
 //! | `POST /_lookback/clock` with `{"advance_s": 3456000}` | the same shape, after that time has passed |
@@ -38,13 +38,13 @@ enum Move {
     SeparatingMillisecond,
 }
 
-/// Answers `GET`: `{"now": ...}`.
+/// Responds to `GET`: `{"now": ...}`.
 pub fn show(clock: &mut Clock) -> String {
     time_body(clock.now_us())
 }
 
-/// Answers `POST`: returns, in the format of [`show`], the new time or (for `mark`) the instant between earlier and later
-/// calls. Returns an error message for an invalid request.
+/// Responds to `POST`: returns, in the format of [`show`], the new time or (for `mark`) the instant between earlier and
+/// later calls. Returns an error message for an invalid request.
 pub fn apply(clock: &mut Clock, body: &[u8]) -> Result<String, String> {
     let moved = match parse(body)? {
         Move::AdvanceUs(by_us) => clock.advance(by_us),

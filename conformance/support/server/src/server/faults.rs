@@ -1,6 +1,6 @@
 //! The fault injection route.
 //!
-//! | request | answer |
+//! | request | response |
 //! |---|---|
 //! | `GET /_lookback/faults` | `{"faults": [...]}`: the remaining faults, with `nth` counted from now |
 //! | `POST /_lookback/faults` with `[{"operation": "PutItem", "nth": 1, "kind": "lose_answer"}]` | the same list, with these added |
@@ -55,7 +55,7 @@ pub(crate) const KINDS: [(&str, Fault); 5] = [
     ("unprocessed", Fault::Unprocessed),
 ];
 
-/// Answers `GET`.
+/// Responds to `GET`.
 pub fn show(plan: &Plan) -> String {
     show_with_replay(plan, None)
 }
@@ -70,7 +70,7 @@ pub(crate) fn show_with_replay(plan: &Plan, unreached: Option<Vec<String>>) -> S
     .to_string()
 }
 
-/// Answers `POST`: adds all faults and lists the remaining ones like [`show`], or adds none and returns an error message.
+/// Responds to `POST`: adds all faults and lists the remaining ones like [`show`], or adds none and returns an error message.
 pub fn add(plan: &mut Plan, body: &[u8]) -> Result<String, String> {
     let entries: Vec<Entry> =
         serde_json::from_slice(body).map_err(|error| format!("{error}: {USAGE}"))?;

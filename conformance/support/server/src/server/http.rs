@@ -94,7 +94,7 @@ pub fn router(state: Arc<State>) -> Router {
     })
 }
 
-/// Answers one request.
+/// Responds to one request.
 ///
 /// # Errors
 /// An injected fault requires closing the connection.
@@ -235,7 +235,7 @@ impl State {
         self.scheduler.lock().await.clock.now_us()
     }
 
-    /// Answers `GET /`, DynamoDB's health check.
+    /// Responds to `GET /`, DynamoDB's health check.
     async fn health_reply(&self, parts: &Parts) -> Reply {
         let region = caller(parts).map_or_else(|_| "us-east-1".to_owned(), |caller| caller.region);
         let body = format!("healthy: dynamodb.{region}.amazonaws.com ").into_bytes();

@@ -136,7 +136,7 @@ impl OperationRequest {
 }
 
 impl Model {
-    /// Answers at `now_us` and advances the automatic clock. `since_us` is the time of the first attempt.
+    /// Responds at `now_us` and advances the automatic clock. `since_us` is the time of the first attempt.
     fn answer(&mut self, request: &OperationRequest, now_us: i64, since_us: i64) -> Attempt {
         self.clock.record_call(now_us);
         let (backend, target) = (&mut self.backend, request.target.as_deref());

@@ -48,7 +48,7 @@ impl S3Api {
         }
     }
 
-    /// Answers one request.
+    /// Responds to one request.
     pub async fn answer(&self, request: Request) -> Response {
         let request = match request::strip_signature(request) {
             Ok(request) => request,

@@ -105,7 +105,7 @@ pub fn operation(parts: &Parts) -> Option<&'static str> {
         })
 }
 
-/// Answers a request, injecting `fault` if there is one.
+/// Responds to a request, injecting `fault` if there is one.
 pub async fn answer(
     s3: &S3Api,
     request: Request,

@@ -1,4 +1,4 @@
-//! Shares the model (the in-memory DynamoDB implementation) between requests and long-running work.
+//! Shares the model between requests and long-running work.
 //!
 //! Transfers (exports and imports) run one at a time on a worker thread. Restores and index backfills are copied by a
 //! background task, or by a request that needs the table. All this work locks the model for one batch at a time. The lock is
@@ -80,7 +80,7 @@ impl Scheduler {
     /// Locks the model once the restores and index backfills that a request depends on are complete. With
     /// `waits_for_transfers`, first waits (up to [`TRANSFER_WAIT_MAX`]) for the due exports and imports that it could observe.
     ///
-    /// The request must be answered at the returned clock reading (in microseconds): at any later time, another restore may be
+    /// The request must be served at the returned clock reading (in microseconds): at any later time, another restore may be
     /// due.
     pub(super) async fn lock_for_request(
         self: &Arc<Self>,

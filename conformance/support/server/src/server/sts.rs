@@ -18,7 +18,7 @@ pub fn account(parts: &Parts) -> Option<String> {
     signing_account(parts).filter(|_| is_sts)
 }
 
-/// Answers GetCallerIdentity and rejects any other action. `form` is the request body, `Action=NAME&...`.
+/// Responds to GetCallerIdentity and rejects any other action. `form` is the request body, `Action=NAME&...`.
 pub fn answer(account: &str, form: &[u8]) -> (StatusCode, String) {
     let action = other_services::action(form).unwrap_or_else(|| "this request".to_owned());
     if action != "GetCallerIdentity" {

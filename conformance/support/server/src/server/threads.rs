@@ -1,7 +1,6 @@
 //! Request threads, each with a single-threaded runtime. A connection stays on one thread.
 //!
-//! A work-stealing runtime wakes a second thread for most requests, which takes longer than the model (the in-memory
-//! DynamoDB implementation) needs to answer.
+//! A work-stealing runtime wakes a second thread for most requests, which takes longer than the model needs to respond.
 
 use std::io;
 use std::num::NonZero;
@@ -11,7 +10,7 @@ use std::thread;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
-/// The model answers one request at a time, so further threads would only queue for its lock.
+/// The model serves one request at a time, so further threads would only queue for its lock.
 const THREADS_MAX: usize = 4;
 
 /// The thread pool. Dropping it stops the threads and closes their connections.

@@ -78,7 +78,6 @@ pub fn write(store: &Store, due_export: &DueExport, runtime: &Handle) -> Result<
     .map_err(|error| error.failure())
 }
 
-/// The account in an ARN.
 pub(super) fn account_of_arn(arn: &str) -> &str {
     arn.split(':').nth(4).unwrap_or_default()
 }

@@ -5,7 +5,6 @@
 
 use object_store::path::{Path, PathPart};
 
-/// The encoding of an empty segment.
 const EMPTY_SEGMENT: &str = "%2F";
 
 /// The path of a key, inside `folder` if one is given.

@@ -30,7 +30,7 @@ const ESSENTIAL_POINTERS: [&str; 8] = [
     "/wrong",
     "/sums",
 ];
-/// Parts of requests that only a service with a KMS can answer. No level requires one.
+/// Parts of requests that only a service with a KMS can serve. No level requires one.
 const KMS_MARKERS: [&str; 2] = [r#""S3SseAlgorithm":"KMS""#, r#""KMSMasterKeyId":"#];
 
 impl Level {
@@ -53,7 +53,7 @@ impl Level {
         match verdict {
             _ if case.unspecified.is_some() || sends_any(case, &KMS_MARKERS) => None,
             Verdict::Pass => Some(verdict),
-            // Ignore a case that failed on weak evidence, never reached the state under test, or has no known right answer. A
+            // Ignore a case that failed on weak evidence, never reached the state under test, or has no known right response. A
             // `data-*` case is not ignored for these reasons: it counts even if it could not compare its items.
             _ if !is_data_case
                 && (is_weak || state_not_reached || verdict == Verdict::Unspecified) =>

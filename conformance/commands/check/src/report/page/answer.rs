@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::pattern::Difference;
 
-/// Renders an answer of the form `HTTP 200 {...}`. Truncated or invalid JSON is shown verbatim.
+/// Renders a response of the form `HTTP 200 {...}`. Truncated or invalid JSON is shown verbatim.
 pub fn marked(answer: &str, differences: &[Difference]) -> Markup {
     let (status, body) = match answer.find('{') {
         Some(begin) => answer.split_at(begin),

@@ -27,12 +27,12 @@ pub fn headline(case: &CaseReport) -> String {
     format!("{label}  {}: {}", case.id, case.title)
 }
 
-/// The violated requirement, what was expected and why, what came back, and how to repeat it.
+/// The violated clause, what was expected and why, what came back, and how to repeat it.
 pub fn details(case: &CaseReport) -> String {
     render(case, usize::MAX, None)
 }
 
-/// Like [`details`], with lines wrapped at `columns`, and requests, answers and sources truncated to `chars_max`.
+/// Like [`details`], with lines wrapped at `columns`, and requests, responses and sources truncated to `chars_max`.
 pub fn render(case: &CaseReport, chars_max: usize, columns: Option<usize>) -> String {
     let mut lines = Lines::new(2, 9, columns);
     lines.line("clause", &format!("{}: {}", case.clause, case.statement));

@@ -25,7 +25,7 @@ pub fn plan(seed: u64, seconds: f64) -> Plan {
     }
 }
 
-/// Keeps only one kind of backup (artefact) in the profile, to be restored `restore_count` times. Returns its commands.
+/// Keeps only one kind of backup in the profile, to be restored `restore_count` times. Returns its commands.
 pub fn keep_only_kind<'a>(
     plan: &'a mut Plan,
     kind: &str,

@@ -41,13 +41,12 @@ fn plan_without_fsync(seed: u64, seconds: f64) -> Plan {
 /// Attempts per misuse, because the writes that overlap a restore vary, especially on a loaded machine.
 const RUNS_MAX: u64 = 3;
 
-/// Expects a violation of this rule that names the profile's kind of backup. `evidence` says whether the violated guarantee
-/// is documented or only inferred. `CommonCut` requires all rows to come from one instant; `ItemOrder` checks each row's history.
+/// Expects a violation of this rule that names the profile's kind of backup. `evidence` says whether the violated guarantee is
+/// documented or only inferred.
 async fn assert_caught(mut plan: Plan, rule: Rule, evidence: Grade) {
     let kind = plan.profile.artefacts[0].kind.replace('-', " ");
     for run in 1..=RUNS_MAX {
         let (verdict, notes) = run_and_judge(&plan).await;
-        // A witness is the set of recorded facts that proves a violation.
         let caught = verdict.violations.iter().find(|it| {
             it.rule == rule && it.grade == evidence && it.witness.summary.contains(&kind)
         });

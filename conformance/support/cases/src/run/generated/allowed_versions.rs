@@ -1,6 +1,6 @@
 //! Which versions of recently written items a backup or export may hold.
 //!
-//! A backup or export has a nominal time, which it reports or was asked for, and a tolerance window around that time
+//! A backup or export may read its items within a band around the time that it reports or was asked for
 //! (CONSISTENCY-005). Each item may independently have any version that it had within the window.
 
 use std::collections::BTreeMap;

@@ -56,7 +56,7 @@ impl Session<'_> {
                 round.send(self, &write).await?;
             }
         }
-        // After a wrong answer, the case continues only if at most a quarter of the item writes had an unexpected result:
+        // After a wrong response, the case continues only if at most a quarter of the item writes had an unexpected result:
         // comparing a table that holds little of the data would prove nothing.
         let were_most_writes_as_expected = round.unexpected_effects.len() * 4 <= round.effect_count;
         match round.failure {
@@ -86,7 +86,7 @@ impl Session<'_> {
     }
 
     /// Sends a batch request, and resends whatever the response lists at the JSON pointer `unprocessed` until nothing is left.
-    /// Returns the last answer, which may be an error.
+    /// Returns the last response, which may be an error.
     pub(in crate::run) async fn send_batch(
         &mut self,
         mut request: Request,
@@ -129,11 +129,11 @@ struct Round {
     table: String,
     /// The number of effects (puts or deletions of single items) so far.
     effect_count: usize,
-    /// The indices of the effects whose write was not answered as expected.
+    /// The indices of the effects whose write did not get the expected response.
     unexpected_effects: BTreeSet<usize>,
     /// The keys of those effects.
     diverged_keys: BTreeSet<Key>,
-    /// The first write that was not answered as expected.
+    /// The first write that did not get the expected response.
     failure: Option<Stop>,
 }
 

@@ -20,7 +20,7 @@ static CORPUS: LazyLock<Corpus> = LazyLock::new(|| Corpus::load(&Source::BuiltIn
 /// What the simulated network does with a request.
 enum Delivery {
     Delivered,
-    /// The request is dropped, and this answer is returned.
+    /// The request is dropped, and this response is returned.
     RespondWith(ScriptedAnswer),
     /// The request takes effect, but HTTP 500 is returned.
     AppliedWith500,

@@ -104,7 +104,7 @@ async fn long_waits_overlap_even_with_a_concurrency_of_one() {
     assert!(runs.iter().all(|run| run.verdict == Verdict::Pass));
 }
 
-/// Runs a case whose first answer is an unexpected error.
+/// Runs a case whose first response is an unexpected error.
 async fn run_after_unexpected_error(next_answer: ScriptedAnswer) -> CaseRun {
     let case = case("", LIST_TABLES_STEPS);
     let scripted: Arc<dyn Target> = Arc::new(ScriptedTarget::new([

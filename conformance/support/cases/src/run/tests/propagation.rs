@@ -1,4 +1,4 @@
-//! Temporarily stale answers are retried; permanently wrong ones fail.
+//! Temporarily stale responses are retried; permanently wrong ones fail.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The verdict that each kind of answer, connection error and unmet prerequisite leads to.
+//! The verdict that each kind of response, connection error and unmet prerequisite leads to.
 
 use super::*;
 

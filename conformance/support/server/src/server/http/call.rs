@@ -21,7 +21,7 @@ const TARGET_HEADER: HeaderName = HeaderName::from_static("x-amz-target");
 /// Sent by clients that move the clock themselves: `Describe*` returns the current status without waiting.
 const NO_WAIT_HEADER: HeaderName = HeaderName::from_static("x-lookback-at-once");
 
-/// Answers `POST /`: a DynamoDB or STS operation.
+/// Responds to `POST /`: a DynamoDB or STS operation.
 pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -> Reply {
     let body = match read(body, BODY_BYTES_MAX).await {
         Ok(body) => body,
@@ -83,7 +83,7 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
             .error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
             .await;
     };
-    // There is no answer only if an injected fault kept the request from the model.
+    // There is no response only if an injected fault kept the request from the model.
     let answer = attempt.answer.unwrap_or(Answer {
         status: 200,
         body: Vec::new(),

@@ -1,4 +1,4 @@
-//! Builds replies and adds the headers that they have in common (WIRE-002, WIRE-009, WIRE-010).
+//! Builds responses and adds the headers that they have in common (WIRE-002, WIRE-009, WIRE-010).
 
 use std::sync::atomic::Ordering;
 
@@ -56,7 +56,7 @@ impl State {
         error_reply_at(status, error, self.now_us().await)
     }
 
-    /// The answer to a body that is too long (WIRE-015).
+    /// The response to a body that is too long (WIRE-015).
     pub(super) async fn too_large_reply(&self) -> Reply {
         let error = ServiceError::new(
             ErrorCode::RequestEntityTooLargeException,
@@ -79,7 +79,7 @@ impl State {
         }
     }
 
-    /// Adds the common headers to a reply.
+    /// Adds the common headers to a response.
     pub(super) fn to_response(&self, reply: Reply) -> Response {
         let count = self.request_count.fetch_add(1, Ordering::Relaxed);
         let id = request_id(self.request_id_seed, count);

@@ -46,7 +46,6 @@ pub fn decoded(
     ))
 }
 
-/// Decoder state.
 #[derive(Debug, Default)]
 struct Decoder {
     buffer: Vec<u8>,

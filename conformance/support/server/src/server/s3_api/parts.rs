@@ -16,7 +16,6 @@ use crate::storage::{Store, StoreError, Upload};
 
 /// The minimum size of every part except the last.
 const PART_BYTES_MIN: u64 = 5 * 1024 * 1024;
-/// Valid part numbers.
 const PART_NUMBERS: std::ops::RangeInclusive<i32> = 1..=10_000;
 
 /// The multipart uploads in progress.

@@ -62,7 +62,7 @@ impl Client {
         }
     }
 
-    /// Sends bytes. Errors are ignored, because the server may already have answered and closed the connection.
+    /// Sends bytes. Errors are ignored, because the server may already have responded and closed the connection.
     pub async fn send(&mut self, bytes: &[u8]) {
         let _ = self.stream.write_all(bytes).await;
     }

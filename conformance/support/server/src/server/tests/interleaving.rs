@@ -1,4 +1,4 @@
-//! Requests for other tables are answered during a restore, an export or an import, and no request sees partial work.
+//! Requests for other tables are served during a restore, an export or an import, and no request sees partial work.
 //!
 //! No test depends on timing. These tests call the handler without the background task, so a restore advances only when
 //! a request drives it. The object store allows one operation at a time, so an unfinished download (`permit`) pauses exports

@@ -28,7 +28,6 @@ fn is_reserved(key: &str) -> bool {
         .any(|prefix| key.starts_with(prefix))
 }
 
-/// The folder of one bucket.
 #[derive(Clone, Debug)]
 pub(crate) struct BucketFolder(pub PathBuf);
 
