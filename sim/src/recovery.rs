@@ -31,6 +31,13 @@ pub const PROFILE: &str = "reference";
 /// The `FailureCode` of an export or import that an injected fault ended. Any other failure is a finding.
 pub const OBJECT_STORE_FAILURE: &str = "S3Unavailable";
 
+/// The name and description of each rare situation of these runs, except the pairs of situation and path.
+#[doc(hidden)]
+pub fn rare_situations() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let points = coverage::CoveragePoint::ALL.iter();
+    points.map(|it| (it.name(), it.about()))
+}
+
 /// Runs a scenario and checks its history. The report's plan holds only the seed and the system's name.
 ///
 /// # Errors

@@ -1,10 +1,5 @@
 //! Coverage points: the edge cases that a large set of recovery runs must reach.
 
-#![cfg_attr(
-    not(test),
-    expect(dead_code, reason = "only the test reads the descriptions")
-)]
-
 crate::sometimes::coverage_points! {
     CoveragePoint:
     /// A write is acknowledged 60 to 63 seconds before a backup or an export.
@@ -55,13 +50,4 @@ crate::sometimes::coverage_points! {
     ArrivesAfterTimeout "call-after-its-timeout";
     /// A request arrives twice.
     Duplicated "request-duplicated";
-}
-
-#[test]
-fn every_coverage_point_is_documented() {
-    let page = include_str!("../../../docs/simulation-reference.md");
-    for point in CoveragePoint::ALL {
-        let row = format!("| `{}` | {} |", point.name(), point.about());
-        assert!(page.contains(&row), "{row}");
-    }
 }

@@ -1,8 +1,8 @@
-//! The tables of docs/simulation-reference.md match the code.
+//! The table of faults in docs/simulation-reference.md matches the code.
 
 use std::collections::BTreeSet;
 
-use lookback_sim::{Bug, Fault, Profile, Rates, Sometimes, schedule};
+use lookback_sim::{Fault, Profile, Rates, schedule};
 
 /// The rows, split into cells, of the Markdown table whose first column has this heading.
 fn documented_rows(heading: &str) -> Vec<Vec<String>> {
@@ -22,33 +22,6 @@ fn documented_rows(heading: &str) -> Vec<Vec<String>> {
                 .collect()
         })
         .collect()
-}
-
-#[test]
-fn every_planted_bug_is_listed() {
-    let expected = Bug::ALL.iter().map(|bug| {
-        let row = [bug.name(), bug.about(), bug.shown_by()];
-        row.map(str::to_owned).to_vec()
-    });
-    assert_eq!(documented_rows("planted bug"), expected.collect::<Vec<_>>());
-}
-
-#[test]
-fn every_profile_is_listed() {
-    let expected = Profile::ALL.iter().map(|it| {
-        let row = [it.name, it.about];
-        row.map(str::to_owned).to_vec()
-    });
-    assert_eq!(documented_rows("profile"), expected.collect::<Vec<_>>());
-}
-
-#[test]
-fn every_rare_situation_is_listed() {
-    let expected = Sometimes::ALL.iter().map(|it| {
-        let row = [it.name(), it.about()];
-        row.map(str::to_owned).to_vec()
-    });
-    assert_eq!(documented_rows("situation"), expected.collect::<Vec<_>>());
 }
 
 #[test]

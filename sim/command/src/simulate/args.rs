@@ -53,7 +53,7 @@ pub struct SimulateArgs {
     /// A small distributed store, or the reference model for 40 virtual days and more [default: specimen]
     #[arg(long, value_name = "NAME", conflicts_with = "plan")]
     pub system: Option<SystemName>,
-    #[arg(long, value_name = "NAME", value_parser = parse_profile, help = profile_help())]
+    #[arg(long, value_name = "NAME", value_parser = parse_profile, help = profile_help(), long_help = profile_long_help())]
     pub profile: Option<String>,
     /// How many seeds; with --bugs, at most for each bug [default: 200; 100 with --bugs or --bug]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
@@ -109,6 +109,14 @@ fn profile_help() -> String {
          --bug, the one that shows the bug]",
         Profile::names().join(", ")
     )
+}
+
+fn profile_long_help() -> String {
+    let profiles = Profile::ALL.iter();
+    let lines: Vec<String> = profiles
+        .map(|it| format!("- {}: {}", it.name, it.about))
+        .collect();
+    format!("{}\n\n{}", profile_help(), lines.join("\n"))
 }
 
 fn parse_profile(text: &str) -> Result<String, String> {

@@ -190,6 +190,7 @@ fn render_results(
         "faults",
         "load",
         "shrinking",
+        "what is wrong",
     ]);
     // The numeric columns.
     for column in [1, 2, 3, 5, 6, 7, 8] {
@@ -216,6 +217,7 @@ fn render_results(
             shrink_cell(it, |size| size.faults.to_string()),
             shrink_cell(it, |size| format!("{:.1} s", size.load_us as f64 / 1e6)),
             format!("{:.1} s", it.shrink_s),
+            it.mutant.about().to_owned(),
         ]);
     }
     let caught = results.iter().filter(|it| it.seeds.is_some()).count();
@@ -286,6 +288,15 @@ mod tests {
                 (bug.campaign_config_without_bug(), Some(10)),
                 "{line}"
             );
+        }
+    }
+
+    #[test]
+    fn table_says_what_is_wrong() {
+        let args = Options::parse_from(["simulate", "--mutants"]).args;
+        for bug in AnyBug::all() {
+            let text = render_results(&args, &[false_alarm_result(bug)], None, Duration::ZERO);
+            assert!(text.contains(bug.about()), "{text}");
         }
     }
 

@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use lookback_command::counted;
-use lookback_sim::Campaign;
+use lookback_sim::{Campaign, Sometimes, recovery};
 
 use super::command;
 
@@ -48,6 +48,16 @@ pub fn failure_lines(campaign: &Campaign) -> String {
         )
     });
     lines.collect()
+}
+
+/// The name of a rare situation, with what happens in it if that is declared.
+fn described(name: &str) -> String {
+    let of_specimen = Sometimes::ALL.iter().map(|it| (it.name(), it.about()));
+    let mut all = of_specimen.chain(recovery::rare_situations());
+    match all.find(|(known, _)| *known == name) {
+        Some((_, about)) => format!("{name}: {about}"),
+        None => name.to_owned(),
+    }
 }
 
 /// The summary, with throughput if the elapsed time is given.
@@ -122,7 +132,7 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
         );
         let mut unreached = campaign.reached.iter().filter(|(_, times)| **times == 0);
         for (name, _) in unreached.by_ref().take(UNREACHED_LISTED_MAX) {
-            let _ = writeln!(text, "    never: {name}");
+            let _ = writeln!(text, "    never: {}", described(name));
         }
         if let others @ 1.. = unreached.count() {
             let _ = writeln!(text, "    and {others} more (--json has them all)");

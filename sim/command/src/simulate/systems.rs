@@ -52,6 +52,13 @@ impl AnyBug {
         }
     }
 
+    pub fn about(self) -> &'static str {
+        match self {
+            Self::Specimen(bug) => bug.about(),
+            Self::Reference(bug) => bug.about(),
+        }
+    }
+
     pub fn system(self) -> SystemName {
         match self {
             Self::Specimen(_) => SystemName::Specimen,

@@ -15,6 +15,11 @@ macro_rules! bugs {
                 match self { $(Self::$variant => $name,)* }
             }
 
+            /// What is wrong, in a sentence.
+            pub fn about(self) -> &'static str {
+                match self { $(Self::$variant => $about.trim_ascii(),)* }
+            }
+
             /// The name of the model with this bug, in histories and campaign results.
             pub fn system_name(self) -> &'static str {
                 match self { $(Self::$variant => concat!("reference+", $name),)* }
@@ -24,12 +29,6 @@ macro_rules! bugs {
             pub fn clause(self) -> &'static str {
                 match self { $(Self::$variant => $clause,)* }
             }
-        }
-
-        #[test]
-        fn every_bug_is_documented() {
-            let page = include_str!("../../../../../docs/simulation-reference.md");
-            $(assert!(page.contains(concat!("| `", $name, "` |", $about, " | ", $clause, " |")), $name);)*
         }
     };
 }
