@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use futures::{Stream, StreamExt, TryStreamExt, stream};
 use http_body_util::BodyExt;
 use hyper::body::{Body, Incoming};
@@ -104,14 +105,18 @@ impl Transport {
     }
 
     /// Sends a request and waits for the response headers. Read the body with [`Self::chunks`].
-    pub(crate) async fn send(
+    ///
+    /// The future is boxed because an `async fn` is compiled again in each crate that awaits it, here with all of hyper's client.
+    pub(crate) fn send(
         &self,
         request: Request<HttpRequestBody>,
-    ) -> Result<Response<Incoming>, TransportError> {
+    ) -> BoxFuture<'_, Result<Response<Incoming>, TransportError>> {
         let upload_s = request.body().content_length() as u64 / UPLOAD_BYTES_PER_S_MIN;
         let wait_max = self.stall_max + Duration::from_secs(upload_s);
-        let response = timeout(wait_max, self.dispatch(request)).await;
-        response.unwrap_or(Err(TransportError::Timeout(wait_max)))
+        Box::pin(async move {
+            let response = timeout(wait_max, self.dispatch(request)).await;
+            response.unwrap_or(Err(TransportError::Timeout(wait_max)))
+        })
     }
 
     async fn dispatch(

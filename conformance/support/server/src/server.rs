@@ -169,6 +169,17 @@ impl Server {
         let listener = TcpListener::bind(config.listen)
             .await
             .map_err(|error| Error::listen(config.listen, error))?;
+        Self::serve(listener, threads, config, backend, session)
+    }
+
+    /// Not `async`, so that the server is compiled here, with this crate's optimisation, and not in each crate that awaits it.
+    fn serve(
+        listener: TcpListener,
+        threads: Option<Threads>,
+        config: Config,
+        backend: Box<dyn Backend>,
+        session: Option<Arc<Session>>,
+    ) -> Result<Running, Error> {
         let addr = listener
             .local_addr()
             .map_err(|error| Error::listen(config.listen, error))?;
