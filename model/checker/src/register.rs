@@ -22,7 +22,10 @@ pub type ValueId = u32;
 pub const ABSENT: ValueId = 0;
 
 /// The end time of an interval without an upper bound, such as that of an unanswered write.
-pub const OPEN: i64 = i64::MAX;
+pub(crate) const UNBOUNDED_US: i64 = i64::MAX;
+
+/// The released name of the end time of an interval without an upper bound.
+pub const OPEN: i64 = UNBOUNDED_US;
 
 /// One operation on one item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

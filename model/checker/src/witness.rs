@@ -10,7 +10,7 @@ pub(crate) use self::core::{Candidate, Core, minimise};
 pub(crate) use self::summary::build_witness;
 use crate::judge::ReadInterval;
 use crate::picture::wording::{TimeFormat, duration};
-use crate::register::{Changes, Effect, OPEN as UNBOUNDED_US, Op, ValueId};
+use crate::register::{Changes, Effect, Op, UNBOUNDED_US, ValueId};
 use crate::trace::{
     ItemAction, ItemChanges, OpSource, Trace, TracedArtefact, TracedCall, TracedItem, TracedOp,
 };

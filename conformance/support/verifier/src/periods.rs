@@ -128,7 +128,7 @@ fn check_chain_without_final_export(
         return Ok((relation, notes));
     }
     notes.push(format!(
-        "the chain ends at {covered_until}; a lost last change of an item only shows with --against"
+        "the exports end at {covered_until}; if they lack an item's last change, only a comparison with --against can show it"
     ));
     if inputs.exports.iter().any(|export| {
         matches!(

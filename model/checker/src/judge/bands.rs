@@ -2,7 +2,7 @@
 
 use super::{Findings, requested_time};
 use crate::contract::{Anchor, Contract, Promise, TimeMargins};
-use crate::register::{OPEN as UNBOUNDED_US, Op};
+use crate::register::{Op, UNBOUNDED_US};
 use crate::trace::{Trace, TracedArtefact};
 use crate::verdict::{Rule, Violation, Witness};
 use crate::witness::{artefact_fact, artefact_name, format_duration};

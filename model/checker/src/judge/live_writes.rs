@@ -1,7 +1,7 @@
 //! Finds the *live* writes of an interval: those whose value an item can have at some instant of it, by the times of the
 //! writes alone.
 
-use crate::register::{OPEN as UNBOUNDED_US, Op};
+use crate::register::{Op, UNBOUNDED_US};
 
 /// The writes of one item, indexed by time. Each has a number of the caller's choice.
 pub(super) struct LiveWrites {

@@ -14,7 +14,7 @@ use super::items::{atomic_group_of, read_interval_of};
 use super::shared_instants::{Group, evidence_grade_and_clauses, group_name, rule_of};
 use super::{CheckContext, Findings};
 use crate::contract::{Grade, Joint, Scope};
-use crate::register::{Effect, OPEN as UNBOUNDED_US, Op, Order};
+use crate::register::{Effect, Op, Order, UNBOUNDED_US};
 use crate::trace::{OpSource, TracedItem, TracedOp};
 use crate::verdict::{Remark, Rule, Violation, Witness};
 use crate::witness::{fact, surrounding_faults};

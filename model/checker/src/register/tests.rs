@@ -121,7 +121,11 @@ fn op_in_random_interval(effect: impl Strategy<Value = Effect>) -> impl Strategy
             let must = is_read || acknowledged;
             Op {
                 lo_us,
-                hi_us: if must { lo_us + duration_us } else { OPEN },
+                hi_us: if must {
+                    lo_us + duration_us
+                } else {
+                    UNBOUNDED_US
+                },
                 effect,
                 must,
             }
@@ -236,7 +240,7 @@ proptest! {
         });
         let writes = writes
             .into_iter()
-            .map(|(effect, lo_us)| Op { lo_us, hi_us: OPEN, effect, must: false });
+            .map(|(effect, lo_us)| Op { lo_us, hi_us: UNBOUNDED_US, effect, must: false });
         let ops: Vec<Op> = reads.chain(writes).collect();
         let mut changes = ArithmeticEvaluator { expires: None };
         let expected = brute_force(ABSENT, &ops, &mut changes);
@@ -283,7 +287,7 @@ fn hundreds_of_unanswered_writes_stay_within_the_step_limit() {
     for round in 0..500_i64 {
         let unanswered = |effect| Op {
             lo_us: 10 * round,
-            hi_us: OPEN,
+            hi_us: UNBOUNDED_US,
             effect,
             must: false,
         };

@@ -4,7 +4,7 @@
 //! value that was read has one source (a write, the initial state or an expiry), and an over-approximation otherwise. An
 //! empty intersection over several items therefore proves that their values never coexisted.
 
-use super::{Changes, Effect, OPEN as UNBOUNDED_US, Op, ValueId};
+use super::{Changes, Effect, Op, UNBOUNDED_US, ValueId};
 
 /// A set of instants, as closed intervals in ascending order.
 pub type Instants = Vec<(i64, i64)>;

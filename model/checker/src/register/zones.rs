@@ -7,7 +7,7 @@
 //! other (Gibbons and Korach, *Testing shared memories*). Sorting by `first_end` is enough to detect that. The paper
 //! calls the interval between a cluster's two times its *zone*.
 
-use super::{Effect, OPEN as UNBOUNDED_US, Op, ValueId};
+use super::{Effect, Op, UNBOUNDED_US, ValueId};
 
 /// A write with the reads of its value.
 #[derive(Clone, Copy, Debug)]

@@ -18,7 +18,7 @@ use super::duplicates::{DuplicateSource, first_repeated_key};
 use super::index::TracedIndex;
 use super::tables::parse_key_rules;
 use crate::history::Artefact;
-use crate::register::{ABSENT, OPEN as UNBOUNDED_US, ValueId};
+use crate::register::{ABSENT, UNBOUNDED_US, ValueId};
 
 /// The metadata of a backup, restore or export whose content was read.
 #[derive(Clone, Debug)]

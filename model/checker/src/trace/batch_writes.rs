@@ -6,7 +6,7 @@ use lookback_protocol::wire::batch::{BatchWriteItemInput, BatchWriteItemOutput, 
 use lookback_protocol::wire::item_from_wire;
 
 use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
-use crate::register::{ABSENT, Effect, OPEN as UNBOUNDED_US};
+use crate::register::{ABSENT, Effect, UNBOUNDED_US};
 
 impl Builder {
     pub(super) fn add_batch_write_item(&mut self, completed: &CompletedCall<'_>) {

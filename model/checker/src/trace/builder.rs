@@ -27,7 +27,7 @@ use super::{
     Trace, TracedCall, UnknownWrites, Values,
 };
 use crate::history::{Call, Entry, Fault, Header, Return, Table};
-use crate::register::{Effect, OPEN as UNBOUNDED_US, ValueId};
+use crate::register::{Effect, UNBOUNDED_US, ValueId};
 use crate::verdict::Rule;
 
 /// Builds a [`Trace`] from the entries of a history, one at a time.

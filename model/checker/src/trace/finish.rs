@@ -15,7 +15,7 @@ use super::builder::{Builder, UnresolvedOp, to_id};
 use super::{
     Change, Observed, OpSource, READ_DURING_REPLACEMENT, TableSpan, Trace, TracedItem, TracedOp,
 };
-use crate::register::{ABSENT, Effect, OPEN as UNBOUNDED_US, Op, ValueId};
+use crate::register::{ABSENT, Effect, Op, UNBOUNDED_US, ValueId};
 
 #[derive(Clone, Copy, Debug)]
 struct ItemOp {

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use self::attempts::RestoreAttempts;
 use super::builder::{Builder, CompletedCall, Outcome};
-use crate::register::OPEN as UNBOUNDED_US;
+use crate::register::UNBOUNDED_US;
 
 /// How long a SYSTEM backup is kept (SYSTEM-BACKUP-004), minus one day to allow for clock skew.
 pub(super) const SYSTEM_BACKUP_RETENTION_US: i64 = 34 * DAY_US;

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::builder::{Builder, CompletedCall, Outcome};
 use super::restores::{CallSummary, SYSTEM_BACKUP_RETENTION_US, string_at, summarise_call};
-use crate::register::OPEN as UNBOUNDED_US;
+use crate::register::UNBOUNDED_US;
 
 /// How long after a table's deletion its SYSTEM backup may stay unlisted. DynamoDB takes 5 to 10 s (SYSTEM-BACKUP-001).
 const LISTING_DELAY_US_MAX: i64 = MINUTE_US;

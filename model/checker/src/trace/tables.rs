@@ -6,7 +6,7 @@ use lookback_protocol::item_op::ItemRules;
 use lookback_protocol::key::{KeyAttribute, KeySchema, KeyType};
 use lookback_protocol::wire::table::{AttributeDefinition, KeySchemaElement};
 
-use crate::register::OPEN as UNBOUNDED_US;
+use crate::register::UNBOUNDED_US;
 
 /// The lifetime of one table: from its creation until another table of that name replaces it.
 #[derive(Clone, Debug)]

@@ -13,7 +13,7 @@ use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
 use super::reads::ItemBody;
 use super::writes::is_all_old;
 use super::{Expressions, ItemAction, Observed};
-use crate::register::{ABSENT, OPEN as UNBOUNDED_US};
+use crate::register::{ABSENT, UNBOUNDED_US};
 use crate::verdict::Rule;
 
 /// How long a client token stays valid (ITEM-019). The start of that period is undocumented, so the earliest is assumed.

@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
 use super::{Expressions, ItemAction, Observed};
-use crate::register::{ABSENT, Effect, OPEN as UNBOUNDED_US};
+use crate::register::{ABSENT, Effect, UNBOUNDED_US};
 
 /// A parsed PutItem, UpdateItem or DeleteItem request.
 pub(super) struct ItemWrite {

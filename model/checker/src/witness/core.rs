@@ -1,6 +1,6 @@
 //! Shrinks a set of operations that is not linearizable to a minimal subset that still is not: an unsatisfiable *core*.
 
-use crate::register::{Effect, OPEN as UNBOUNDED_US, Op, Order, Solver, ValueId};
+use crate::register::{Effect, Op, Order, Solver, UNBOUNDED_US, ValueId};
 use crate::trace::ItemChanges;
 
 /// The step limit for deciding whether one operation can be omitted.

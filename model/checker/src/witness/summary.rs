@@ -5,7 +5,7 @@ use super::{
     value_name,
 };
 use crate::judge::ReadInterval;
-use crate::register::{ABSENT, Changes as _, Effect, OPEN as UNBOUNDED_US, Op, ValueId};
+use crate::register::{ABSENT, Changes as _, Effect, Op, UNBOUNDED_US, ValueId};
 use crate::trace::{ItemChanges, OpSource, Trace, TracedItem};
 use crate::verdict::{Fact, Role, Witness};
 

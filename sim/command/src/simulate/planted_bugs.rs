@@ -190,7 +190,6 @@ fn render_results(
         "faults",
         "load",
         "shrinking",
-        "what is wrong",
     ]);
     // The numeric columns.
     for column in [1, 2, 3, 5, 6, 7, 8] {
@@ -217,12 +216,14 @@ fn render_results(
             shrink_cell(it, |size| size.faults.to_string()),
             shrink_cell(it, |size| format!("{:.1} s", size.load_us as f64 / 1e6)),
             format!("{:.1} s", it.shrink_s),
-            it.mutant.about().to_owned(),
         ]);
     }
     let caught = results.iter().filter(|it| it.seeds.is_some()).count();
+    // As a column, the descriptions would make the table wider than a terminal.
+    let describe = |it: &BugResult| format!("{}: {}\n", it.mutant.name(), it.mutant.about());
+    let descriptions = String::from_iter(results.iter().map(describe));
     let mut text = format!(
-        "{table}\n{caught} of {} planted bugs were caught, in {:.0} s; the small plans are in {}\n",
+        "{descriptions}\n{table}\n{caught} of {} planted bugs were caught, in {:.0} s; the small plans are in {}\n",
         results.len(),
         elapsed.as_secs_f64(),
         args.save.display()
@@ -292,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn table_says_what_is_wrong() {
+    fn results_say_what_is_wrong() {
         let args = Options::parse_from(["simulate", "--mutants"]).args;
         for bug in AnyBug::all() {
             let text = render_results(&args, &[false_alarm_result(bug)], None, Duration::ZERO);

@@ -61,7 +61,7 @@ pub(super) fn expand(mut file: Value) -> Result<Vec<(String, Value)>, Problem> {
             return Err(Problem::new(
                 at,
                 format!("the kind {kind} is listed twice"),
-                "the kind names the case: put the second dataset into another file",
+                "each dataset becomes a case that is named after its kind, so put the second one into another file",
             ));
         }
         let mut case = file.clone();

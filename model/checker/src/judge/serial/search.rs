@@ -5,7 +5,7 @@ use rustc_hash::FxBuildHasher;
 
 use super::{Member, by_item, steps};
 use crate::register::search::{SearchResult, search};
-use crate::register::{ABSENT, Changes, Effect, OPEN as UNBOUNDED_US, Op, ValueId};
+use crate::register::{ABSENT, Changes, Effect, Op, UNBOUNDED_US, ValueId};
 use crate::trace::{ItemChanges, Trace};
 
 /// The step limit of one component's search.

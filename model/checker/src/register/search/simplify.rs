@@ -3,7 +3,7 @@
 use rustc_hash::FxBuildHasher;
 
 use super::is_read;
-use crate::register::{ABSENT, Changes, Effect, OPEN as UNBOUNDED_US, Op, ValueId};
+use crate::register::{ABSENT, Changes, Effect, Op, UNBOUNDED_US, ValueId};
 
 type Map<K, V> = indexmap::IndexMap<K, V, FxBuildHasher>;
 

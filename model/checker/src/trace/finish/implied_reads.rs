@@ -2,7 +2,7 @@
 //! only at the end of the history.
 
 use super::{ItemOp, Resolver};
-use crate::register::{ABSENT, Effect, OPEN as UNBOUNDED_US, Op};
+use crate::register::{ABSENT, Effect, Op, UNBOUNDED_US};
 use crate::trace::builder::{Builder, RangeRead, to_id};
 use crate::trace::{OpSource, TracedArtefact, TracedOp};
 

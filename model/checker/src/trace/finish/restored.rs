@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Resolver, is_read};
-use crate::register::{ABSENT, Effect, OPEN as UNBOUNDED_US, ValueId};
+use crate::register::{ABSENT, Effect, UNBOUNDED_US, ValueId};
 use crate::trace::TracedArtefact;
 use crate::trace::artefacts::UnresolvedArtefact;
 use crate::trace::builder::{Builder, RangeRead};

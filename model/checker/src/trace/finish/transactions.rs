@@ -1,6 +1,6 @@
 //! Finds the unanswered transactions that reads prove to have taken effect.
 
-use crate::register::{ABSENT, Effect, OPEN as UNBOUNDED_US};
+use crate::register::{ABSENT, Effect, UNBOUNDED_US};
 use crate::trace::{Change, OpSource, TracedItem, TracedOp};
 
 /// If one write of an unanswered transaction was read, all of its writes took effect.
