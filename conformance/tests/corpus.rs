@@ -17,7 +17,7 @@ use lookback_conformance::corpus::{Corpus, Source, Strength};
 use lookback_conformance::expectations::Expectations;
 use lookback_conformance::explore::known::{Class, KnownCauses, Matchers};
 use lookback_conformance::explore::table;
-use lookback_conformance::report::compare::{Column, MARKS, markdown, replace_section};
+use lookback_conformance::report::compare::{Column, MARKS, replace_section, totals};
 use lookback_conformance::report::paths::{self, Row};
 use lookback_conformance::run::Verdict;
 use serde_json::json;
@@ -355,7 +355,7 @@ fn the_documented_emulator_tables_match_the_expectation_files() {
     });
     // `paths` is the table of results by kind of recovery.
     let tables = [
-        ("docs/results.md", MARKS, markdown(&columns)),
+        ("docs/results.md", MARKS, totals(&columns)),
         (
             "README.md",
             paths::MARKS,
@@ -368,65 +368,47 @@ fn the_documented_emulator_tables_match_the_expectation_files() {
             replace_section(&page, section_markers, &table).expect("the page has no table markers");
         assert!(
             page == current,
-            "run: cargo run --release -- table --into {name}"
+            "run: cargo run --release -- table --totals --into {name}"
         );
     }
 }
 
-/// `docs/track-record.md` lists bugs found in emulators, as rows of `| version | what goes wrong | clause | command |`.
+/// `docs/track-record.md` lists bugs found in emulators, as rows of `| emulators | what goes wrong | case |`.
 #[test]
 fn every_bug_in_the_track_record_is_still_an_expected_failure() {
-    let (source, corpus) = (source(), corpus());
+    let source = source();
     let page = page("docs/track-record.md");
     let table = page.lines().filter(|line| line.starts_with('|'));
     let rows: Vec<&str> = table.skip(2).collect();
     assert!(!rows.is_empty());
     for row in rows {
         let cells: Vec<&str> = row.trim_matches('|').split('|').map(str::trim).collect();
-        let &[version, _, clause, command] = cells.as_slice() else {
-            panic!("expected four columns: {row}");
+        let &[targets, _, case] = cells.as_slice() else {
+            panic!("expected three columns: {row}");
         };
-        let arguments: Vec<&str> = command.trim_matches('`').split(' ').collect();
-        let &[
-            "lookback",
-            "check",
-            "--target",
-            target,
-            "--endpoint",
-            "URL",
-            "--case",
-            id,
-        ] = arguments.as_slice()
-        else {
-            panic!("unexpected form of command: {row}");
-        };
-        let known = Expectations::load(&source, target).unwrap().expect(target);
-        assert!(
-            known.versions.iter().any(|measured| measured == version),
-            "the expectations cover only the versions {:?}: {row}",
-            known.versions
-        );
-        let expected = known.expectations.get(id).map(|expected| expected.verdict);
-        assert_eq!(expected, Some(Verdict::Fail), "{row}");
-        let case = corpus.cases.iter().find(|case| case.id == id).expect(id);
-        assert!(
-            case.clauses.iter().any(|cited| cited == clause),
-            "the case cites {:?}: {row}",
-            case.clauses
-        );
+        for target in targets.split(", ") {
+            let known = Expectations::load(&source, target).unwrap().expect(target);
+            let expected = known.expectations.get(case.trim_matches('`'));
+            let verdict = expected.map(|expected| expected.verdict);
+            assert_eq!(verdict, Some(Verdict::Fail), "{target}: {row}");
+        }
     }
 }
 
+/// `docs/results.md` refers to `explore --known` for these.
 #[test]
-fn the_documented_table_of_known_differences_is_up_to_date() {
+fn the_table_of_known_differences_names_every_undecided_cause() {
     let known = KnownCauses::all(&source()).unwrap();
-    let page = page("docs/results.md");
-    let current = replace_section(&page, table::MARKS, &table::markdown(&known))
-        .expect("the page has no table markers");
-    assert!(
-        page == current,
-        "run: cargo run --release -- explore --known --into docs/results.md"
-    );
+    let text = table::markdown(&known);
+    let measured = known.iter().filter(|target| target.measured.is_some());
+    let undecided: Vec<_> = measured
+        .flat_map(|target| &target.causes)
+        .filter(|cause| cause.class == Class::Undecided && cause.seen > 0)
+        .collect();
+    assert!(!undecided.is_empty());
+    for cause in undecided {
+        assert!(text.contains(&format!("- {} ({})", cause.about, cause.seen)));
+    }
 }
 
 /// Random testing (`lookback explore`) excuses known differences between an emulator and the model. No such entry may

@@ -1,4 +1,4 @@
-//! Renders the known differences between each service and the reference model for docs/results.md: a table of counts, and
+//! Renders the known differences between each service and the reference model for `explore --known`: a table of counts, and
 //! a list of the differences for which no evidence shows which side is right.
 
 use std::fmt::Write as _;
