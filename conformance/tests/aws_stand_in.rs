@@ -19,8 +19,8 @@ mod drill;
 mod emulator;
 #[path = "stand_in/gateway.rs"]
 mod gateway;
-#[path = "hooks/modified_backend.rs"]
-mod modified_backend;
+#[path = "hooks/mod.rs"]
+mod hooks;
 #[path = "stand_in/policy.rs"]
 mod policy;
 #[path = "stand_in/reach.rs"]

@@ -1,7 +1,8 @@
 //! The reference model behind a hook, which sees every request and decides its response.
-#![allow(dead_code, reason = "each test program uses a part")]
 
 use lookback_conformance::server::backend::Backend;
+use lookback_conformance::server::clock::ClockKind;
+use lookback_conformance::server::{Config, Running, Server};
 use lookback_reference::{Answer, Caller, Service};
 use serde_json::Value;
 
@@ -11,10 +12,11 @@ pub struct Call<'a> {
     pub operation: &'a str,
     /// The body; null if it is not JSON.
     pub input: Value,
-    model: &'a mut Service,
-    caller: &'a Caller,
-    target: Option<&'a str>,
-    body: &'a [u8],
+    pub model: &'a mut Service,
+    pub caller: &'a Caller,
+    /// The X-Amz-Target header.
+    pub target: Option<&'a str>,
+    pub body: &'a [u8],
 }
 
 impl Call<'_> {
@@ -47,10 +49,15 @@ impl ModifiedBackend {
         }
     }
 
-    /// Lets the server reach the model only through the hook. It then runs no exports or imports.
-    pub fn without_background_work(mut self) -> Self {
+    /// Starts a server on a real clock that reaches the model only through the hook, and so runs no exports or imports.
+    pub async fn serve_without_background_work(mut self, start_us: Option<i64>) -> Running {
         self.has_background_work = false;
-        self
+        let config = Config {
+            clock: ClockKind::Real,
+            start_us,
+            ..Config::default()
+        };
+        Server::start_with(config, Box::new(self)).await.unwrap()
     }
 }
 

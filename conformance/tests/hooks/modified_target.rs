@@ -1,15 +1,15 @@
-//! A wrapper that modifies a target's description, HTTP responses and S3 objects.
-#![allow(dead_code, reason = "each test program uses a part")]
+//! A wrapper that modifies a target's description, calls, clock and S3 objects.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use flate2::Compression;
 use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, ready};
 use lookback_conformance::target::buckets::{Buckets, FetchedObject, ListedObject, S3Error};
 use lookback_conformance::target::{Description, RawAnswer, Request, Target, Unreachable};
 
@@ -23,15 +23,70 @@ pub type EditResponse = fn(&Request, &mut RawAnswer);
 pub type EditUpload = fn(String) -> String;
 /// Modifies one object, given its key, as it is downloaded.
 pub type EditDownload = fn(&str, &mut FetchedObject);
-/// May answer a request in place of the target.
-pub type Intercept = fn(&Request) -> Option<RawAnswer>;
+type Pending<'a, T> = BoxFuture<'a, Result<T, S3Error>>;
 
-/// A service under test whose responses and S3 objects pass through these hooks.
+/// Stands in for the target `inner`. A hook that is not overridden forwards.
+#[async_trait]
+pub trait Hooks: Send + Sync {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        inner.call(request).await
+    }
+
+    async fn wait(&self, inner: &dyn Target, time: Duration) -> Result<(), Unreachable> {
+        inner.wait(time).await
+    }
+
+    async fn now(&self, inner: &dyn Target) -> Result<f64, Unreachable> {
+        inner.now().await
+    }
+
+    /// What becomes of the next request to S3.
+    fn delivery(&self) -> Delivery {
+        Delivery::Intact
+    }
+}
+
+impl Hooks for () {}
+
+#[async_trait]
+impl Hooks for EditResponse {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let mut answer = inner.call(request).await?;
+        self(request, &mut answer);
+        Ok(answer)
+    }
+}
+
+/// What the network does with a request.
+pub enum Delivery {
+    Intact,
+    RequestLost,
+    ResponseLost,
+}
+
+impl Delivery {
+    pub fn send<'a, T: Send + 'a, E: From<Unreachable> + Send + 'a>(
+        self,
+        request: BoxFuture<'a, Result<T, E>>,
+    ) -> BoxFuture<'a, Result<T, E>> {
+        match self {
+            Self::Intact => request,
+            Self::RequestLost => {
+                Box::pin(ready(Err(Unreachable::Refused("down".to_owned()).into())))
+            }
+            Self::ResponseLost => Box::pin(async {
+                request.await?;
+                Err(Unreachable::Broken("reset".to_owned()).into())
+            }),
+        }
+    }
+}
+
+/// A service under test whose calls and S3 objects pass through these hooks.
 pub struct ModifiedTarget {
     pub inner: Arc<dyn Target>,
     pub description: Description,
-    pub intercept: Intercept,
-    pub edit_response: EditResponse,
+    pub hooks: Arc<dyn Hooks>,
     /// With this hook, every read fetches the whole bucket.
     pub edit_objects: Option<EditObjects>,
     pub edit_download: EditDownload,
@@ -44,22 +99,32 @@ impl ModifiedTarget {
         Self {
             description: inner.describe().clone(),
             inner,
-            intercept: |_| None,
-            edit_response: |_, _| {},
+            hooks: Arc::new(()),
             edit_objects: None,
             edit_download: |_, _| {},
             edit_upload: |text| text,
         }
     }
 
-    fn inner_buckets(&self) -> &dyn Buckets {
+    pub fn with_hooks(inner: Arc<dyn Target>, hooks: Arc<dyn Hooks>) -> Self {
+        Self {
+            hooks,
+            ..Self::new(inner)
+        }
+    }
+
+    fn send<'a, T: Send + 'a>(&self, request: Pending<'a, T>) -> Pending<'a, T> {
+        self.hooks.delivery().send(request)
+    }
+
+    fn s3(&self) -> &dyn Buckets {
         self.inner.buckets().unwrap()
     }
 
     async fn modified_objects(&self, bucket: &str, edit: &EditObjects) -> Result<Objects, S3Error> {
         let mut objects = Objects::new();
-        for listed in self.inner_buckets().list(bucket, "").await? {
-            let object = self.inner_buckets().get(bucket, &listed.key).await?;
+        for listed in self.s3().list(bucket, "").await? {
+            let object = self.s3().get(bucket, &listed.key).await?;
             objects.insert(listed.key, object);
         }
         edit(&mut objects);
@@ -73,79 +138,69 @@ impl Target for ModifiedTarget {
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        Box::pin(async move {
-            if let Some(answer) = (self.intercept)(request) {
-                return Ok(answer);
-            }
-            let mut answer = self.inner.call(request).await?;
-            (self.edit_response)(request, &mut answer);
-            Ok(answer)
-        })
+        self.hooks.call(&*self.inner, request)
     }
 
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        self.inner.wait(time)
+        self.hooks.wait(&*self.inner, time)
     }
 
     fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.inner.now()
+        self.hooks.now(&*self.inner)
     }
 
     fn buckets(&self) -> Option<&dyn Buckets> {
-        Some(self)
+        self.inner.buckets().and(Some(self))
     }
 }
 
 impl Buckets for ModifiedTarget {
-    fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
-        self.inner_buckets().create(bucket)
+    fn are_prefixes(&self) -> bool {
+        self.s3().are_prefixes()
     }
 
-    fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>> {
-        self.inner_buckets().names()
+    fn create<'a>(&'a self, bucket: &'a str) -> Pending<'a, ()> {
+        self.send(self.s3().create(bucket))
     }
 
-    fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
-        self.inner_buckets().remove(bucket)
+    fn names(&self) -> Pending<'_, Vec<String>> {
+        self.send(self.s3().names())
     }
 
-    fn put<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-        bytes: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), S3Error>> {
+    fn remove<'a>(&'a self, bucket: &'a str) -> Pending<'a, ()> {
+        self.send(self.s3().remove(bucket))
+    }
+
+    fn put<'a>(&'a self, bucket: &'a str, key: &'a str, bytes: Vec<u8>) -> Pending<'a, ()> {
         let bytes = match String::from_utf8(bytes) {
             Ok(text) => (self.edit_upload)(text).into_bytes(),
             Err(compressed) => compressed.into_bytes(),
         };
-        self.inner_buckets().put(bucket, key, bytes)
+        self.send(self.s3().put(bucket, key, bytes))
     }
 
-    fn encryption<'a>(
+    fn put_encrypted<'a>(
         &'a self,
         bucket: &'a str,
         key: &'a str,
-    ) -> BoxFuture<'a, Result<Option<String>, S3Error>> {
-        self.inner_buckets().encryption(bucket, key)
+        bytes: Vec<u8>,
+        kms_key: Option<&'a str>,
+    ) -> Pending<'a, ()> {
+        self.send(self.s3().put_encrypted(bucket, key, bytes, kms_key))
     }
 
-    fn put_policy<'a>(
-        &'a self,
-        bucket: &'a str,
-        policy: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), S3Error>> {
-        self.inner_buckets().put_policy(bucket, policy)
+    fn encryption<'a>(&'a self, bucket: &'a str, key: &'a str) -> Pending<'a, Option<String>> {
+        self.send(self.s3().encryption(bucket, key))
     }
 
-    fn get<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
-        Box::pin(async move {
+    fn put_policy<'a>(&'a self, bucket: &'a str, policy: Vec<u8>) -> Pending<'a, ()> {
+        self.send(self.s3().put_policy(bucket, policy))
+    }
+
+    fn get<'a>(&'a self, bucket: &'a str, key: &'a str) -> Pending<'a, FetchedObject> {
+        self.send(Box::pin(async move {
             let Some(edit) = &self.edit_objects else {
-                let mut object = self.inner_buckets().get(bucket, key).await?;
+                let mut object = self.s3().get(bucket, key).await?;
                 (self.edit_download)(key, &mut object);
                 return Ok(object);
             };
@@ -154,22 +209,22 @@ impl Buckets for ModifiedTarget {
                 .await?
                 .remove(key)
                 .ok_or_else(missing)
-        })
+        }))
     }
 
-    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
-        self.inner_buckets().delete(bucket, key)
+    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> Pending<'a, ()> {
+        self.send(self.s3().delete(bucket, key))
     }
 
-    fn list<'a>(
-        &'a self,
-        bucket: &'a str,
-        prefix: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
+    fn delete_versioned<'a>(&'a self, bucket: &'a str, key: &'a str) -> Pending<'a, bool> {
+        self.send(self.s3().delete_versioned(bucket, key))
+    }
+
+    fn list<'a>(&'a self, bucket: &'a str, prefix: &'a str) -> Pending<'a, Vec<ListedObject>> {
         let Some(edit) = &self.edit_objects else {
-            return self.inner_buckets().list(bucket, prefix);
+            return self.send(self.s3().list(bucket, prefix));
         };
-        Box::pin(async move {
+        self.send(Box::pin(async move {
             let objects = self.modified_objects(bucket, edit).await?.into_iter();
             let listed = objects.filter(|(key, _)| key.starts_with(prefix));
             let listed = listed.map(|(key, object)| ListedObject {
@@ -178,7 +233,7 @@ impl Buckets for ModifiedTarget {
                 etag: object.etag,
             });
             Ok(listed.collect())
-        })
+        }))
     }
 }
 

@@ -14,10 +14,11 @@ use lookback_conformance::case::Case;
 use lookback_conformance::cli::args::{CheckArgs, Profile};
 use lookback_conformance::run::{CaseRun, Verdict};
 
+use crate::hooks::modified_target::ModifiedTarget;
 use crate::{format_verdicts, runner, trial};
-use target::{DamagedModel, Defect};
+use target::{Defect, damaged_model};
 
-/// Each recovery mechanism as [`DamagedModel`] names it, and the id prefix of the cases that must catch its
+/// Each recovery mechanism as [`damaged_model`] names it, and the id prefix of the cases that must catch its
 /// defects.
 const MECHANISMS: [(&str, &str); 10] = [
     ("backup", "data-backup/restores"),
@@ -59,7 +60,7 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
             let run = run_case(
                 cases,
                 &case_id,
-                DamagedModel::new(mechanism, source_origin, defect),
+                damaged_model(mechanism, source_origin, defect),
             );
             let case = cases.iter().find(|case| case.id == case_id).unwrap();
             let quick = CheckArgs {
@@ -138,7 +139,7 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
                 let run = run_case(
                     cases,
                     &format!("{id_prefix}-numbers"),
-                    DamagedModel::new(mechanism, None, defects::EQUIVALENT_ENCODING),
+                    damaged_model(mechanism, None, defects::EQUIVALENT_ENCODING),
                 );
                 assert_eq!(run.verdict, Verdict::Pass, "{run:#?}");
             },
@@ -147,7 +148,7 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
     trials
 }
 
-fn run_case(cases: &[Case], id: &str, target: DamagedModel) -> CaseRun {
+fn run_case(cases: &[Case], id: &str, target: ModifiedTarget) -> CaseRun {
     let case = cases.iter().find(|case| case.id == id).expect(id);
     runner::run_on(Arc::new(target), case)
 }

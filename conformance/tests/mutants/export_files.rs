@@ -1,6 +1,6 @@
 //! Mutants (deliberately faulty models) for the files that exports write.
 
-use crate::modified_target::{Objects, edit_data_lines, edit_texts};
+use crate::hooks::modified_target::{Objects, edit_data_lines, edit_texts};
 use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {

@@ -86,7 +86,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("table-status-is-restoring", "LIFECYCLE-006")
             .does("A table that is being restored reports RESTORING instead of CREATING.")
             .on("DescribeTable")
-            .when(Model::is_restoring)
+            .when(|model, call| model.is_restoring(call))
             .sets("/Table/TableStatus", "RESTORING"),
         mutant("unfinished-backups-are-not-found", "LIFECYCLE-009")
             .does("A backup that is CREATING is not known yet.")

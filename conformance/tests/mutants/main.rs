@@ -7,7 +7,7 @@
 //!
 //! - [`mutant`]: the builder for mutants, imported through [`prelude`]; there is one file of mutants per group of clauses;
 //! - [`model`]: a mutant's access to requests, responses and the model; [`json`]: helpers to edit them;
-//! - [`content`]: mutations of backup content; [`modified_target`]: mutations of HTTP responses and S3 objects;
+//! - [`content`]: mutations of backup content; [`hooks`]: mutations of HTTP responses and S3 objects;
 //! - [`data`]: defects in restored, exported and imported items, for the cases with generated data;
 //! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
 //! - [`runner`]: runs cases on a mutant; [`report`]: reports which cases catch which mutant.
@@ -38,6 +38,8 @@ mod dropped_settings;
 mod errors;
 mod export_files;
 mod exports;
+#[path = "../hooks/mod.rs"]
+mod hooks;
 mod item_reads;
 mod item_values;
 mod item_writes;
@@ -46,8 +48,6 @@ mod legacy;
 mod lifecycle;
 mod list_backups;
 mod model;
-#[path = "../hooks/modified_target.rs"]
-mod modified_target;
 mod mutant;
 mod prelude;
 mod promises;

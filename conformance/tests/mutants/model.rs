@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use lookback_conformance::server::backend::Backend;
 use lookback_reference::{Answer, Buckets, Caller, Service, Settings};
 use serde_json::{Value, json};
 
+use crate::hooks::modified_backend::ModifiedBackend;
 use crate::json::Json;
 
 /// The prefix of the X-Amz-Target header.
@@ -192,34 +192,22 @@ impl Reply {
 }
 
 /// The reference model as a mutant sees it: with an adjustable clock, a record of restores, and scratch memory.
-pub struct Model {
-    service: Service,
+pub struct Model<'a> {
+    service: &'a mut Service,
     now_us: i64,
     /// How far the mutant has advanced the model's clock beyond the harness's.
-    ahead_us: i64,
+    ahead_us: &'a mut i64,
     caller: Caller,
     /// The request of each successful restore, by target table name.
-    restores: BTreeMap<String, Value>,
+    restores: &'a mut BTreeMap<String, Value>,
     /// State that a mutant keeps between calls.
-    pub memory: BTreeMap<String, Value>,
+    pub memory: &'a mut BTreeMap<String, Value>,
 }
 
-impl Model {
-    /// The reference model with its default settings.
-    fn new() -> Self {
-        Self {
-            service: Service::new(Settings::default()).with_buckets(Buckets::Served),
-            now_us: 0,
-            ahead_us: 0,
-            caller: Caller::new("", ""),
-            restores: BTreeMap::new(),
-            memory: BTreeMap::new(),
-        }
-    }
-
+impl Model<'_> {
     /// Forwards a call to the model.
     pub fn forward(&mut self, call: &Call) -> Reply {
-        let now_us = self.now_us + self.ahead_us;
+        let now_us = self.now_us + *self.ahead_us;
         let answer = self
             .service
             .answer(now_us, &self.caller, call.target.as_deref(), &call.raw);
@@ -246,12 +234,12 @@ impl Model {
 
     /// Advances the model's clock, so that pending work finishes.
     pub fn advance(&mut self, seconds: f64) {
-        self.ahead_us += (seconds * 1e6) as i64;
+        *self.ahead_us += (seconds * 1e6) as i64;
     }
 
     /// The current time, in seconds since the Unix epoch.
     pub fn now_s(&self) -> f64 {
-        (self.now_us + self.ahead_us) as f64 / 1e6
+        (self.now_us + *self.ahead_us) as f64 / 1e6
     }
 
     /// The account and region of the current call.
@@ -302,7 +290,7 @@ impl Model {
 }
 
 /// Queries for mutants.
-impl Model {
+impl Model<'_> {
     /// The description of a table, or null.
     pub fn describe_table(&mut self, name: impl Into<Value>) -> Value {
         self.describe_resource("DescribeTable", "TableName", name, "Table")
@@ -409,49 +397,30 @@ pub fn unmodified() -> Behaviour {
     Arc::new(|model, call| model.forward(&call))
 }
 
-/// A mutated model that the runner can use as a backend.
-pub struct MutatedBackend {
-    model: Model,
-    behaviour: Behaviour,
-}
-
-impl MutatedBackend {
-    /// Wraps a new model in this behaviour.
-    pub fn new(behaviour: &Behaviour) -> Self {
-        Self {
-            model: Model::new(),
-            behaviour: Arc::clone(behaviour),
-        }
-    }
-}
-
-impl Backend for MutatedBackend {
-    fn answer(
-        &mut self,
-        now_us: i64,
-        caller: &Caller,
-        target: Option<&str>,
-        body: &[u8],
-    ) -> Answer {
-        self.model.now_us = now_us;
-        self.model.caller = caller.clone();
-        let call = Call::new(target.map(str::to_owned), body.to_vec());
-        let reply = (self.behaviour)(&mut self.model, call);
-        let body = match reply.body {
+/// A new model with this behaviour.
+pub fn mutated_backend(behaviour: &Behaviour) -> ModifiedBackend {
+    let behaviour = Arc::clone(behaviour);
+    let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
+    let (mut ahead_us, mut restores, mut memory) = (0, BTreeMap::new(), BTreeMap::new());
+    ModifiedBackend::new(service, move |call| {
+        let mut model = Model {
+            service: call.model,
+            now_us: call.now_us,
+            ahead_us: &mut ahead_us,
+            caller: call.caller.clone(),
+            restores: &mut restores,
+            memory: &mut memory,
+        };
+        let call = Call {
+            target: call.target.map(str::to_owned),
+            raw: call.body.to_vec(),
+            body: call.input,
+        };
+        let Reply { status, body } = behaviour(&mut model, call);
+        let body = match body {
             Value::Null => Vec::new(),
             body => body.to_string().into_bytes(),
         };
-        Answer {
-            status: reply.status,
-            body,
-        }
-    }
-
-    fn next_due(&self, now_us: i64) -> Option<i64> {
-        self.model.service.next_due(now_us)
-    }
-
-    fn files(&mut self) -> Option<&mut Service> {
-        Some(&mut self.model.service)
-    }
+        Answer { status, body }
+    })
 }

@@ -18,9 +18,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::content::backup_with_edited_items;
+use crate::hooks::modified_target::{EditObjects, EditResponse, EditUpload, Objects};
 use crate::json::Json;
 use crate::model::{Behaviour, Call, Model, RESTORE_FROM_BACKUP, Reply, split_list};
-use crate::modified_target::{EditObjects, EditResponse, EditUpload, Objects};
 
 /// The reference model with one named defect.
 #[derive(Clone)]

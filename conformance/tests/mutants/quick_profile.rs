@@ -10,7 +10,7 @@ use lookback_conformance::run::Verdict;
 use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::server::{Config, Server};
 
-use crate::model::{Behaviour, MutatedBackend, unmodified};
+use crate::model::{Behaviour, mutated_backend, unmodified};
 use crate::mutant::{Layer, Mutant};
 use crate::runner;
 use crate::trial;
@@ -73,7 +73,7 @@ pub fn run_in_real_time(mutants: &[Mutant]) {
             clock: ClockKind::Real,
             ..Config::default()
         };
-        let backend = Box::new(MutatedBackend::new(behaviour));
+        let backend = Box::new(mutated_backend(behaviour));
         let running = runtime
             .block_on(Server::start_with(config, backend))
             .unwrap();

@@ -45,7 +45,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("active-while-restoring", "RESTORE-004")
             .does("A table is ACTIVE while its restore is in progress.")
             .on("DescribeTable")
-            .when(Model::is_restoring)
+            .when(|model, call| model.is_restoring(call))
             .sets("/Table/TableStatus", "ACTIVE"),
         mutant("concurrent-restores-of-one-backup", "RESTORE-015")
             .does("Several restores of one backup can run at the same time.")
@@ -115,7 +115,7 @@ pub fn mutants() -> Vec<Mutant> {
             .sets_each("AttributeType", "S"),
         mutant("item-calls-accepted-during-restore", "RESTORE-008")
             .does("A table that is being restored reads as empty and discards writes.")
-            .when(Model::is_restoring)
+            .when(|model, call| model.is_restoring(call))
             .on_error("ResourceNotFoundException")
             .handles(|model, call| match call.operation() {
                 "Query" | "Scan" => {
@@ -132,7 +132,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("backup-accepted-during-restore", "RESTORE-009")
             .does("CreateBackup succeeds on a table that is being restored.")
             .on("CreateBackup")
-            .when(Model::is_restoring)
+            .when(|model, call| model.is_restoring(call))
             .returns(creating_backup_response()),
         mutant("recovery-does-not-find-a-restore-target", "RESTORE-038")
             .does("UpdateContinuousBackups goes on reporting a restore's table as not found.")

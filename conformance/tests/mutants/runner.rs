@@ -10,8 +10,8 @@ use lookback_conformance::target::model::Model as ModelTarget;
 use lookback_conformance::target::{Identities, Target, reference};
 use lookback_reference::Settings;
 
-use crate::model::{Behaviour, MutatedBackend, unmodified};
-use crate::modified_target::ModifiedTarget;
+use crate::hooks::modified_target::ModifiedTarget;
+use crate::model::{Behaviour, mutated_backend, unmodified};
 use crate::mutant::Layer;
 
 /// Runs cases on the mutant that `layer` defines. Each case gets a new service, except over HTTP, where they share one.
@@ -40,7 +40,8 @@ pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseRun> {
             let started = reference::start(Settings::default(), Identities::default());
             let started = runtime.block_on(started).unwrap();
             let endpoint = Arc::new(started.endpoint);
-            let target = modified_target(endpoint, |target| target.edit_response = *edit_response);
+            let target =
+                modified_target(endpoint, |target| target.hooks = Arc::new(*edit_response));
             let runs = run_many(|| Arc::clone(&target), cases, 1, &options, |_| {});
             let runs = runtime.block_on(runs).unwrap();
             runtime.block_on(started.running.shutdown());
@@ -107,7 +108,7 @@ fn run_cases(
 }
 
 fn model(behaviour: &Behaviour) -> Arc<dyn Target> {
-    Arc::new(ModelTarget::with(Box::new(MutatedBackend::new(behaviour))))
+    Arc::new(ModelTarget::with(Box::new(mutated_backend(behaviour))))
 }
 
 fn modified_target(

@@ -21,7 +21,7 @@ use lookback_reference::{Buckets, Service, Settings};
 use lookback_traffic::program::Programs;
 use serde_json::{Value, json};
 
-use crate::modified_backend::{ModifiedBackend, response};
+use crate::hooks::modified_backend::{ModifiedBackend, response};
 
 /// The reference model, without exports and imports.
 fn service() -> Service {

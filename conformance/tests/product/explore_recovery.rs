@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use lookback_conformance::case::load;
 use lookback_conformance::explore::campaign::{CampaignResult, TargetFactory};
 use lookback_conformance::explore::expectations::Expectations;
@@ -12,13 +13,13 @@ use lookback_conformance::explore::report::{Report, RunInfo};
 use lookback_conformance::explore::sdk::SdkCheck;
 use lookback_conformance::run::{Options, Verdict, run_case};
 use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{RawAnswer, Request};
+use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
 use lookback_conformance::tier::Tier;
 use lookback_reference::{Buckets, Choices, Service};
 use serde_json::{Value, json};
 
-use crate::modified_backend::{ModifiedBackend, response};
-use crate::modified_target::ModifiedTarget;
+use crate::hooks::modified_backend::{ModifiedBackend, response};
+use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 use crate::program::program;
 
 /// An injected defect. Given the time, the operation and the request, it either edits the request
@@ -288,34 +289,40 @@ async fn the_sdk_finds_a_member_of_the_wrong_type() {
 }
 
 /// Throttles the first attempt of every restore, and accepts only requests of the SDK.
-fn sdk_only(request: &Request) -> Option<RawAnswer> {
-    let attempt = request
-        .headers
-        .iter()
-        .find(|(name, _)| name == "amz-sdk-request");
-    let Some((_, Some(attempt))) = attempt else {
-        panic!(
-            "not from the SDK: {}",
-            String::from_utf8_lossy(&request.body)
-        );
-    };
-    (request.operation.starts_with("Restore") && attempt.contains("attempt=1")).then(|| RawAnswer {
-        status: 400,
-        body: json!({ "__type": "ThrottlingException" })
-            .to_string()
-            .into(),
-        ..RawAnswer::default()
-    })
+struct SdkOnly;
+
+#[async_trait]
+impl Hooks for SdkOnly {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let attempt = request
+            .headers
+            .iter()
+            .find(|(name, _)| name == "amz-sdk-request");
+        let Some((_, Some(attempt))) = attempt else {
+            panic!(
+                "not from the SDK: {}",
+                String::from_utf8_lossy(&request.body)
+            );
+        };
+        if !request.operation.starts_with("Restore") || !attempt.contains("attempt=1") {
+            return inner.call(request).await;
+        }
+        Ok(RawAnswer {
+            status: 400,
+            body: json!({ "__type": "ThrottlingException" })
+                .to_string()
+                .into(),
+            ..RawAnswer::default()
+        })
+    }
 }
 
 #[tokio::test]
 async fn the_sdk_sends_and_retries_every_request_of_a_recovery_program() {
     let check = SdkCheck::default();
     let factory: TargetFactory = Arc::new(|| {
-        Arc::new(ModifiedTarget {
-            intercept: sdk_only,
-            ..ModifiedTarget::new(service(NO_DEFECT)())
-        })
+        let model = service(NO_DEFECT)();
+        Arc::new(ModifiedTarget::with_hooks(model, Arc::new(SdkOnly)))
     });
     let mut run = explore(check.wrap(factory).unwrap(), settings(200)).await;
     check.report(&mut run.recovery, &Default::default());

@@ -17,21 +17,14 @@ use lookback_conformance::soak::faults::proxy::Proxy;
 use lookback_formats::{Format, RecordReader};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 
+use crate::hooks::proxy::serve;
 use crate::orders::OrdersFixture;
 use crate::program::lookback;
 
 const REPEATED_TOKEN_MESSAGE: &str =
     "ListObjectsV2 returns the cursor of an earlier page again on page 2";
-
-/// Serves `router` on a free loopback port, and returns its URL.
-async fn serve(router: Router) -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
-    url
-}
 
 /// Starts a fake S3 whose listing of the bucket `files` has the same continuation token on every page. Returns its URL.
 async fn looping_s3() -> String {

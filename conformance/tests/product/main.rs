@@ -21,11 +21,9 @@ mod explore_interrupted;
 mod explore_recovery;
 #[path = "../process/guarded.rs"]
 mod guarded;
+#[path = "../hooks/mod.rs"]
+mod hooks;
 mod limits;
-#[path = "../hooks/modified_backend.rs"]
-mod modified_backend;
-#[path = "../hooks/modified_target.rs"]
-mod modified_target;
 mod named_target;
 mod orders;
 mod output_files;

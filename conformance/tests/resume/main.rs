@@ -11,8 +11,8 @@
 )]
 
 mod command;
-#[path = "../hooks/modified_backend.rs"]
-mod modified_backend;
+#[path = "../hooks/mod.rs"]
+mod hooks;
 mod service;
 
 use command::{Invocation, Run, lookback};

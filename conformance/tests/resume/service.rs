@@ -5,8 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use lookback_conformance::run::Answer as ParsedAnswer;
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Running, Server};
+use lookback_conformance::server::Running;
 use lookback_conformance::target::clock::{self, MovableClock};
 use lookback_conformance::target::endpoint::Endpoint;
 use lookback_conformance::target::{Identities, Request, Target};
@@ -14,7 +13,7 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, Service as Model, Settings};
 use serde_json::{Value, json};
 
-use crate::modified_backend::{Call, ModifiedBackend};
+use crate::hooks::modified_backend::{Call, ModifiedBackend};
 
 /// State shared between the test and the server.
 #[derive(Default)]
@@ -78,13 +77,8 @@ impl Service {
     pub async fn start() -> Self {
         let shared = Arc::new(Shared::default());
         let (model, hook) = (Model::new(Settings::default()), shared.clone());
-        let backend =
-            ModifiedBackend::new(model, move |call| hook.answer(call)).without_background_work();
-        let config = Config {
-            clock: ClockKind::Real,
-            ..Config::default()
-        };
-        let server = Server::start_with(config, Box::new(backend)).await.unwrap();
+        let backend = ModifiedBackend::new(model, move |call| hook.answer(call));
+        let server = backend.serve_without_background_work(None).await;
         let url = server.url();
         let clock = MovableClock::probe(&format!("{url}{}", clock::PATH))
             .await

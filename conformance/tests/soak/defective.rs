@@ -3,7 +3,7 @@
 use lookback_reference::{Answer, Service};
 use serde_json::{Value, json};
 
-use crate::modified_backend::{Call, ModifiedBackend, response};
+use crate::hooks::modified_backend::{Call, ModifiedBackend, response};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Defect {

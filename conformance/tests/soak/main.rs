@@ -14,11 +14,9 @@ mod command;
 mod defective;
 #[path = "../process/guarded.rs"]
 mod guarded;
+#[path = "../hooks/mod.rs"]
+mod hooks;
 mod injected_defects;
-#[path = "../hooks/modified_backend.rs"]
-mod modified_backend;
-#[path = "../hooks/modified_target.rs"]
-mod modified_target;
 mod outcome;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,6 +35,9 @@ use lookback_conformance::target::endpoint::Endpoint;
 use lookback_conformance::target::{Identities, Target};
 use lookback_reference::{Buckets, Choices, Service, Settings};
 use lookback_traffic::Profile;
+
+use hooks::modified_backend::ModifiedBackend;
+use hooks::modified_target::ModifiedTarget;
 
 /// A 30-second run of four clients, with an admin operation every one to five seconds.
 fn plan(seed: u64) -> Plan {
@@ -79,7 +80,7 @@ fn service(choices: Choices) -> Box<dyn Backend> {
 }
 
 /// The model with one defect. It offers exports only if the defect concerns them.
-fn with_defect(defect: defective::Defect) -> modified_backend::ModifiedBackend {
+fn with_defect(defect: defective::Defect) -> ModifiedBackend {
     let settings = Settings {
         choices: Choices::exact(),
         ..Settings::default()
@@ -234,7 +235,7 @@ async fn an_export_file_that_contradicts_its_manifest_is_a_violation() {
         ..plan(3)
     };
     plan.profile.deeds = vec![(lookback_traffic::AdminOperationKind::RestoreToSecond, 1)];
-    let mut target = modified_target::ModifiedTarget::new(endpoint(&running.url(), None).await);
+    let mut target = ModifiedTarget::new(endpoint(&running.url(), None).await);
     target.edit_download = |key, object| {
         if key.ends_with(".gz")
             && let Some(byte) = object.bytes.get_mut(9)

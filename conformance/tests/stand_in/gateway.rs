@@ -6,22 +6,22 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use futures::{StreamExt, stream};
 use lookback_client::credentials::{Credentials, SharedCredentialsProvider};
 use lookback_client::endpoint::Endpoint;
-use lookback_client::http::{HttpClient, HttpResponse};
+use lookback_client::http::HttpResponse;
 use lookback_client::partition;
 use lookback_conformance::aws::clean::dry_run;
 use lookback_conformance::aws::names::ResourceFilter;
 use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Running, Server};
+use lookback_conformance::server::{Config, Running};
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
 use crate::command::{Lookback, isolated_lookback};
+use crate::hooks::proxy::{self, Incoming, relay};
 use crate::policy::{self, Access};
 
 /// The AWS account id, which is also the access key.
@@ -48,16 +48,6 @@ impl Reply {
             json!({ "__type": name, "message": message }).to_string(),
         )
     }
-}
-
-/// Changes the JSON body of an answer.
-pub fn edit_json(answer: &mut HttpResponse, edit: impl FnOnce(&mut Value)) {
-    let mut body = serde_json::from_slice(&answer.body).unwrap();
-    edit(&mut body);
-    answer.body = body.to_string().into_bytes();
-    answer
-        .headers
-        .retain(|(name, _)| name != "content-length" && name != "x-amz-crc32");
 }
 
 /// A body that sends a byte every ten seconds, and then breaks off.
@@ -92,9 +82,7 @@ pub struct Log {
 }
 
 struct Shared {
-    upstream: String,
     region: &'static str,
-    http: HttpClient,
     log: Mutex<Log>,
 }
 
@@ -107,26 +95,14 @@ pub struct Gateway {
 
 impl Gateway {
     pub async fn start(region: &'static str, settings: Settings) -> Self {
-        let server = Server::start(Config {
+        let config = Config {
             clock: ClockKind::Real,
             settings,
             ..Config::default()
-        })
-        .await
-        .unwrap();
-        let shared = Arc::new(Shared {
-            upstream: server.url(),
-            region,
-            http: HttpClient::default(),
-            log: Mutex::default(),
-        });
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        let router = axum::Router::new()
-            .fallback(forward)
-            .with_state(shared.clone());
-        // The task ends when the test's runtime is dropped.
-        tokio::spawn(async move { axum::serve(listener, router).await });
+        };
+        let log = Mutex::default();
+        let shared = Arc::new(Shared { region, log });
+        let (server, url) = proxy::start(config, shared.clone(), forward).await;
         Self {
             url,
             server,
@@ -216,14 +192,10 @@ fn rejection(service: &str, code: &str) -> Response {
     (axum::http::StatusCode::BAD_REQUEST, body).into_response()
 }
 
-async fn forward(State(shared): State<Arc<Shared>>, request: Request) -> Response {
-    let (head, body) = request.into_parts();
-    let body = axum::body::to_bytes(body, usize::MAX)
-        .await
-        .unwrap_or_default();
-    let header = |name: &str| head.headers.get(name).map_or("", |it| it.to_str().unwrap());
+async fn forward(shared: Arc<Shared>, request: Incoming) -> Response {
+    let (head, body, operation) = (&request.head, &request.body, request.operation());
     // A SigV4 credential scope is `key/date/region/service/aws4_request`.
-    let mut scope = header("authorization").split('/').skip(2);
+    let mut scope = request.header("authorization").split('/').skip(2);
     let (region, service) = (
         scope.next().unwrap_or(shared.region),
         scope.next().unwrap_or_default(),
@@ -239,7 +211,7 @@ async fn forward(State(shared): State<Arc<Shared>>, request: Request) -> Respons
         }
         let count = log
             .requests_by_token
-            .entry(header("x-amz-security-token").to_owned())
+            .entry(request.header("x-amz-security-token").to_owned())
             .or_default();
         *count += 1;
         if log
@@ -249,22 +221,17 @@ async fn forward(State(shared): State<Arc<Shared>>, request: Request) -> Respons
             return rejection(service, "ExpiredToken");
         }
     }
-    let operation = header("x-amz-target").rsplit('.').next();
     let pause = (shared.log.lock().unwrap().pause).take_if(|(name, _)| Some(*name) == operation);
     if let Some((_, arrival)) = pause {
         let (release, released) = oneshot::channel();
         drop(arrival.send(release));
         let _ = released.await;
     }
-    let mut headers = Vec::from_iter(
-        head.headers
-            .keys()
-            .map(|name| (name.to_string(), header(name.as_str()).to_owned())),
-    );
-    let call: (String, Value) = match operation.filter(|it| !it.is_empty()) {
+    let mut headers = request.headers();
+    let call: (String, Value) = match operation {
         Some(operation) => (
             operation.to_owned(),
-            serde_json::from_slice(&body).unwrap_or_default(),
+            serde_json::from_slice(body).unwrap_or_default(),
         ),
         None => (
             format!("{} {}", head.method, head.uri.path()),
@@ -291,23 +258,18 @@ async fn forward(State(shared): State<Arc<Shared>>, request: Request) -> Respons
         lookback_client::clock::AT_ONCE.to_owned(),
         "true".to_owned(),
     ));
-    let url = format!("{}{}", shared.upstream, head.uri);
-    let Ok(mut answer) = shared
-        .http
-        .request(head.method.as_str(), &url, headers, Some(body.to_vec()))
-        .await
-    else {
+    let Ok(mut answer) = request.forward(headers).await else {
         return axum::http::StatusCode::BAD_GATEWAY.into_response();
     };
-    let accesses = match (service, header("x-amz-target").split_once('.')) {
+    let accesses = match (service, operation) {
         ("s3", _) => vec![policy::s3_access(
             head.method.as_str(),
             head.uri.path(),
             partition,
         )],
-        (_, Some((_, operation))) if answer.status == 200 => policy::dynamodb_accesses(
+        (_, Some(operation)) if answer.status == 200 => policy::dynamodb_accesses(
             operation,
-            &serde_json::from_slice(&body).unwrap_or_default(),
+            &serde_json::from_slice(body).unwrap_or_default(),
             partition,
             region,
         ),
@@ -320,15 +282,9 @@ async fn forward(State(shared): State<Arc<Shared>>, request: Request) -> Respons
     let length = answer
         .header("content-length")
         .and_then(|it| it.parse().ok());
-    let is_cut = head.method == "GET" && length > Some(answer.body.len());
-    let response = answer.headers.iter().fold(
-        Response::builder().status(answer.status),
-        |response, (name, value)| response.header(name, value),
-    );
-    let body = if is_cut {
-        broken_body(answer.body)
-    } else {
-        answer.body.into()
-    };
-    response.body(body).unwrap()
+    if head.method == "GET" && length > Some(answer.body.len()) {
+        let bytes = std::mem::take(&mut answer.body);
+        return relay(answer).map(|_| broken_body(bytes));
+    }
+    relay(answer)
 }

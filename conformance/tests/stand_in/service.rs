@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 
 use lookback_conformance::aws::chain::{Credentials, SharedCredentialsProvider};
 use lookback_conformance::run::Answer as ClientAnswer;
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Running as RunningServer, Server};
+use lookback_conformance::server::Running as RunningServer;
 use lookback_conformance::target::endpoint::Endpoint;
 use lookback_conformance::target::{Caller as ClientCaller, Request, Target};
 use lookback_protocol::error::{ErrorCode, ServiceError};
@@ -15,7 +14,7 @@ use lookback_reference::{Answer, Choices, Service, Settings, Throttling};
 use serde_json::{Value, json};
 
 use crate::command::{CommandOutput, Running};
-use crate::modified_backend::{Call, ModifiedBackend};
+use crate::hooks::modified_backend::{Call, ModifiedBackend};
 
 /// The factor of the accelerated clock: a restore of 200 s takes half a second.
 const SPEEDUP: i64 = 400;
@@ -112,16 +111,10 @@ impl StandIn {
             shared: shared.clone(),
             last_us: (start_us, start_us),
         };
-        // Background work would reach the model with the server's time, which is not accelerated.
-        let backend =
-            ModifiedBackend::new(model, move |call| hook.answer(call)).without_background_work();
+        let backend = ModifiedBackend::new(model, move |call| hook.answer(call));
         assert_eq!(Choices::typical().typical_restore_us, 200_000_000);
-        let config = Config {
-            clock: ClockKind::Real,
-            start_us: Some(start_us),
-            ..Config::default()
-        };
-        let server = Server::start_with(config, Box::new(backend)).await.unwrap();
+        // Background work would reach the model with the server's time, which is not accelerated.
+        let server = backend.serve_without_background_work(Some(start_us)).await;
         Self { server, shared }
     }
 

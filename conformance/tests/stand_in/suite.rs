@@ -5,13 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures::StreamExt;
-use futures::future::BoxFuture;
 use lookback_client::clock::{self, MovableClock};
-use lookback_client::s3::Buckets;
-use lookback_client::{
-    Description, Need, RateLimitedTarget, RawAnswer, Request, Target, Unreachable,
-};
+use lookback_client::{Need, RateLimitedTarget, Target, Unreachable};
 use lookback_conformance::cli::args::CheckArgs;
 use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::run::{Options, Shared, Verdict, run_many};
@@ -20,6 +17,7 @@ use lookback_runner::recording::{Recorder, Recording};
 
 use crate::command::{CommandOutput, isolated_lookback, table_name_with_age};
 use crate::gateway::{ACCOUNT, Gateway, TOKEN};
+use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 
 /// A command line for export and import cases that need no waits. The last case in id order sends no S3
 /// prefix, so it is unsupported in a shared bucket.
@@ -223,29 +221,17 @@ async fn a_credential_process_renews_expired_credentials() {
     gateway.assert_clean(false).await;
 }
 
-/// The rate-limited client that `--aws` uses. The case runner treats it as running in real time, but each wait advances
-/// the server's clock instead of sleeping.
-struct FastForwardingTarget(RateLimitedTarget, MovableClock);
+/// The case runner treats the target as running in real time, but each wait advances the server's clock instead of sleeping.
+struct FastForward(MovableClock);
 
-impl Target for FastForwardingTarget {
-    fn describe(&self) -> &Description {
-        self.0.describe()
+#[async_trait]
+impl Hooks for FastForward {
+    async fn wait(&self, _: &dyn Target, time: Duration) -> Result<(), Unreachable> {
+        self.0.advance(time.as_secs_f64()).await.map(drop)
     }
 
-    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        self.0.call(request)
-    }
-
-    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        Box::pin(async move { self.1.advance(time.as_secs_f64()).await.map(drop) })
-    }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        Box::pin(self.1.now())
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.0.buckets()
+    async fn now(&self, _: &dyn Target) -> Result<f64, Unreachable> {
+        self.0.now().await
     }
 }
 
@@ -276,10 +262,9 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
         let clock = MovableClock::probe(&(gateway.server.url() + clock::PATH))
             .await
             .unwrap();
-        let target: Arc<dyn Target> = Arc::new(FastForwardingTarget(
-            RateLimitedTarget::new(Arc::new(gateway.client(&gateway.url))),
-            clock,
-        ));
+        let client = RateLimitedTarget::new(Arc::new(gateway.client(&gateway.url)));
+        let target = ModifiedTarget::with_hooks(Arc::new(client), Arc::new(FastForward(clock)));
+        let target: Arc<dyn Target> = Arc::new(target);
         let (mut problems, file) = (Vec::new(), tempfile::NamedTempFile::new().unwrap());
         for case in cases.chunks(1) {
             // The recording of the requests gets the wait limit of a real `--aws` run. The run itself has no limit, so

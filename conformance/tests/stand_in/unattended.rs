@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use crate::command::{CommandOutput, isolated_lookback};
 use crate::drill::{Account, DRILL};
-use crate::gateway::{ACCOUNT, Reply, edit_json};
+use crate::gateway::{ACCOUNT, Reply};
+use crate::hooks::proxy::edit_json;
 
 const DENIED: &str = "User: drill is not authorized to perform this with an explicit deny in a service control policy";
 

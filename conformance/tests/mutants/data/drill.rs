@@ -7,10 +7,9 @@ use std::num::NonZero;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
+use async_trait::async_trait;
 use libtest_mimic::Trial;
-use lookback_client::s3::Buckets;
-use lookback_client::{Answer, Description, RawAnswer, Request, Target, Unreachable};
+use lookback_client::{Answer, RawAnswer, Request, Target, Unreachable};
 use lookback_conformance::target::model::Model;
 use lookback_drill::report::Status;
 use lookback_drill::{Bucket, Drill, Options, Origin, Plan, Report};
@@ -21,7 +20,8 @@ use serde_json::{Value, json};
 
 use super::SOURCE_ORIGINS;
 use super::defects;
-use super::target::{DamagedModel, Defect};
+use super::target::{Defect, damaged_model};
+use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 
 /// The defects that are tested by default.
 const DEFAULT_DEFECTS: [&str; 2] = ["an-index-lacks-an-item", "keys-are-not-found"];
@@ -97,48 +97,32 @@ pub fn trials() -> Vec<Trial> {
 /// Two models that have received the same writes. Restores come from the damaged one, and the source and its
 /// exports from the healthy one, so that a lost write is a defect of the restore alone.
 struct PairedModels {
-    healthy: Model,
-    damaged: DamagedModel,
+    damaged: ModifiedTarget,
     /// The ARN of the damaged model's backup, which replaces the healthy model's in restore requests.
     damaged_backup: Value,
 }
 
-impl Target for PairedModels {
-    fn describe(&self) -> &Description {
-        self.healthy.describe()
+#[async_trait]
+impl Hooks for PairedModels {
+    async fn call(
+        &self,
+        healthy: &dyn Target,
+        request: &Request,
+    ) -> Result<RawAnswer, Unreachable> {
+        let mut body: Value = serde_json::from_slice(&request.body).unwrap();
+        // Only requests that name the restored copy, which has `-drill-` in its name, go to the damaged model.
+        if request.operation.contains("Export") || !body.to_string().contains("-drill-") {
+            return healthy.call(request).await;
+        }
+        if let Some(arn) = body.get_mut("BackupArn") {
+            arn.clone_from(&self.damaged_backup);
+        }
+        let request = Request::of(&request.operation, &body);
+        self.damaged.call(&request).await
     }
 
-    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        Box::pin(async {
-            let mut body: Value = serde_json::from_slice(&request.body).unwrap();
-            // Only requests that name the restored copy, which has `-drill-` in its name, go to the damaged model.
-            if request.operation.contains("Export") || !body.to_string().contains("-drill-") {
-                return self.healthy.call(request).await;
-            }
-            if let Some(arn) = body.get_mut("BackupArn") {
-                arn.clone_from(&self.damaged_backup);
-            }
-            self.damaged
-                .call(&Request::of(&request.operation, &body))
-                .await
-        })
-    }
-
-    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        Box::pin(async move {
-            self.healthy
-                .wait(time)
-                .await
-                .and(self.damaged.wait(time).await)
-        })
-    }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.healthy.now()
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.healthy.buckets()
+    async fn wait(&self, healthy: &dyn Target, time: Duration) -> Result<(), Unreachable> {
+        healthy.wait(time).await.and(self.damaged.wait(time).await)
     }
 }
 
@@ -154,7 +138,7 @@ async fn drill(
     let folder = tempfile::tempdir().unwrap();
     let healthy = Model::new(Settings::default())
         .with_store(Store::open(&Location::Folder(folder.path().into())).unwrap());
-    let damaged = DamagedModel::new(mechanism, source_origin, defect);
+    let damaged = damaged_model(mechanism, source_origin, defect);
     let data: Dataset =
         serde_json::from_value(json!({ "kind": dataset_kind, "seed": 10 })).unwrap();
     let (backup, damaged_backup) = (
@@ -175,16 +159,12 @@ async fn drill(
         segments: NonZero::<u32>::MIN,
         ..Options::default()
     };
-    let plan = Plan::new(
-        Arc::new(PairedModels {
-            healthy,
-            damaged,
-            damaged_backup,
-        }),
-        options,
-    )
-    .await
-    .unwrap();
+    let pair = PairedModels {
+        damaged,
+        damaged_backup,
+    };
+    let target = ModifiedTarget::with_hooks(Arc::new(healthy), Arc::new(pair));
+    let plan = Plan::new(Arc::new(target), options).await.unwrap();
     Drill::new(plan).run(std::future::pending()).await
 }
 

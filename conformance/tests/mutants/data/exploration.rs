@@ -10,7 +10,7 @@ use libtest_mimic::Trial;
 use lookback_conformance::explore::recovery::{Explorer, Settings, Summary};
 use lookback_conformance::tier::Tier;
 
-use super::target::{DamagedModel, Defect};
+use super::target::{Defect, damaged_model};
 
 /// The defect that is tested by default.
 const DEFAULT_DEFECT: &str = "text-is-trimmed";
@@ -32,7 +32,7 @@ pub fn trial(
         settings.steps = 20_000;
         settings.programs.has_small_data = runs_by_default;
         let explorer = Explorer::new(
-            Arc::new(move || Arc::new(DamagedModel::new(mechanism, source_origin, defect))),
+            Arc::new(move || Arc::new(damaged_model(mechanism, source_origin, defect))),
             settings,
         );
         let runtime = tokio::runtime::Builder::new_current_thread()

@@ -2,18 +2,17 @@
 //! returns.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
-use std::time::Duration;
+use std::sync::{Arc, Mutex};
 
-use futures::future::BoxFuture;
+use async_trait::async_trait;
 use lookback_conformance::target::buckets::Buckets;
 use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{Description, RawAnswer, Request, Target, Unreachable};
+use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
 use lookback_formats::{Format, Md5};
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 
-use crate::modified_target::{gunzip, gzip};
+use crate::hooks::modified_target::{Hooks, ModifiedTarget, gunzip, gzip};
 
 /// A way of corrupting recovered data.
 #[derive(Clone, Copy)]
@@ -29,8 +28,21 @@ pub enum Defect {
 }
 
 /// The reference model with one data defect in one kind of restore, export or import.
-pub struct DamagedModel {
-    model: Model,
+pub fn damaged_model(
+    mechanism: &'static str,
+    origin: Option<&'static str>,
+    defect: Defect,
+) -> ModifiedTarget {
+    let damage = Damage {
+        mechanism,
+        origin,
+        defect,
+        state: Mutex::default(),
+    };
+    ModifiedTarget::with_hooks(Arc::new(Model::new(Settings::default())), Arc::new(damage))
+}
+
+struct Damage {
     /// The affected kind of restore, export or import, such as `pitr` or `export-ion`.
     mechanism: &'static str,
     /// If set, the defect affects only source tables that were created in this way, such as `backup`.
@@ -51,17 +63,7 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-impl DamagedModel {
-    pub fn new(mechanism: &'static str, origin: Option<&'static str>, defect: Defect) -> Self {
-        Self {
-            model: Model::new(Settings::default()),
-            mechanism,
-            origin,
-            defect,
-            state: Mutex::default(),
-        }
-    }
-
+impl Damage {
     /// Records the table or export that a successful request created, and whether the defect
     /// affects it.
     fn track(&self, operation: &str, request: &Value, answer: &Value) {
@@ -140,8 +142,13 @@ impl DamagedModel {
     }
 
     /// Rewrites a completed export as one data file, with a matching file manifest.
-    async fn damage_export(&self, export: &Value, change: fn(&mut Vec<Value>, usize)) {
-        let (s3, bucket) = (self.model.buckets().unwrap(), text(&export["S3Bucket"]));
+    async fn damage_export(
+        &self,
+        s3: &dyn Buckets,
+        export: &Value,
+        change: fn(&mut Vec<Value>, usize),
+    ) {
+        let bucket = text(&export["S3Bucket"]);
         let format = Format::from_name(text(&export["ExportFormat"])).unwrap();
         let convert = |line: &str, from: Format, to: Format| {
             let mut converted = Vec::new();
@@ -198,11 +205,14 @@ impl DamagedModel {
             .await
             .unwrap();
     }
+}
 
-    async fn answer(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
+#[async_trait]
+impl Hooks for Damage {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
         let operation = request.operation.as_str();
         if operation.starts_with("Batch") {
-            return self.model.call(request).await;
+            return inner.call(request).await;
         }
         let input: Value = str::from_utf8(&request.body).unwrap().parse().unwrap();
         if let Defect::Write(intercept) = self.defect
@@ -215,13 +225,11 @@ impl DamagedModel {
                     ..RawAnswer::default()
                 });
             };
-            let answer = self.model.call(request).await;
-            self.model
-                .call(&Request::of(operation, &extra_write))
-                .await?;
+            let answer = inner.call(request).await;
+            inner.call(&Request::of(operation, &extra_write)).await?;
             return answer;
         }
-        let mut answer = self.model.call(request).await?;
+        let mut answer = inner.call(request).await?;
         if answer.status != 200 || answer.body.is_empty() {
             return Ok(answer);
         }
@@ -240,30 +248,9 @@ impl DamagedModel {
                 .remove(text(&export["ExportArn"]))
                 .is_some();
         if let (true, Defect::Items(change)) = (should_damage_export, self.defect) {
-            self.damage_export(export, change).await;
+            self.damage_export(inner.buckets().unwrap(), export, change)
+                .await;
         }
         Ok(answer)
-    }
-}
-
-impl Target for DamagedModel {
-    fn describe(&self) -> &Description {
-        self.model.describe()
-    }
-
-    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        Box::pin(self.answer(request))
-    }
-
-    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        self.model.wait(time)
-    }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.model.now()
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.model.buckets()
     }
 }

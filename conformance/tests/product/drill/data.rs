@@ -298,7 +298,7 @@ async fn the_backup_of_a_deleted_table_cannot_be_verified_without_an_export() {
             .await;
     }
     assert!(
-        Plan::new(service.clone(), options.clone())
+        Plan::new(service.target(), options.clone())
             .await
             .err()
             .unwrap()

@@ -3,10 +3,9 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use fastrand::Rng;
-use futures::future::{BoxFuture, ready};
-use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
-use lookback_client::{Description, RawAnswer, Request, Target, Unreachable};
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_drill::report::Status;
 use lookback_drill::{Drill, Options, Origin, Plan};
 use lookback_reference::Choices;
@@ -14,96 +13,41 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::service::{HookAction, TestService};
+use crate::hooks::modified_target::{Delivery, Hooks, ModifiedTarget};
 
 /// A service whose DynamoDB, S3 and clock fail together.
 struct Unreliable {
-    service: Arc<TestService>,
     /// The source of the outages, the end of the latest one, and their number.
     outages: Mutex<(Rng, Instant, u32)>,
 }
 
-impl Unreliable {
-    /// Sends a request, or loses it or its answer.
-    fn send<'a, T: Send + 'a, E: From<Unreachable> + Send + 'a>(
-        &self,
-        request: BoxFuture<'a, Result<T, E>>,
-    ) -> BoxFuture<'a, Result<T, E>> {
+#[async_trait]
+impl Hooks for Unreliable {
+    fn delivery(&self) -> Delivery {
         let (rng, end, count) = &mut *self.outages.lock().unwrap();
         if Instant::now() < *end {
-            return Box::pin(ready(Err(Unreachable::Refused("down".to_owned()).into())));
+            return Delivery::RequestLost;
         }
         if rng.u8(..40) > 0 {
-            return request;
+            return Delivery::Intact;
         }
-        (*end, *count) = (
-            Instant::now() + Duration::from_secs(rng.u64(..=60)),
-            *count + 1,
-        );
-        Box::pin(async {
-            request
-                .await
-                .and(Err(Unreachable::Broken("reset".to_owned()).into()))
-        })
+        *end = Instant::now() + Duration::from_secs(rng.u64(..=60));
+        *count += 1;
+        Delivery::ResponseLost
     }
 
-    fn s3(&self) -> &dyn Buckets {
-        self.service.buckets().unwrap()
-    }
-}
-
-impl Target for Unreliable {
-    fn describe(&self) -> &Description {
-        self.service.describe()
-    }
-
-    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        Box::pin(async {
-            match self.send(self.service.call(request)).await {
-                Err(_) if self.outages.lock().unwrap().2.is_multiple_of(3) => Ok(RawAnswer {
-                    status: 500,
-                    ..RawAnswer::default()
-                }),
-                answer => answer,
-            }
-        })
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        match self.delivery().send(inner.call(request)).await {
+            Err(_) if self.outages.lock().unwrap().2.is_multiple_of(3) => Ok(RawAnswer {
+                status: 500,
+                ..RawAnswer::default()
+            }),
+            answer => answer,
+        }
     }
 
-    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        self.service.wait(time)
-    }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.send(self.service.now())
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        Some(self)
-    }
-}
-
-type S3Answer<'a, T> = BoxFuture<'a, Result<T, S3Error>>;
-
-impl Buckets for Unreliable {
-    fn create<'a>(&'a self, bucket: &'a str) -> S3Answer<'a, ()> {
-        self.send(self.s3().create(bucket))
-    }
-    fn names(&self) -> S3Answer<'_, Vec<String>> {
-        self.send(self.s3().names())
-    }
-    fn remove<'a>(&'a self, bucket: &'a str) -> S3Answer<'a, ()> {
-        self.send(self.s3().remove(bucket))
-    }
-    fn put<'a>(&'a self, bucket: &'a str, key: &'a str, bytes: Vec<u8>) -> S3Answer<'a, ()> {
-        self.send(self.s3().put(bucket, key, bytes))
-    }
-    fn get<'a>(&'a self, bucket: &'a str, key: &'a str) -> S3Answer<'a, FetchedObject> {
-        self.send(self.s3().get(bucket, key))
-    }
-    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> S3Answer<'a, ()> {
-        self.send(self.s3().delete(bucket, key))
-    }
-    fn list<'a>(&'a self, bucket: &'a str, prefix: &'a str) -> S3Answer<'a, Vec<ListedObject>> {
-        self.send(self.s3().list(bucket, prefix))
+    async fn now(&self, inner: &dyn Target) -> Result<f64, Unreachable> {
+        self.delivery().send(inner.now()).await
     }
 }
 
@@ -121,16 +65,16 @@ async fn drill_through_outages(seed: u64) -> u32 {
         }
         _ => HookAction::Forward,
     });
-    let target = Arc::new(Unreliable {
-        service: service.clone(),
+    let network = Arc::new(Unreliable {
         outages: Mutex::new((Rng::with_seed(seed), Instant::now(), 0)),
     });
+    let target = ModifiedTarget::with_hooks(service.target(), network.clone());
     let options = Options {
         heartbeat_period: Duration::from_secs(600),
         ..service.options(Origin::Latest)
     };
     let run = async {
-        let drill = Drill::new(Plan::new(target.clone(), options).await.unwrap());
+        let drill = Drill::new(Plan::new(Arc::new(target), options).await.unwrap());
         let mut report = drill.run(std::future::pending()).await;
         drill.clean_up(&mut report).await;
         report
@@ -158,7 +102,7 @@ async fn drill_through_outages(seed: u64) -> u32 {
         report.text()
     );
     assert!(service.is_clean().await, "seed {seed}");
-    target.outages.lock().unwrap().2
+    network.outages.lock().unwrap().2
 }
 
 #[tokio::test(start_paused = true)]

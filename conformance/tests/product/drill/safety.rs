@@ -39,7 +39,7 @@ async fn sweep(
         ..Sweep::default()
     };
     sweep
-        .run(service.clone(), &mut report, &|line| {
+        .run(service.target(), &mut report, &|line| {
             lines.borrow_mut().push_str(line)
         })
         .await

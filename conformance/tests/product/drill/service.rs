@@ -3,15 +3,16 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::future::BoxFuture;
-use lookback_client::s3::Buckets;
-use lookback_client::{Answer, Description, RawAnswer, Request, Target, Unreachable};
+use async_trait::async_trait;
+use lookback_client::{Answer, RawAnswer, Request, Target, Unreachable};
 use lookback_conformance::target::model::Model;
 use lookback_drill::{Bucket, Drill, Options, Origin, Plan, Report};
 use lookback_reference::{Choices, Settings};
 use lookback_server::storage::{Location, Store};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+
+use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 
 /// What the hook does with a request.
 pub enum HookAction {
@@ -30,8 +31,8 @@ type Hook = Box<dyn FnMut(&str, &mut Value) -> HookAction + Send>;
 /// The reference model with a table `orders`, a bucket in a temporary folder, a request log, and a hook that intercepts
 /// requests.
 pub struct TestService {
-    pub model: Model,
-    /// The operation and body of each request received through [`Target::call`].
+    model: Arc<Model>,
+    /// The operation and body of each request received through [`Self::target`].
     pub log: Mutex<Vec<(String, Value)>>,
     hook: Mutex<Hook>,
     folder: TempDir,
@@ -73,7 +74,7 @@ impl TestService {
             .await
             .unwrap();
         let service = Self {
-            model,
+            model: Arc::new(model),
             log: Mutex::default(),
             hook: Mutex::new(Box::new(|_, _| HookAction::Forward)),
             folder,
@@ -100,6 +101,11 @@ impl TestService {
         }
         service.advance_s(age_s).await;
         Arc::new(service)
+    }
+
+    /// The model behind the log and the hook.
+    pub fn target(self: &Arc<Self>) -> Arc<dyn Target> {
+        Arc::new(ModifiedTarget::with_hooks(self.model.clone(), self.clone()))
     }
 
     /// Sends a request directly to the model, bypassing the log and the hook. Asserts success and returns the response
@@ -162,7 +168,7 @@ impl TestService {
     }
 
     pub async fn plan_drill(self: &Arc<Self>, options: Options) -> Drill {
-        Drill::new(Plan::new(self.clone(), options).await.unwrap())
+        Drill::new(Plan::new(self.target(), options).await.unwrap())
     }
 
     /// Plans and runs a drill, and cleans up after it.
@@ -191,54 +197,34 @@ impl TestService {
     }
 }
 
-impl Target for TestService {
-    fn describe(&self) -> &Description {
-        self.model.describe()
-    }
-
-    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        Box::pin(async {
-            let mut body: Value = serde_json::from_slice(&request.body).unwrap();
-            self.log
-                .lock()
-                .unwrap()
-                .push((request.operation.clone(), body.clone()));
-            let hook_action = self.hook.lock().unwrap()(&request.operation, &mut body);
-            // As on a network, an interrupt can arrive during any call.
-            tokio::task::yield_now().await;
-            let request = Request::of(&request.operation, &body);
-            match hook_action {
-                HookAction::Forward => self.model.call(&request).await,
-                HookAction::Reject(error) => Ok(RawAnswer {
-                    status: 400,
-                    body: json!({ "__type": error, "message": "<b>no</b>" })
-                        .to_string()
-                        .into(),
-                    ..RawAnswer::default()
-                }),
-                HookAction::LoseResponse => self
-                    .model
-                    .call(&request)
-                    .await
-                    .and(Err(Unreachable::Timeout(1))),
-                HookAction::ForwardAfter(concurrent_request) => self
-                    .model
-                    .call(&concurrent_request)
-                    .await
-                    .and(self.model.call(&request).await),
+#[async_trait]
+impl Hooks for TestService {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let mut body: Value = serde_json::from_slice(&request.body).unwrap();
+        let operation = &request.operation;
+        self.log
+            .lock()
+            .unwrap()
+            .push((operation.clone(), body.clone()));
+        let hook_action = self.hook.lock().unwrap()(operation, &mut body);
+        // As on a network, an interrupt can arrive during any call.
+        tokio::task::yield_now().await;
+        let request = Request::of(operation, &body);
+        match hook_action {
+            HookAction::Forward => inner.call(&request).await,
+            HookAction::Reject(error) => Ok(RawAnswer {
+                status: 400,
+                body: json!({ "__type": error, "message": "<b>no</b>" })
+                    .to_string()
+                    .into(),
+                ..RawAnswer::default()
+            }),
+            HookAction::LoseResponse => {
+                inner.call(&request).await.and(Err(Unreachable::Timeout(1)))
             }
-        })
-    }
-
-    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        self.model.wait(time)
-    }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.model.now()
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.model.buckets()
+            HookAction::ForwardAfter(other) => {
+                inner.call(&other).await.and(inner.call(&request).await)
+            }
+        }
     }
 }

@@ -5,12 +5,12 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
-use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
-use lookback_client::http::HttpClient;
-use lookback_conformance::server::{Config, Running, Server};
+use lookback_conformance::server::{Config, Running};
 use lookback_reference::Settings;
 use serde_json::{Value, json};
+
+use crate::hooks::proxy::{self, Incoming, edit_json, relay};
 
 /// A call that has reached the server. For S3, `operation` is the HTTP method and `text` the path.
 #[derive(Debug)]
@@ -48,47 +48,29 @@ pub struct Behaviour {
     created: BTreeMap<String, Instant>,
 }
 
-struct Shared {
-    upstream: String,
-    http: HttpClient,
-    behaviour: Mutex<Behaviour>,
-}
-
 pub struct Proxy {
     pub url: String,
     pub server: Running,
-    shared: Arc<Shared>,
+    behaviour: Arc<Mutex<Behaviour>>,
 }
 
 impl Proxy {
     pub async fn start(settings: Settings) -> Self {
-        let server = Server::start(Config {
+        let config = Config {
             settings,
             ..Config::default()
-        })
-        .await
-        .unwrap();
-        let shared = Arc::new(Shared {
-            upstream: server.url(),
-            http: HttpClient::default(),
-            behaviour: Mutex::default(),
-        });
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        let router = axum::Router::new()
-            .fallback(handle)
-            .with_state(shared.clone());
-        // The task ends with the test's runtime.
-        tokio::spawn(async move { axum::serve(listener, router).await });
+        };
+        let behaviour = Arc::default();
+        let (server, url) = proxy::start(config, Arc::clone(&behaviour), handle).await;
         Self {
             url,
             server,
-            shared,
+            behaviour,
         }
     }
 
     pub fn behaviour(&self) -> MutexGuard<'_, Behaviour> {
-        self.shared.behaviour.lock().unwrap()
+        self.behaviour.lock().unwrap()
     }
 }
 
@@ -106,23 +88,16 @@ fn broken_connection() -> Response {
     Body::from_stream(failing).into_response()
 }
 
-async fn handle(State(shared): State<Arc<Shared>>, request: Request) -> Response {
-    let (head, body) = request.into_parts();
-    let body = axum::body::to_bytes(body, usize::MAX)
-        .await
-        .unwrap_or_default();
-    let target = head
-        .headers
-        .get("x-amz-target")
-        .and_then(|it| it.to_str().ok()?.rsplit('.').next());
+async fn handle(behaviour: Arc<Mutex<Behaviour>>, request: Incoming) -> Response {
+    let (head, target) = (&request.head, request.operation());
     let (is_s3, operation) = (target.is_none(), target.unwrap_or(head.method.as_str()));
     let is_clock = head.uri.path().starts_with("/_lookback/");
     let text = match is_s3 {
         true => head.uri.path().to_owned(),
-        false => String::from_utf8_lossy(&body).into_owned(),
+        false => String::from_utf8_lossy(&request.body).into_owned(),
     };
     let (fault, is_creating, ends_with_empty_cursor) = {
-        let mut behaviour = shared.behaviour.lock().unwrap();
+        let mut behaviour = behaviour.lock().unwrap();
         if is_clock && behaviour.hides_clock {
             return error(404, "NotFound", true);
         }
@@ -164,28 +139,12 @@ async fn handle(State(shared): State<Arc<Shared>>, request: Request) -> Response
             .extend((!is_clock).then_some(Call { operation, text }));
         (fault, is_creating, behaviour.ends_with_empty_cursor)
     };
-    let headers = head
-        .headers
-        .iter()
-        .map(|(name, value)| (name.to_string(), value.to_str().unwrap_or("").to_owned()));
-    let url = format!("{}{}", shared.upstream, head.uri);
-    let answer = shared.http.request(
-        head.method.as_str(),
-        &url,
-        headers.collect(),
-        Some(body.to_vec()),
-    );
-    let Ok(mut answer) = answer.await else {
+    let Ok(mut answer) = request.forward(request.headers()).await else {
         return broken_connection();
     };
     let mut edit = |change: fn(&mut Value)| {
         if answer.status == 200 {
-            let mut json = serde_json::from_slice(&answer.body).unwrap();
-            change(&mut json);
-            answer.body = json.to_string().into_bytes();
-            answer
-                .headers
-                .retain(|(name, _)| name != "content-length" && name != "x-amz-crc32");
+            edit_json(&mut answer, change);
         }
     };
     if is_creating && operation == "DescribeTable" {
@@ -196,17 +155,9 @@ async fn handle(State(shared): State<Arc<Shared>>, request: Request) -> Response
             members.entry("LastEvaluatedKey").or_insert(json!({}));
         });
     }
-    let mut response = Response::builder().status(answer.status);
-    for (name, value) in answer
-        .headers
-        .iter()
-        .filter(|(name, _)| name != "transfer-encoding")
-    {
-        response = response.header(name, value);
-    }
     match fault {
         Some(Fault::LoseAnswer) => broken_connection(),
         Some(Fault::ServerErrorAfterEffect) => error(500, "InternalServerError", is_s3),
-        _ => response.body(answer.body.into()).unwrap(),
+        _ => relay(answer),
     }
 }
