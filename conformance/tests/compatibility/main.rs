@@ -8,7 +8,6 @@
     missing_docs
 )]
 
-mod names;
 mod options;
 mod second_release;
 mod third_release;
@@ -26,6 +25,20 @@ use lookback_conformance::explore::report as explored;
 use lookback_conformance::resume::file::StateFile;
 use lookback_conformance::{report, traces};
 use serde_json::Value;
+
+// A module that is re-exported from another crate must still lead to its items: `.ci/api/check` knows only its name.
+#[allow(unused_imports)]
+mod re_exports {
+    use lookback_conformance::{
+        aws::pace::Pacer as _, aws::pace::per_second as _, bind::BindError as _,
+        case::CallStep as _, corpus::Clause as _, expectations::Expectations as _,
+        explain::quote as _, explore::known::Class as _, pattern::Difference as _,
+        report::About as _, resume::About as _, run::Answer as _, s3::Connector as _,
+        serve::Args as _, server::Config as _, signals::Signals as _, soak::Plan as _,
+        target::Caller as _, target::clock::MovableClock as _, target::clock::PATH as _,
+        target::endpoint::Endpoint as _, traces::Expected as _, verify_export::Options as _,
+    };
+}
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility")
