@@ -15,6 +15,10 @@ mod closed_port;
 mod command;
 #[path = "stand_in/drill.rs"]
 mod drill;
+#[path = "stand_in/drill_copy.rs"]
+mod drill_copy;
+#[path = "stand_in/drill_plan.rs"]
+mod drill_plan;
 #[path = "stand_in/emulator.rs"]
 mod emulator;
 #[path = "stand_in/gateway.rs"]

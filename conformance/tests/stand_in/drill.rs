@@ -11,11 +11,20 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::command::{CommandOutput, Running};
-use crate::gateway::{Gateway, PausedRequest};
+use crate::gateway::{ACCOUNT, Gateway, PausedRequest};
+use crate::hooks::proxy::edit_json;
 use crate::policy;
 
 /// The command line of every drill in these tests.
 pub const DRILL: &str = "drill --table orders --bucket drills";
+
+pub const DENIED: &str = "User: drill is not authorized to perform this with an explicit deny in a service control policy";
+
+fn is_of_copy(body: &Value) -> bool {
+    body["TableName"]
+        .as_str()
+        .is_some_and(|name| name.contains("-drill-"))
+}
 
 /// An account with the table `orders` and the bucket `drills`, as in the IAM policy of docs/drill.md.
 pub struct Account {
@@ -67,6 +76,46 @@ impl Account {
         answer
     }
 
+    pub async fn drill(&self, options: &str) -> CommandOutput {
+        let mut output = self
+            .gateway
+            .lookback(&format!("{DRILL} {options}"))
+            .wait_for_exit()
+            .await;
+        output.text = Vec::from_iter(output.text.split_whitespace()).join(" ");
+        output
+    }
+
+    /// Adds members to the descriptions of the source table and of the copy.
+    pub fn describe_with(&self, source: Value, copy: Value) {
+        self.gateway.after(move |operation, body, answer| {
+            if operation == "DescribeTable" && answer.status == 200 {
+                let members = if is_of_copy(body) { &copy } else { &source };
+                edit_json(answer, |it| {
+                    it["Table"]
+                        .as_object_mut()
+                        .unwrap()
+                        .extend(members.as_object().unwrap().clone())
+                });
+            }
+        });
+    }
+
+    /// The bodies of the requests whose operation starts with `start`.
+    pub fn requests(&self, start: &str) -> Vec<Value> {
+        let calls = self.gateway.log().calls.clone();
+        calls
+            .into_iter()
+            .filter(|it| it.0.starts_with(start))
+            .map(|it| it.1)
+            .collect()
+    }
+
+    /// An instant half an hour ago, in seconds.
+    pub async fn earlier_s(&self) -> u64 {
+        self.clock.now().await.unwrap() as u64 - 1_800
+    }
+
     /// Starts a drill with further options, and returns once the gateway has paused its first request for `operation`.
     pub async fn start_drill_paused_at(
         &self,
@@ -106,7 +155,7 @@ impl Account {
         let arguments = lines.find_map(|line| line.split_once("clean up with: lookback "));
         let arguments = Vec::from_iter(arguments.unwrap().1.split(' '));
         let mut sweep = crate::command::isolated_lookback(&arguments);
-        sweep.env("AWS_ACCESS_KEY_ID", crate::gateway::ACCOUNT);
+        sweep.env("AWS_ACCESS_KEY_ID", ACCOUNT);
         sweep.wait_for_exit().await.assert_exit(0, &["0 left"]);
         self.assert_clean().await;
     }
@@ -193,4 +242,97 @@ async fn the_printed_sweep_cleans_up_after_expired_credentials() {
     output.assert_exit(2, &["ExpiredToken", "to delete what is left"]);
     account.gateway.log().requests_per_token_max = None;
     account.assert_printed_cleanup_works(&output).await;
+}
+
+#[tokio::test]
+async fn a_killed_or_interrupted_drill_is_resumed_with_its_copy_and_its_export() {
+    let (account, folder) = (Account::start().await, tempfile::tempdir().unwrap());
+    let file = folder.path().join("drill.json");
+    let resume = format!("--resume {}", file.display());
+    for (operation, signal) in [("ExportTableToPointInTime", "KILL"), ("Scan", "INT")] {
+        let (drill, _paused) = account.start_drill_paused_at(&resume, operation).await;
+        account
+            .drill(&resume)
+            .await
+            .assert_exit(2, &["another drill is using it"]);
+        drill.signal(signal);
+        let output = drill.wait_for_exit().await;
+        assert!(!output.text.contains("panicked"), "{}", output.text);
+        // A later write moves the latest restorable instant, which the resumed drill must not follow.
+        account
+            .call(
+                "PutItem",
+                &json!({ "TableName": "orders", "Item": { "id": { "S": signal } } }),
+            )
+            .await;
+        account.clock.advance(600.0).await.unwrap();
+    }
+    account
+        .drill(&format!("{resume} --at {}", account.earlier_s().await))
+        .await
+        .assert_exit(2, &["is of another drill"]);
+    account
+        .drill(&resume)
+        .await
+        .assert_exit(0, &["the copy (1 item) equals"]);
+    assert_eq!(account.requests("Restore").len(), 1);
+    let exports = account.call("ListExports", &json!({})).await;
+    assert_eq!(
+        exports
+            .at("/ExportSummaries")
+            .unwrap()
+            .as_array()
+            .unwrap()
+            .len(),
+        1
+    );
+    assert!(!file.exists());
+    account.assert_clean().await;
+}
+
+#[tokio::test]
+async fn a_sweep_deletes_a_kept_copy_only_by_its_name_and_before_it_searches_the_exports() {
+    let account = Account::start().await;
+    account.drill("--keep").await.assert_exit(0, &[]);
+    let copy = account.requests("Restore")[0]["TargetTableName"]
+        .as_str()
+        .unwrap()
+        .to_owned();
+    let arn = format!("arn:aws:dynamodb:eu-west-1:{ACCOUNT}:table/{copy}");
+    // A heartbeat that is long past spares the sweep its watch.
+    let tags = json!([{ "Key": "lookback-drill-heartbeat", "Value": "1" }]);
+    account
+        .call("TagResource", &json!({ "ResourceArn": arn, "Tags": tags }))
+        .await;
+    let sweep = |options: &str| {
+        account
+            .gateway
+            .lookback(&format!("sweep --older-than 0s {options}"))
+            .wait_for_exit()
+    };
+    sweep("")
+        .await
+        .assert_exit(0, &["ran with --keep", "0 deleted"]);
+    assert_eq!(account.leftovers().await.0, 1);
+
+    account.gateway.after(|operation, _, answer| {
+        let old = json!({ "ExportArn": "arn:aws:dynamodb:eu-west-1:1:table/events/export/01767225600000-0a1b2c3d" });
+        if operation == "ListExports" {
+            edit_json(answer, |it| it["ExportSummaries"].as_array_mut().unwrap().extend(vec![old; 20]));
+        }
+    });
+    account.gateway.log().calls.clear();
+    sweep(&format!("--prefix {copy}"))
+        .await
+        .assert_exit(0, &["2 deleted, 0 left"]);
+    let calls = account.gateway.log().calls.clone();
+    let first = |operation: &str| calls.iter().position(|it| it.0 == operation).unwrap();
+    assert!(first("DeleteTable") < first("ListExports"));
+    assert!(
+        account
+            .requests("DescribeExport")
+            .iter()
+            .all(|it| !it.to_string().contains("events"))
+    );
+    account.assert_clean().await;
 }

@@ -4,5 +4,7 @@
 mod command;
 mod data;
 mod outages;
+mod restored_table;
 mod safety;
 mod service;
+mod time_tolerance;

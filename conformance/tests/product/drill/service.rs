@@ -54,6 +54,13 @@ pub fn write_request(key: &str, value: Option<u32>) -> Request {
     }
 }
 
+/// Adds `by_s` seconds to a timestamp member of a request, if it is present.
+pub fn shift_time(body: &mut Value, member: &str, by_s: f64) {
+    if let Some(time) = body.get_mut(member) {
+        *time = json!(time.as_f64().unwrap() + by_s);
+    }
+}
+
 impl TestService {
     /// Creates the table with point-in-time recovery and ten items, then advances the clock by `age_s`. `choices` sets
     /// how the model behaves where the documentation allows several behaviours.
