@@ -10,7 +10,8 @@ use lookback_conformance::run::Answer;
 use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::target::Request;
 use lookback_reference::Choices;
-use serde_json::json;
+use lookback_traffic::Profile;
+use serde_json::{Value, json};
 
 use crate::defective::Defect;
 use crate::guarded::Guarded;
@@ -130,6 +131,38 @@ async fn a_violation_is_saved_as_a_regression_and_rerun_by_the_next_soak() {
     assert_eq!(text.matches("soak      http").count(), 2, "{text}");
     assert_eq!(second.status.code(), Some(1));
     std::fs::remove_dir_all(&folder).unwrap();
+}
+
+#[test]
+fn a_soak_on_a_movable_clock_lasts_ten_minutes_unless_seconds_are_given() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut profile = Profile::steady();
+    profile.tables.truncate(1);
+    profile.pace.pause_us = (10_000_000, 10_000_000);
+    profile.pace.burst_per_mille = 0;
+    profile.deeds = vec![(lookback_traffic::AdminOperationKind::Backup, 1)];
+    profile.deed_pause_us = (60_000_000, 60_000_000);
+    let profile_file = folder.path().join("profile.json");
+    std::fs::write(&profile_file, json!(profile).to_string()).unwrap();
+    let assert_lasts = |args: &[&str], seconds: u64| {
+        let history = folder.path().join(seconds.to_string());
+        let mut command = lookback(args);
+        command.args(["--seed=1", "--clients=1", "--profile"]);
+        command.arg(&profile_file).arg("--history").arg(&history);
+        let text = String::from_utf8(command.output().unwrap().stdout).unwrap();
+        assert!(text.contains(&format!(" for {seconds} s\n")), "{text}");
+        let history = std::fs::read_to_string(history).unwrap();
+        let last: Value = history.lines().last().unwrap().parse().unwrap();
+        let end_s = last["end"]["at_us"].as_u64().unwrap() / 1_000_000;
+        // Set-up and final checks take further time, and more on a busy machine.
+        assert!((seconds..seconds + 400).contains(&end_s), "{end_s} s");
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(|| assert_lasts(&[], 600));
+        // 120 is the default on a real clock.
+        assert_lasts(&["--seconds=120"], 120);
+        assert_lasts(&["--seconds=30"], 30);
+    });
 }
 
 #[test]
