@@ -1,5 +1,5 @@
-//! Consistency checks of `corpus/`: the test cases, the requirements (clauses) and observations of
-//! AWS (records) that they cite, and the known results of other services.
+//! Consistency checks of `corpus/`: the test cases, the clauses and records that they cite, and the known results of other
+//! services.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -58,7 +58,6 @@ fn cases_pass_the_lints() {
     assert!(findings.is_empty(), "{}", format_findings(&findings));
 }
 
-/// A group of requirements is complete if the corpus marks it as fully covered by test cases.
 #[test]
 fn every_testable_requirement_in_a_complete_group_is_covered_or_exempted() {
     let findings = lint::open_clauses(&corpus());
@@ -151,8 +150,8 @@ fn every_check_of_the_aws_evaluation_suite_is_listed_once_with_cases_or_a_reason
     assert!(!files_by_check.is_empty());
 }
 
-/// If a requirement cites a source named MOTO, reports describe it as a test of the moto emulator that also ran against
-/// real AWS. Of moto's recovery tests, only those of exports and imports ran there.
+/// If a clause cites a source named MOTO, reports describe it as a test of the moto emulator that also ran against real
+/// AWS. Of moto's recovery tests, only those of exports and imports ran there.
 #[test]
 fn only_tests_of_exports_and_imports_are_cited_from_moto() {
     for (id, clause) in corpus().clauses {
@@ -353,7 +352,6 @@ fn the_documented_emulator_tables_match_the_expectation_files() {
             &Expectations::load(&source, name).unwrap().unwrap(),
         )
     });
-    // `paths` is the table of results by kind of recovery.
     let tables = [
         ("docs/results.md", MARKS, totals(&columns)),
         (
@@ -411,8 +409,8 @@ fn the_table_of_known_differences_names_every_undecided_cause() {
     }
 }
 
-/// Random testing (`lookback explore`) excuses known differences between an emulator and the model. No such entry may
-/// match too broadly, and each must cite evidence unless it is still classified as undecided.
+/// `lookback explore` excuses known differences between an emulator and the model. No such entry may match too broadly, and
+/// each must cite evidence unless it is still classified as undecided.
 #[test]
 fn known_exploration_differences_have_specific_patterns_and_cite_evidence() {
     let corpus = corpus();

@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for CreateBackup and DescribeBackup (requirements `BACKUP-CREATE-*` and
-//! `BACKUP-DESCRIBE-*` in `corpus/clauses`).
+//! Mutants for CreateBackup and DescribeBackup (clauses `BACKUP-CREATE-*` and `BACKUP-DESCRIBE-*`).
 
 use crate::prelude::*;
 

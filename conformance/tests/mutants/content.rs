@@ -1,5 +1,5 @@
-//! Mutants (deliberately faulty models) for the contents of a backup (requirements `BACKUP-CREATE-*`, `CONSISTENCY-*`
-//! and those of `RESTORED-SETTINGS-*` that concern items, in `corpus/clauses`).
+//! Mutants for the contents of a backup (clauses `BACKUP-CREATE-*`, `CONSISTENCY-*` and those of `RESTORED-SETTINGS-*` that
+//! concern items).
 //!
 //! A mutant cannot reach into the model's backups. Instead it edits the live table, takes the backup and reverts the edit,
 //! all at one instant. Or it restores from a different backup than the requested one.

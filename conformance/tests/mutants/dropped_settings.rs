@@ -1,5 +1,5 @@
-//! Mutants (deliberately faulty models) for settings that a restore drops (requirements `POLICY-*`, `KINESIS-*`,
-//! `INSIGHTS-*`, RESTORED-SETTINGS-015 and -021 in `corpus/clauses`).
+//! Mutants for settings that a restore drops (clauses `POLICY-*`, `KINESIS-*`, `INSIGHTS-*`, RESTORED-SETTINGS-015 and
+//! -021).
 
 use crate::prelude::*;
 

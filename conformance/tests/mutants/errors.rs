@@ -1,4 +1,4 @@
-//! Mutants (deliberately faulty models) for errors (requirements `ERRORS-*` in `corpus/clauses`).
+//! Mutants for errors (clauses `ERRORS-*`).
 
 use crate::prelude::*;
 

@@ -1,4 +1,4 @@
-//! Mutants (deliberately faulty models) for the files that exports write.
+//! Mutants for the files that exports write.
 
 use crate::hooks::modified_target::{Objects, edit_data_lines, edit_texts};
 use crate::prelude::*;

@@ -1,4 +1,4 @@
-//! Mutants (deliberately faulty models) for the export and import operations.
+//! Mutants for the export and import operations.
 
 use crate::prelude::*;
 

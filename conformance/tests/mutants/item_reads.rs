@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for reads of tables and indexes. Requirements: ITEM-011,
-//! -013, -017, -020 to -024, -040 to -043, TABLE-030.
+//! Mutants for reads of tables and indexes. Clauses: ITEM-011, -013, -017, -020 to -024, -040 to -043, TABLE-030.
 
 use crate::content::key_of;
 use crate::prelude::*;

@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for item values, keys and limits, and for response
-//! metadata. Requirements: ITEM-001 to -018, -023.
+//! Mutants for item values, keys and limits, and for response metadata. Clauses: ITEM-001 to -018, -023.
 
 use crate::content::round_to_doubles;
 use crate::prelude::*;

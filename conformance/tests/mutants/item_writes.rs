@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for item writes and batches (ITEM-012, -014 to -017, -025)
-//! and for their table name checks (VALIDATION-003).
+//! Mutants for item writes and batches (ITEM-012, -014 to -017, -025) and for their table name checks (VALIDATION-003).
 
 use crate::prelude::*;
 

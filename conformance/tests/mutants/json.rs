@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-/// Reads and changes parts of a request or an answer.
+/// Reads and changes parts of a request or a response.
 pub trait Json {
     /// The string at a JSON pointer; empty if there is none.
     fn text(&self, pointer: &str) -> &str;

@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for the legacy parameters that predate expressions. Requirements: ITEM-014, -015, -020,
-//! -021.
+//! Mutants for the legacy parameters that predate expressions. Clauses: ITEM-014, -015, -020, -021.
 
 use crate::prelude::*;
 

@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for backup deletion, statuses and rate limits (requirements `BACKUP-DELETE-*`,
-//! `LIFECYCLE-*` and `RATE-*` in `corpus/clauses`).
+//! Mutants for backup deletion, statuses and rate limits (clauses `BACKUP-DELETE-*`, `LIFECYCLE-*` and `RATE-*`).
 
 use crate::prelude::*;
 

@@ -1,4 +1,4 @@
-//! Mutants (deliberately faulty models) for ListBackups (requirements `LIST-BACKUPS-*` in `corpus/clauses`).
+//! Mutants for ListBackups (clauses `LIST-BACKUPS-*`).
 
 use std::cmp::Reverse;
 

@@ -1,9 +1,9 @@
 //! Mutation tests for the conformance test cases in `corpus/cases`.
 //!
 //! Each mutant is the reference model with one named defect. The mutants cover every mistake in
-//! `corpus/clauses/common-mistakes.json` whose clause (a numbered requirement, such as WIRE-015) has cases. A mutant is
-//! caught when a case **that cites the clause that the mutant violates** fails in its steps, not in its setup. The
-//! unmodified model must fail no case in the same harness.
+//! `corpus/clauses/common-mistakes.json` whose clause has cases. A mutant is caught when a case **that cites the clause
+//! that the mutant violates** fails in its steps, not in its setup. The unmodified model must fail no case in the same
+//! harness.
 //!
 //! - [`mutant`]: the builder for mutants, imported through [`prelude`]; there is one file of mutants per group of clauses;
 //! - [`model`]: a mutant's access to requests, responses and the model; [`json`]: helpers to edit them;

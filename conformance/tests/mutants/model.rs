@@ -1,4 +1,4 @@
-//! The interface through which a mutant (a deliberate defect) wraps the model: JSON requests and responses, and extra calls.
+//! The interface through which a mutant wraps the model: JSON requests and responses, and extra calls.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,5 +1,4 @@
-//! A builder for mutants (deliberately faulty models): a name, the id of the violated requirement (clause), a
-//! description and the defect.
+//! A builder for mutants: a name, the id of the violated clause, a description and the defect.
 //!
 //! ```text
 //! mutant("backup-of-updating-table-rejected", "BACKUP-CREATE-012")
@@ -27,8 +26,7 @@ use crate::model::{Behaviour, Call, Model, RESTORE_FROM_BACKUP, Reply, split_lis
 pub struct Mutant {
     /// The mutant's name, which is also the name of its test.
     pub name: &'static str,
-    /// The id of the requirement (clause) that it violates. A case that cites this clause must
-    /// fail.
+    /// The id of the clause that it violates. A case that cites this clause must fail.
     pub clause: &'static str,
     /// A one-sentence description of the defect.
     pub description: &'static str,
@@ -66,7 +64,7 @@ pub struct MutantBuilder {
     on_error: Option<&'static str>,
 }
 
-/// Begins a mutant with its name and the id of the requirement that it violates, such as `WIRE-015`.
+/// Begins a mutant with its name and the id of the clause that it violates, such as `WIRE-015`.
 pub fn mutant(name: &'static str, clause: &'static str) -> MutantBuilder {
     MutantBuilder {
         name,

@@ -1,4 +1,4 @@
-//! Mutants (deliberately faulty models) for rates, for what jobs leave to their tables, and for where exports go.
+//! Mutants for rates, for what jobs leave to their tables, and for where exports go.
 
 use std::sync::Arc;
 

@@ -15,7 +15,7 @@ use crate::mutant::{Layer, Mutant};
 use crate::runner;
 use crate::trial;
 
-/// The mutant (deliberately faulty model) for each classic mistake, and the group of cases that must catch it.
+/// The mutant for each classic mistake, and the group of cases that must catch it.
 const CLASSIC_MISTAKES: &[(&str, &str)] = &[
     ("restore-copies-live-table", "backup-create"),
     ("latest-time-restore-copies-live-table", "pitr-restore"),

@@ -1,5 +1,5 @@
-//! Mutants (deliberately faulty models) for the configuration of point-in-time recovery and the validation of its
-//! restores (requirements `PITR-CFG-*` and `PITR-RESTORE-*` in `corpus/clauses`).
+//! Mutants for the configuration of point-in-time recovery and the validation of its restores (clauses `PITR-CFG-*` and
+//! `PITR-RESTORE-*`).
 
 use crate::content::fresh_backup;
 use crate::prelude::*;

@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for the content of point-in-time restores (requirements `PITR-RESTORE-*`,
-//! `CONSISTENCY-*` and `RESTORED-SETTINGS-*` in `corpus/clauses`).
+//! Mutants for the content of point-in-time restores (clauses `PITR-RESTORE-*`, `CONSISTENCY-*` and `RESTORED-SETTINGS-*`).
 
 use crate::content::is_expired;
 use crate::prelude::*;

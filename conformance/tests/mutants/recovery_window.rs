@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for the window of point-in-time recovery (requirements `PITR-CFG-*` in
-//! `corpus/clauses`).
+//! Mutants for the window of point-in-time recovery (clauses `PITR-CFG-*`).
 
 use crate::prelude::*;
 use crate::recovery::{EARLIEST_TIME_POINTER, LATEST_TIME_POINTER, PITR_POINTER, freeze_value};

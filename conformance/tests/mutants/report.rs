@@ -1,4 +1,4 @@
-//! Reports which cases catch which mutant (deliberately faulty model).
+//! Reports which cases catch which mutant.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -17,13 +17,13 @@ const LISTED_CASES_MAX: usize = 4;
 /// Which cases run against each mutant.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum CaseScope {
-    /// The cases that cite the requirement (clause) that the mutant violates. Takes seconds.
+    /// The cases that cite the clause that the mutant violates. Takes seconds.
     Citing,
     /// All cases. Takes many minutes on all cores.
     Every,
 }
 
-/// The ids of the cases that fail on a mutant: (cases that cite the requirement it violates, other cases).
+/// The ids of the cases that fail on a mutant: (cases that cite the clause it violates, other cases).
 type Failures = (Vec<String>, Vec<String>);
 
 /// Prints a Markdown table of mutants, clauses and the cases that fail, then the cases that never fail.

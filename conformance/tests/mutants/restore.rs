@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for RestoreTableFromBackup (requirements `RESTORE-*` in `corpus/clauses`,
-//! except those on overrides).
+//! Mutants for RestoreTableFromBackup (clauses `RESTORE-*`, except those on overrides).
 
 use crate::backups::creating_backup_response;
 use crate::content::{restore_current_state, source_table_arn};

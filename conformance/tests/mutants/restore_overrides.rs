@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for indexes and overrides in a restore. Requirements: RESTORE-017 to -026,
-//! CONSISTENCY-008.
+//! Mutants for indexes and overrides in a restore. Clauses: RESTORE-017 to -026, CONSISTENCY-008.
 
 use crate::prelude::*;
 

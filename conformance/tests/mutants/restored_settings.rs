@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for what a restored table inherits (requirements `RESTORED-SETTINGS-*` and
-//! STREAM-001 in `corpus/clauses`).
+//! Mutants for what a restored table inherits (clauses `RESTORED-SETTINGS-*` and STREAM-001).
 
 use crate::content::{is_expired, source_table_arn};
 use crate::prelude::*;

@@ -1,4 +1,4 @@
-//! Runs test cases on a mutant: the reference model with one deliberate defect.
+//! Runs test cases on a mutant.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for settings of tables (requirements `TAG-*`, `TTL-*` and `STREAM-*` in
-//! `corpus/clauses`).
+//! Mutants for settings of tables (clauses `TAG-*`, `TTL-*` and `STREAM-*`).
 
 use crate::prelude::*;
 

@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for the independence of backups, source tables and restored tables
-//! (requirements `SURVIVAL-*` in `corpus/clauses`).
+//! Mutants for the independence of backups, source tables and restored tables (clauses `SURVIVAL-*`).
 
 use crate::content::{fresh_backup, restore_from};
 use crate::prelude::*;

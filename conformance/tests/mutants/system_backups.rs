@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for SYSTEM backups, which DynamoDB takes when a table with point-in-time
-//! recovery is deleted (requirements `SYSTEM-BACKUP-*` in `corpus/clauses`).
+//! Mutants for SYSTEM backups (clauses `SYSTEM-BACKUP-*`).
 
 use crate::lifecycle::describe_as_deleted;
 use crate::prelude::*;

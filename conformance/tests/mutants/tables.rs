@@ -1,4 +1,4 @@
-//! Mutants (deliberately faulty models) for tables. Requirements: TABLE-001 to -026.
+//! Mutants for tables. Clauses: TABLE-001 to -026.
 
 use crate::prelude::*;
 use crate::settings::keep_first_value;

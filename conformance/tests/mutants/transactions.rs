@@ -1,5 +1,5 @@
-//! Mutants (deliberately faulty models) for transactions, item expiry, and messages that count validation errors
-//! (requirements `ITEM-*`, `TTL-*` and `VALIDATION-*` in `corpus/clauses`).
+//! Mutants for transactions, item expiry, and messages that count validation errors (clauses `ITEM-*`, `TTL-*` and
+//! `VALIDATION-*`).
 
 use crate::content::is_expired;
 use crate::prelude::*;

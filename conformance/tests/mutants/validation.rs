@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for request validation (requirements `VALIDATION-*` in `corpus/clauses`, except
-//! those on values and table definitions).
+//! Mutants for request validation (clauses `VALIDATION-*`, except those on values and table definitions).
 
 use regex::Regex;
 

@@ -1,5 +1,4 @@
-//! Mutants (deliberately faulty models) for values, enumerations and tables in requests. Requirements: VALIDATION-012 to -016,
-//! -026 to -028.
+//! Mutants for values, enumerations and tables in requests. Clauses: VALIDATION-012 to -016, -026 to -028.
 
 use crate::prelude::*;
 

@@ -1,4 +1,4 @@
-//! Mutants (deliberately faulty models) for the wire protocol (requirements `WIRE-*` in `corpus/clauses`).
+//! Mutants for the wire protocol (clauses `WIRE-*`).
 
 use lookback_conformance::target::RawAnswer;
 use lookback_protocol::shape::{ApiOperation, Kind};

@@ -40,7 +40,6 @@ END
             message,
         )
     };
-    // `$LB_ISOLATE` holds the server options with which Lookback cuts a copy off from its source.
     run(&documented_profile(false), 0, "2 point-in-time-restore");
     run(&documented_profile(true), 0, "2 point-in-time-restore");
     run(

@@ -34,7 +34,6 @@ fn exit_status_terminal_output_and_reports_agree_on_the_verdict() {
         0,
         "drop of",
     );
-    // Each `[[artefact]]` section of a profile describes one kind of backup, restore or export.
     let slow_profile = pitr_profile(1, &format!("sleep 1; {RESTORE_AS_SOURCE}"))
         + "[[artefact]]\nkind = 'export'\nrestore = 'false'";
     server.run_expecting(

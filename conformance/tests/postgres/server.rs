@@ -1,4 +1,4 @@
-//! A temporary PostgreSQL server, and helpers that run `lookback soak --sql` (a load test with restores) against it.
+//! A temporary PostgreSQL server, and helpers that run `lookback soak --sql` against it.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt, chown};

@@ -42,7 +42,6 @@ fn two_servers_are_compared() {
     assert_eq!(report.services.len(), 2);
     let workloads: Vec<&str> = report.rows.iter().map(|row| row.work.as_str()).collect();
     assert_eq!(workloads, ["PutItem", "PutItem, recovery on"]);
-    // `noise` is the first service's ratio to itself. Each cell is one service; `finding` says whether its ratio is significant.
     for row in &report.rows {
         assert!(row.noise.is_some());
         assert!(

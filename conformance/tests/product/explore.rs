@@ -1,6 +1,4 @@
-//! Runs random request sequences (programs) on the model, and on a model with a bug, which must be found, shrunk and
-//! reported. Responses that differ in the same way are grouped into a *cause*. `KnownCauses` lists the accepted
-//! differences of a service; `unjudged()` yields the causes that are not on that list.
+//! Runs item programs on the model, and on a model with a bug, which must be found, shrunk and reported.
 
 use std::sync::Arc;
 
@@ -83,7 +81,6 @@ async fn the_model_matches_itself_with_full_coverage() {
     let campaign = run_campaign(&pair(model(), &KnownCauses::default()), &plan(12_000, true)).await;
     assert!(campaign.causes.is_empty(), "{:?}", campaign.causes);
     assert_eq!(
-        // `missing` holds the operations that the target does not have.
         campaign.coverage.gaps(&campaign.missing),
         Vec::<String>::new()
     );
@@ -194,7 +191,6 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
         command: "lookback explore",
     };
     let mut report = Report::new(run_info, campaign);
-    // `seen()` maps the index of each classification to the number of differences that it matched.
     let occurrences = report.seen()[&0];
     assert!(occurrences > 0 && occurrences >= report.differences);
     let summary = "Everything is read forward (a document says the model is right)";
@@ -214,7 +210,6 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
         let is_consistent_read = |request: &str| request.contains("\"ConsistentRead\":true");
         for example in &cause_report.examples {
             assert_eq!(
-                // `judged` is the index of the classification that matches.
                 cause_report.judged.is_some(),
                 is_consistent_read(&example.request)
             );

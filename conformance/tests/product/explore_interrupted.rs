@@ -1,4 +1,4 @@
-//! `lookback explore`, the random tester, still writes its report when it receives SIGINT.
+//! `lookback explore` still writes its report when it receives SIGINT.
 
 use std::process::Stdio;
 use std::time::Duration;

@@ -1,5 +1,4 @@
-//! Runs random backup, restore, export and import sequences (recovery programs) on correct and on
-//! broken services. Exit statuses: 0 is a pass, 1 a failure, and 3 an inconclusive run.
+//! Runs recovery programs on correct and on broken services.
 
 use std::sync::Arc;
 
@@ -71,7 +70,6 @@ async fn explore(target: TargetFactory, settings: Settings) -> Exploration {
 
 #[tokio::test]
 async fn every_legal_model_behaviour_passes_even_when_throttled() {
-    // `Choices` sets how the model behaves where the documentation allows several behaviours.
     for choices in [
         Choices::exact(),
         Choices::typical(),
@@ -88,7 +86,6 @@ async fn every_legal_model_behaviour_passes_even_when_throttled() {
         .await;
         assert_eq!(run.exit_status(), 0, "{}", run.recovery);
         assert!(
-            // `verified` has the kinds of recovery that returned the right items; `left_out` the unsupported features.
             run.recovery.verified.len() >= 8 && run.recovery.left_out.is_empty(),
             "{}",
             run.recovery

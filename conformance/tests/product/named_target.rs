@@ -31,7 +31,6 @@ async fn a_conformance_level_that_needs_fault_injection_is_inconclusive_with_aws
         "--endpoint",
         &running.url(),
     ]);
-    // `--lacks` skips the cases of a group that the service is declared not to support.
     command.args(["--level", "survives", "--lacks", "consistency"]);
     let output = tokio::task::block_in_place(|| run_to_end(&mut command));
     assert_eq!(output.status, Some(3), "{}{}", output.out, output.err);

@@ -1,7 +1,7 @@
-//! Tests against a point-in-time recovery session recorded on real DynamoDB, whose observations (records) are numbered
-//! S1 to S20. Test cases cite each record, and the reference model passes them when its operations take as long as was
-//! recorded. Behaviour known only from these records is not required of other services: if a service behaves
-//! differently, the verdict is `Unspecified`, not a failure.
+//! Tests against a point-in-time recovery session recorded on real DynamoDB, whose records are numbered S1 to S20. Test
+//! cases cite each record, and the reference model passes them when its operations take as long as was recorded. Behaviour
+//! known only from these records is not required of other services: if a service behaves differently, the verdict is
+//! `Unspecified`, not a failure.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ const SINGLE_OBSERVATION_CASES: [&str; 3] = [
     "pitr-restore/recorded-nanoseconds-of-a-refused-time",
 ];
 
-/// Whether `record` is the id of an observation from the recorded session: S1 to S20.
+/// Whether `record` is a record of the recorded session: S1 to S20.
 fn is_session_record(record: &str) -> bool {
     let number = record
         .strip_prefix('S')

@@ -15,14 +15,13 @@ use serde_json::{Value, json};
 
 use crate::program::lookback;
 
-/// Loads the test cases and requirements from the repository's `corpus` folder.
+/// Loads the test cases and clauses from the repository's `corpus` folder.
 pub fn corpus() -> Corpus {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");
     Corpus::load(&Source::Folder(folder)).unwrap()
 }
 
-/// Runs cases on a new reference server, and asserts that they leave no resources behind. `choices` sets how the server
-/// behaves where the documentation allows several behaviours.
+/// Runs cases on a new reference server, and asserts that they leave no resources behind.
 pub async fn run(choices: Choices, cases: &[&Case]) -> Vec<CaseRun> {
     let settings = Settings {
         choices,

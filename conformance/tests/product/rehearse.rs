@@ -1,9 +1,5 @@
-//! `lookback rehearse`, which runs a recovery script under injected faults: on the example in `tests/clients/runbook`, and on
-//! commands with inconclusive results. Needs `python3`.
-//!
-//! A scenario file holds a seed, the `faults` to inject, and `choices`: unusual but legal behaviours of the server. With
-//! `backup_cut`, a backup reads each item up to a minute away from the request; with `restorable_lag`, the lag of the
-//! latest restorable time varies.
+//! `lookback rehearse` on the example in `tests/clients/runbook`, and on commands with inconclusive results. Needs
+//! `python3`.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};

@@ -1,5 +1,5 @@
-//! Tests `check`, `compare` and `triage` on a user's own cases: their outcomes, the grouping of failures by cause, and
-//! the printed commands that reproduce a failure. `triage` interactively records failures as expected.
+//! Tests `check`, `compare` and `triage` on a user's own cases: their outcomes, the grouping of failures by cause, and the
+//! printed commands that reproduce a failure.
 
 use std::fs;
 
@@ -14,7 +14,7 @@ struct CaseFolder(tempfile::TempDir);
 impl CaseFolder {
     fn new() -> Self {
         let folder = Self(tempfile::tempdir().unwrap());
-        // A corpus with a single requirement (clause) loads much faster than the built-in one.
+        // A corpus with a single clause loads much faster than the built-in one.
         let clause = json!({ "id": "A-001", "statement": "s", "strength": "documented", "observe": { "how": "instant" } });
         folder.write(
             "corpus/clauses/A.json",

@@ -68,7 +68,7 @@ impl Run {
         let state = self.state();
         let cases = state["cases"].as_object().unwrap().values();
         let created_tables = cases.flat_map(|case| {
-            // `made` holds the resources that the case created. A table's name is the second element of its entry.
+            // A table's name is the second element of its entry.
             case["made"]["tables"]
                 .as_array()
                 .cloned()

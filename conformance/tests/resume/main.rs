@@ -1,6 +1,6 @@
-//! End-to-end tests of `lookback check --resume FILE`, which suspends cases that must wait for days and continues them
-//! in a later invocation. Only the test advances the clock of the service. The process is killed at many points and
-//! restarted. The verdicts must equal those of a run in which Lookback advances the clock itself (a movable clock).
+//! End-to-end tests of `lookback check --resume FILE`. Only the test advances the clock of the service. The process is
+//! killed at many points and restarted. The verdicts must equal those of a run in which Lookback advances the clock itself
+//! (a movable clock).
 #![cfg(unix)]
 #![allow(
     clippy::unwrap_used,

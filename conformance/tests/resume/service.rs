@@ -108,7 +108,7 @@ impl Service {
         self.shared.requests.load(Ordering::SeqCst)
     }
 
-    /// Kills the client at its `number`th request from now, before it gets the answer.
+    /// Kills the client at its `number`th request from now, before it gets the response.
     pub fn kill_at(&self, number: u64) {
         self.shared
             .kill_at

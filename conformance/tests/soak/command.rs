@@ -1,5 +1,4 @@
-//! `lookback soak`, a load test with backups and restores that records its operations in a history file, when it is
-//! killed, interrupted, repeated or given bad options.
+//! `lookback soak` when it is killed, interrupted, repeated or given bad options.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

@@ -1,7 +1,5 @@
-//! Soak runs (concurrent load with backups and restores, whose history is then checked) against the
-//! reference server, with and without injected defects. In a workload's [`Profile`], `deeds` are
-//! the weights of the admin operations, such as backups and restores. The server's clock is
-//! advanced artificially, so minutes take seconds.
+//! Soak runs against the reference server, with and without injected defects. The server's clock is advanced artificially,
+//! so minutes take seconds.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -68,7 +66,7 @@ async fn serve(clock: ClockKind, backend: Box<dyn Backend>) -> Running {
     Server::start_with(config, backend).await.unwrap()
 }
 
-/// The unmodified model with S3. `choices` sets how it behaves where the documentation allows several behaviours.
+/// The unmodified model with S3.
 fn service(choices: Choices) -> Box<dyn Backend> {
     Box::new(
         Service::new(Settings {
@@ -157,7 +155,6 @@ async fn assert_reference_passes(choices: Choices) {
     plan.profile.pace.pause_us = (1_000, 1_000_000);
     let recorded = record(&plan, &running).await;
     let stats = Stats::of(&recorded.history);
-    // `artefacts` counts the backups, restores and exports by kind.
     for kind in ["on-demand-backup", "point-in-time-restore"] {
         assert!(
             stats.artefacts.contains_key(kind),
@@ -225,7 +222,7 @@ async fn a_deleted_table_is_restored_from_its_system_backup() {
     assert_passes(&verdict);
 }
 
-/// Covers requirement EXPORT-FORMAT-017.
+/// Covers clause EXPORT-FORMAT-017.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_file_that_contradicts_its_manifest_is_a_violation() {
     let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
@@ -349,7 +346,6 @@ async fn a_failed_restart_is_recorded_and_makes_the_run_inconclusive() {
         faults_of(&recorded),
         [("restart-begun", None), ("restart-failed", Some(failure))]
     );
-    // `oddities` counts the checks that could not be completed, by reason.
     let reasons = Vec::from_iter(recorded.notes.oddities.into_keys());
     assert_eq!(reasons, [format!("--restart-cmd failed: {failure}")]);
 }

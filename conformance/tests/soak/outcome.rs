@@ -1,5 +1,4 @@
-//! `lookback soak`, a load test with backups and restores, reports the same outcome in its exit status, text, JSON and
-//! HTML, and an inconclusive run does not pass. `--lacks` declares the features that a service does not have.
+//! `lookback soak` reports the same outcome in its exit status, text, JSON and HTML, and an inconclusive run does not pass.
 
 use std::process::Command;
 

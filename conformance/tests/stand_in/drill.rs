@@ -1,5 +1,4 @@
-//! `lookback drill --aws --bucket` as a process: its permissions, signals and expiring credentials. A drill
-//! restores a table into a copy, verifies the copy and deletes it.
+//! `lookback drill --aws --bucket` as a process: its permissions, signals and expiring credentials.
 
 use std::time::Duration;
 

@@ -120,7 +120,7 @@ impl Gateway {
         self.log().before = Some(Box::new(hook));
     }
 
-    /// Lets `hook` change the server's answers. A body that it makes shorter than its Content-Length is sent slowly.
+    /// Lets `hook` change the server's responses. A body that it makes shorter than its Content-Length is sent slowly.
     pub fn after(&self, hook: impl FnMut(&str, &Value, &mut HttpResponse) + Send + 'static) {
         self.log().after = Some(Box::new(hook));
     }

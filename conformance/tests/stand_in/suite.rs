@@ -1,5 +1,5 @@
-//! Runs `lookback check`, `soak` (a load test), `explore` (random testing) and `sweep` (clean-up) with `--aws` against
-//! a local gateway. Covers the documented IAM policy, recording and replay, and expiring credentials.
+//! Runs `lookback check`, `soak`, `explore` and `sweep` with `--aws` against a local gateway. Covers the documented IAM
+//! policy, recording and replay, and expiring credentials.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

@@ -1,5 +1,4 @@
-//! Tests that `lookback drill`, which restores a table and compares the copy, detects data defects
-//! injected into restores.
+//! Tests that `lookback drill` detects data defects injected into restores.
 //!
 //! A sample runs by default; `-- --include-ignored drilled-` runs all.
 

@@ -19,7 +19,7 @@ use crate::hooks::modified_target::{Hooks, ModifiedTarget, gunzip, gzip};
 pub enum Defect {
     /// Changes the items of a Scan page or of an export. The second argument is the number of items on earlier pages.
     Items(fn(&mut Vec<Value>, usize)),
-    /// Changes the answer to a read, given its operation and request.
+    /// Changes the response to a read, given its operation and request.
     Read(fn(&str, &Value, &mut Value)),
     /// Given a write's operation and request, returns `None` to leave it alone, `Some(None)` to
     /// drop it, or `Some(Some(request))` to apply a second request after it. Unlike the other

@@ -1,4 +1,4 @@
-//! `lookback drill` (restore a table into a copy and verify it) as a process, against the reference server.
+//! `lookback drill` as a process, against the reference server.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! `lookback drill`, which restores a table into a copy and verifies it, and the clean-up after killed drills.
+//! `lookback drill` and the clean-up after killed drills.
 
 #[cfg(unix)]
 mod command;

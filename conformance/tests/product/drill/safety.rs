@@ -1,5 +1,4 @@
-//! A drill (a test restore into a copy of a table) changes only what it created, and leaves nothing that the clean-up
-//! command `lookback sweep` cannot find.
+//! A drill changes only what it created, and leaves nothing that `lookback sweep` cannot find.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! The service under test for `lookback drill`, which restores a table into a copy and verifies the copy.
+//! The service under test for `lookback drill`.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -62,8 +62,7 @@ pub fn shift_time(body: &mut Value, member: &str, by_s: f64) {
 }
 
 impl TestService {
-    /// Creates the table with point-in-time recovery and ten items, then advances the clock by `age_s`. `choices` sets
-    /// how the model behaves where the documentation allows several behaviours.
+    /// Creates the table with point-in-time recovery and ten items, then advances the clock by `age_s`.
     pub async fn new(choices: Choices, age_s: f64) -> Arc<Self> {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(&Location::Folder(folder.path().into())).unwrap();

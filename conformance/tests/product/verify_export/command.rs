@@ -1,4 +1,4 @@
-//! The output and the exit status of `lookback verify-export`, which prints "sound" for an export that passes.
+//! The output and the exit status of `lookback verify-export`.
 
 use std::fs;
 use std::path::Path;

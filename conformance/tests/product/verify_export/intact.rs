@@ -1,4 +1,4 @@
-//! Undamaged exports pass `verify-export` (the report calls them sound), wherever they were copied to.
+//! Undamaged exports pass `verify-export`, wherever they were copied to.
 
 use std::fs;
 
