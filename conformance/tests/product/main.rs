@@ -39,4 +39,5 @@ mod reports;
 mod sibling;
 #[cfg(target_os = "linux")]
 mod started;
+mod tiers;
 mod verify_export;

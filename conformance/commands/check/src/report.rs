@@ -284,5 +284,3 @@ fn case_report(
 
 #[cfg(test)]
 mod tests;
-#[cfg(test)]
-mod tier_tests;

@@ -2,17 +2,17 @@
 
 mod service;
 
+use lookback_conformance::expectations::{KnownDifferences, Standing};
+use lookback_conformance::pattern::Difference;
+use lookback_conformance::report::levels::Level;
+use lookback_conformance::report::paths::{self, Row};
+use lookback_conformance::report::terminal::{self, Layout};
+use lookback_conformance::report::{Report, actions, causes, changes, junit, page};
+use lookback_conformance::run::{CaseRun, Failure, Verdict};
+use lookback_conformance::tier::Tier;
+use lookback_conformance::tier::path::RecoveryPath;
 use serde_json::{Value, json};
 
-use crate::expectations::{KnownDifferences, Standing};
-use crate::pattern::Difference;
-use crate::report::levels::Level;
-use crate::report::paths::{self, Row};
-use crate::report::terminal::{self, Layout};
-use crate::report::{Report, actions, causes, changes, junit, page};
-use crate::tier::Tier;
-use crate::tier::path::RecoveryPath;
-use crate::verdict::{CaseRun, Failure, Verdict};
 use service::{CORPUS, Defect, GENERATED_DATA_CASE, expectations_from, report, run, run_where};
 
 const RESTORE_CASE: &str = "restore/all-items";
@@ -141,7 +141,6 @@ async fn a_known_behaviour_failure_does_not_mask_new_data_loss() {
             1
         );
     }
-    // `changes::outcome` compares an earlier report with a later one. Its exit status is 1 for a regression.
     assert_eq!(
         changes::outcome(&default_report(&before), &default_report(&repeated_runs)).status,
         0
@@ -156,7 +155,7 @@ async fn a_known_behaviour_failure_does_not_mask_new_data_loss() {
     );
     let mut not_offered = default_report(&before);
     for case in &mut not_offered.cases {
-        (case.verdict, case.failure) = (crate::run::Verdict::Unsupported, None);
+        (case.verdict, case.failure) = (Verdict::Unsupported, None);
     }
     assert_eq!(
         changes::outcome(&not_offered, &default_report(&repeated_runs)).status,
@@ -212,7 +211,6 @@ async fn data_is_not_reported_as_correct_without_the_edge_case_datasets() {
         )
         .await,
     );
-    // Exit status 3: neither a pass nor a failure.
     assert_eq!(default_report(&runs).exit_status(), 3);
 }
 
@@ -319,7 +317,6 @@ async fn items_that_were_not_compared_neither_pass_nor_fail() {
         (no_backups, "not offered"),
     ] {
         let runs = run(&[defect], RESTORE_CASE).await;
-        // Exit status 3: neither a pass nor a failure.
         assert_eq!(report(&runs, None, Tier::Data).exit_status(), 3);
         assert_eq!(
             backup_cell(Row::of_report(&CORPUS, &default_report(&runs))),

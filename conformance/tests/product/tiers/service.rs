@@ -1,0 +1,98 @@
+//! The reference model with defects injected into its responses, and helpers that run the built-in cases on it.
+
+use std::sync::{Arc, LazyLock};
+
+use async_trait::async_trait;
+use lookback_conformance::case::Case;
+use lookback_conformance::corpus::{Corpus, Source};
+use lookback_conformance::expectations::standing::Rules;
+use lookback_conformance::expectations::{Expectations, Policy};
+use lookback_conformance::report::{Report, RunInfo, TargetReport};
+use lookback_conformance::run::{CaseRun, Options, run_case};
+use lookback_conformance::target::model::Model;
+use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_conformance::tier::Tier;
+use lookback_conformance::tier::path::is_data_case_id;
+use serde_json::Value;
+
+use crate::hooks::modified_target::{Hooks, ModifiedTarget};
+
+/// The id of a case that backs up and restores generated edge-case items.
+pub const GENERATED_DATA_CASE: &str = "data-backup/restores-numbers";
+
+/// The built-in test suite, with only one of the slow `data-*` cases.
+pub static CORPUS: LazyLock<Corpus> = LazyLock::new(|| {
+    let mut corpus = Corpus::load(&Source::BuiltIn).unwrap();
+    corpus
+        .cases
+        .retain(|case| !is_data_case_id(&case.id) || case.id == GENERATED_DATA_CASE);
+    corpus
+});
+
+/// Takes an operation's name and changes the JSON body of its response. A body that gets a `__type` member becomes an error.
+pub type Defect = fn(&str, &mut Value);
+
+struct Defects(Vec<Defect>);
+
+#[async_trait]
+impl Hooks for Defects {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let mut answer = inner.call(request).await?;
+        if let Ok(mut body) = serde_json::from_slice::<Value>(&answer.body) {
+            for defect in &self.0 {
+                defect(&request.operation, &mut body);
+            }
+            if body["__type"] == "x#InternalServerError" {
+                answer.status = 500;
+            } else if body.get("__type").is_some() {
+                answer.status = answer.status.max(400);
+            }
+            answer.body = body.to_string().into_bytes();
+        }
+        Ok(answer)
+    }
+}
+
+/// Runs each chosen case on a fresh model with these defects.
+pub async fn run_where(defects: &[Defect], is_chosen: impl Fn(&Case) -> bool) -> Vec<CaseRun> {
+    let (options, mut runs) = (Options::new(), Vec::new());
+    for case in CORPUS.cases.iter().filter(|case| is_chosen(case)) {
+        let model = Arc::new(Model::new(Default::default()));
+        let target = ModifiedTarget::with_hooks(model, Arc::new(Defects(defects.to_vec())));
+        runs.push(run_case(&target, case, runs.len(), &options).await.unwrap());
+    }
+    assert!(!runs.is_empty());
+    runs
+}
+
+/// Runs the case with this id on a model with these defects.
+pub async fn run(defects: &[Defect], id: &str) -> Vec<CaseRun> {
+    run_where(defects, |case| case.id == id).await
+}
+
+/// The list of known failures that `--update-expectations` would write for these runs.
+pub fn expectations_from(runs: &[CaseRun]) -> Expectations {
+    let mut known = Expectations::default();
+    known.update(runs, &CORPUS.cases, "unused", "2026-01-01");
+    lookback_files::read(&known.text(), 1).unwrap()
+}
+
+/// Reports the runs against the `known` failures, ignoring differences less severe than `tier`.
+pub fn report(runs: &[CaseRun], known: Option<&Expectations>, tier: Tier) -> Report {
+    let rules = Rules {
+        expectations: known.cloned(),
+        ..Rules::default()
+    };
+    let info = RunInfo {
+        target: TargetReport {
+            name: "service".to_owned(),
+            url: None,
+            versions: Vec::new(),
+            movable_clock: true,
+        },
+        profile: "full".to_owned(),
+        took_s: 1.0,
+        repeat: "lookback check".to_owned(),
+    };
+    Report::judged(&CORPUS, runs, &Policy::new(&CORPUS, &rules, tier), info)
+}
