@@ -213,7 +213,7 @@ pub struct CheckArgs {
     /// Print a case, by its id or its file, as an AWS CLI script, and run nothing
     #[arg(long, value_name = "CASE")]
     pub explain: Option<String>,
-    /// Print expected failures and recorded answers in full, too
+    /// Print expected failures and recorded responses in full, too
     #[arg(long, short)]
     pub verbose: bool,
     /// Run the case in this file; may be repeated
@@ -233,7 +233,7 @@ pub struct CheckArgs {
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub lacks: Vec<String>,
     /// The longest real wait of a case, in seconds; a movable clock needs none
-    /// [default: 90; 7200 with --aws, 1800 with --resume too; with --profile quick 61, and 15 for an answer that shows no progress]
+    /// [default: 90; 7200 with --aws, 1800 with --resume too; with --profile quick 61, and 15 for a response that shows no progress]
     #[arg(long, value_name = "S", value_parser = seconds, help_heading = CASES)]
     pub max_wait: Option<Seconds>,
     /// Spread cases that wait longer than --max-wait over several runs: FILE keeps their state, and the same command, run
@@ -271,14 +271,14 @@ pub struct CheckArgs {
     /// The most that the run may cost
     #[command(flatten)]
     pub budget: BudgetArgs,
-    /// Keep every request and answer of the cases, without secrets or account numbers; FILE.gz is compressed (docs/aws.md)
+    /// Keep every request and response of the cases, without secrets or account numbers; FILE.gz is compressed (docs/aws.md)
     #[arg(long, value_name = "FILE", conflicts_with = "resume", help_heading = REPORTS)]
     pub record: Option<PathBuf>,
     /// Check a file of --record again, offline; list where the model disagrees and which unspecified cases it settles
     #[arg(long, value_name = "FILE", help_heading = REPORTS)]
     #[arg(conflicts_with_all = ["endpoint", "aws", "in_process", "choices", "seed", "record", "resume", "lacks", "max_wait"])]
     pub replay: Option<PathBuf>,
-    /// Run the model in this process: no sockets, the same answers each time; cases that need HTTP are unsupported
+    /// Run the model in this process: no sockets, the same responses each time; cases that need HTTP are unsupported
     #[arg(long, conflicts_with_all = ["endpoint", "aws"], help_heading = MODEL)]
     pub in_process: bool,
     /// How the model decides what the documentation leaves open

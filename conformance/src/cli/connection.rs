@@ -25,7 +25,7 @@ pub struct At {
     /// The URL of the service [default: a reference server on a free loopback port]
     #[arg(long, value_name = "URL", value_parser = url)]
     pub endpoint: Option<String>,
-    /// The URL that moves the service's clock [default: /_lookback/clock at the endpoint, if it answers]
+    /// The URL that moves the service's clock [default: /_lookback/clock at the endpoint, if it responds]
     #[arg(long, value_name = "URL", value_parser = url, requires = "endpoint", help_heading = HEADING)]
     pub clock_url: Option<String>,
     /// The S3 that the service exports to and imports from [default: the endpoint itself]

@@ -243,12 +243,21 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
         CheckArgs::default(),
     );
     args.aws.aws = true;
-    let (cases, long_cases): (Vec<_>, Vec<_>) = corpus
+    let cases: Vec<_> = corpus
         .cases
         .iter()
         .filter(|case| case.needs.iter().all(|need| *need == Need::TwoRegions))
-        .partition(|case| case.waits_s() <= args.wait_s_max());
-    assert!(long_cases.iter().all(|case| case.waits_s() >= 86_400.0));
+        .filter(|case| case.waits_s() < 86_400.0)
+        .collect();
+    // docs/aws.md says which of them need more than the default `--max-wait`.
+    let beyond_default = cases.iter().filter(|it| it.waits_s() > args.wait_s_max());
+    assert_eq!(
+        Vec::from_iter(beyond_default.map(|it| it.id.as_str())),
+        [
+            "data-incremental/situation-backups",
+            "data-incremental/situation-tables"
+        ]
+    );
     // Each batch has its own server, because its cases move the clock.
     let batches = cases.chunks(25).map(async |cases| {
         let gateway = Gateway::start(
@@ -270,7 +279,7 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
             // The recording of the requests gets the wait limit of a real `--aws` run. The run itself has no limit, so
             // each wait is a single clock advance.
             let mut options = Options {
-                wait_s_max: args.wait_s_max(),
+                wait_s_max: args.wait_s_max().max(case[0].waits_s()),
                 poll_s_max: Some(args.wait_s_max()),
                 ..Options::new()
             };

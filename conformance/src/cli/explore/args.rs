@@ -173,7 +173,7 @@ pub struct ExploreArgs {
     /// Reclassify the --json report of an earlier run, and run nothing
     #[arg(long, value_name = "FILE", help_heading = KNOWN)]
     pub report: Option<PathBuf>,
-    /// Print the answers on which at least three targets (or both, if there are two) agree and the model differs, and run
+    /// Print the responses on which at least three targets (or both, if there are two) agree and the model differs, and run
     /// nothing; repeat --agree with the --json report of each target
     #[arg(
         long,

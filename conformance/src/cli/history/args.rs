@@ -103,7 +103,7 @@ pub struct ShowHistoryArgs {
     /// Only entries with these attributes: a key or any other part of an item, in DynamoDB JSON
     #[arg(long, value_name = "JSON", value_parser = attributes)]
     pub key: Option<Map<String, Value>>,
-    /// Do not shorten requests and answers
+    /// Do not shorten requests and responses
     #[arg(long)]
     pub wide: bool,
 }

@@ -70,7 +70,7 @@ pub struct SoakArgs {
     /// The seed of load, backups, restores and faults [default: the time]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
-    /// Put a proxy between clients and service that loses answers, delays and repeats requests, and breaks connections
+    /// Put a proxy between clients and service that loses responses, delays and repeats requests, and breaks connections
     #[arg(long)]
     pub faults: bool,
     /// The service of --start-cmd keeps its data through a crash: --faults also kills it in the middle of the load, and starts
