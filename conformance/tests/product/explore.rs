@@ -15,7 +15,7 @@ use lookback_conformance::explore::report::{CauseReport, Report, RunInfo};
 use lookback_conformance::explore::shrink::shrink;
 use lookback_conformance::target::Target;
 use lookback_conformance::target::model::Model;
-use lookback_reference::{Buckets, Service, Settings};
+use lookback_reference::{Buckets, Choices, Service, Settings};
 use lookback_traffic::program::Programs;
 use serde_json::{Value, json};
 
@@ -84,6 +84,32 @@ async fn the_model_matches_itself_with_full_coverage() {
         campaign.coverage.gaps(&campaign.missing),
         Vec::<String>::new()
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tags_may_be_listed_late_but_not_be_lost() {
+    let differs_in_tags = async |loses_tags: bool| {
+        let target = Arc::new(move || -> Arc<dyn Target> {
+            let settings = Settings {
+                choices: Choices::typical(),
+                ..Settings::default()
+            };
+            let service = Service::new(settings).with_buckets(Buckets::Absent);
+            let backend = ModifiedBackend::new(service, move |call| {
+                if loses_tags && call.operation == "TagResource" {
+                    return response(200, &json!({}));
+                }
+                call.forward()
+            });
+            Arc::new(Model::with(Box::new(backend)))
+        });
+        let pair = pair(target, &KnownCauses::default());
+        let campaign = run_campaign(&pair, &plan(4_000, true)).await;
+        let mut causes = campaign.causes.keys();
+        causes.any(|(_, cause)| cause.operation == "ListTagsOfResource")
+    };
+    assert!(!differs_in_tags(false).await);
+    assert!(differs_in_tags(true).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -18,6 +18,8 @@ use lookback_cases::target::{RawAnswer, Request, Target, Unreachable};
 const SEGMENTS_MAX: i64 = 8;
 /// How long a table may take to become ACTIVE, or deletable, if the caller sets no limit.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(1_800);
+/// How long a change of tags may stay invisible. It takes about 2 s (TAG-001).
+const TAG_DELAY_MAX: Duration = Duration::from_secs(5);
 
 /// The outcome of a call.
 #[derive(Clone, Debug)]
@@ -133,6 +135,7 @@ impl Side {
         };
         match step.operation.as_str() {
             "UpdateTable" | "CreateTable" => self.wait_until_active(table_name(step)).await,
+            "TagResource" | "UntagResource" => self.wait_until_tags_show(step).await,
             "Query" | "Scan" if step.reading == Reading::Pages => {
                 return self.read_all_pages(step, *first).await;
             }
@@ -220,6 +223,30 @@ impl Side {
             }
             if let Err(timed_out) = wait.pause(self.target.as_ref()).await {
                 let _ = self.timed_out.set(timed_out);
+            }
+        }
+    }
+
+    /// Polls until an accepted change of tags is listed. If it never is, the program's next listing shows that.
+    async fn wait_until_tags_show(&self, step: &ProgramStep) {
+        let change: Value = serde_json::from_str(&step.text()).unwrap_or_default();
+        let elements = |name: &str| {
+            change
+                .get(name)
+                .and_then(Value::as_array)
+                .into_iter()
+                .flatten()
+        };
+        let request = json!({ "ResourceArn": change.get("ResourceArn") }).to_string();
+        let mut wait = Wait::new(TAG_DELAY_MAX).with_virtual_limit(TAG_DELAY_MAX);
+        while let Outcome::Answer(answer) = self.send("ListTagsOfResource", request.clone()).await {
+            let tags = answer.at("/Tags").and_then(Value::as_array);
+            let listed = || tags.into_iter().flatten();
+            let is_shown = elements("Tags").all(|tag| listed().any(|it| it == tag))
+                && !elements("TagKeys").any(|key| listed().any(|it| it.get("Key") == Some(key)));
+            let is_pending = answer.is_throttle() || (answer.is_ok() && !is_shown);
+            if !is_pending || wait.pause(self.target.as_ref()).await.is_err() {
+                return;
             }
         }
     }
