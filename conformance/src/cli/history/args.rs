@@ -52,6 +52,7 @@ const CONTRACTS: &str = "\
 What the service promises of each backup, restore and export: a file (docs/histories.md), or one of:
   dynamodb           as DynamoDB's documentation says
   dynamodb-observed  as DynamoDB was seen to behave
+  dynamodb-exclusive for an account that has no other client
   snapshot           a consistent snapshot at its nominal time
   log-prefix         all writes up to one position of the log
   statement          a snapshot at some instant of its call
@@ -66,7 +67,7 @@ pub struct CheckHistoryArgs {
     /// The history; - reads standard input
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
-    /// What the service promises: dynamodb, dynamodb-observed, snapshot, log-prefix, statement, postgresql,
+    /// What the service promises: dynamodb, dynamodb-observed, dynamodb-exclusive, snapshot, log-prefix, statement, postgresql,
     /// yugabytedb, or a file
     /// [default: the one named in the history, else dynamodb]
     #[arg(long, value_name = "NAME|FILE", long_help = CONTRACTS)]
