@@ -8,8 +8,12 @@ mod private {
     impl Client {
         pub fn connect(&self) {}
     }
+    pub struct Unnameable;
 }
 pub use private::Client;
+pub fn returns_unnameable() -> private::Unnameable {
+    private::Unnameable
+}
 
 pub mod signing {
     pub struct Key(pub u8);

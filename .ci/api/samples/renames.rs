@@ -37,6 +37,12 @@ pub mod compatible {
     pub mod limits {
         pub const MAX: u8 = 1;
     }
+    mod private {
+        pub struct Unnameable;
+    }
+    pub fn returns_unnameable() -> private::Unnameable {
+        private::Unnameable
+    }
 }
 
 #[cfg(new)]
@@ -62,7 +68,7 @@ pub mod compatible {
         pub fn a() {}
     }
     pub use compat::*;
-    pub use extracted::signing;
+    pub use extracted::{returns_unnameable, signing};
     pub mod limits {
         pub use extracted::limits::*;
     }

@@ -77,7 +77,8 @@ impl Resolver<'_> {
                 .into_iter()
                 .flatten()
                 .flat_map(|path| self.names.resolve(path));
-            definitions.chain([abridged(path)]).collect()
+            let by_name = types.map_or_else(|| bare_name(path), |_| abridged(path));
+            definitions.chain([by_name]).collect()
         };
         line.paths
             .iter()
@@ -94,9 +95,9 @@ impl Resolver<'_> {
         if definitions.is_empty() {
             definitions = self.names.with_alias_targets(path);
         }
-        // A type that has no public path, in the release or now, can only be recognised by its name.
+        // A type that has no public path, in the release or now, can only be recognised by its name, in whichever crate.
         if !is_nameable || !self.released_types.contains_key(&abridged(path)) {
-            definitions.insert(abridged(path));
+            definitions.extend([abridged(path), bare_name(path)]);
         }
         definitions
     }
@@ -178,9 +179,10 @@ fn crate_of(path: &str) -> &str {
 
 /// Shortens a path to `krate::..::Name`. The `..` keeps the result distinct from every real path.
 fn abridged(path: &str) -> String {
-    format!(
-        "{}::..::{}",
-        crate_of(path),
-        path.rsplit("::").next().unwrap_or(path)
-    )
+    format!("{}::{}", crate_of(path), bare_name(path))
+}
+
+/// Shortens a path to `..::Name`.
+fn bare_name(path: &str) -> String {
+    format!("..::{}", path.rsplit("::").next().unwrap_or(path))
 }

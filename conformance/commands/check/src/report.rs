@@ -25,7 +25,7 @@ pub mod paths;
 pub mod table;
 pub mod terminal;
 
-pub use crate::verdict::TargetReport;
+pub use crate::run::TargetReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -60,7 +60,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-pub use crate::verdict::{CaseRun, Failure, Observed, RerunPolicy, Verdict};
+pub use crate::verdict::{CaseRun, Failure, Observed, RerunPolicy, TargetReport, Verdict};
 pub use answer::Answer;
 #[cfg(feature = "embedded")]
 pub(crate) use attempt::run_on_tape;
