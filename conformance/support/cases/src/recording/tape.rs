@@ -237,7 +237,12 @@ impl Tape {
     /// Like [`Self::input`], for a decision that is recorded only when it is true. Older recordings thus lack it harmlessly.
     pub fn flag(&self, name: &str, live: bool) -> bool {
         let is_set = match self.is_replay() {
-            true => self.state().next_input(name).is_some(),
+            true => {
+                // A decision that follows a later wait belongs to that wait, although no request lies between them.
+                let state = self.state();
+                let next_wait = state.next_input("wait_s").unwrap_or(usize::MAX);
+                state.next_input(name).is_some_and(|it| it < next_wait)
+            }
             false => live,
         };
         is_set && self.input(name, true)

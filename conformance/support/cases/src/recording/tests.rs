@@ -19,7 +19,11 @@ fn case(text: &str) -> Case {
 
 /// Runs [`CASE`] on the reference model, and returns the text of its recording.
 async fn record() -> String {
-    let (file, case) = (tempfile::NamedTempFile::new().unwrap(), case(CASE));
+    record_case(CASE).await
+}
+
+async fn record_case(text: &str) -> String {
+    let (file, case) = (tempfile::NamedTempFile::new().unwrap(), case(text));
     let model: Arc<dyn Target> = Arc::new(Model::new(Default::default()));
     let mut options = Options::new();
     let recorder =
@@ -40,6 +44,16 @@ async fn replay(recording: &str, text: &str) -> Replay {
         .replay(&[&case(text)], |_| {})
         .await
         .unwrap()
+}
+
+#[tokio::test]
+async fn a_wait_for_the_recovery_window_replays_after_another_wait() {
+    let waits = r#"{"call": "UpdateContinuousBackups",
+        "in": {"TableName": "${t}", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}}},
+        {"wait_s": 5}, {"wait_s": 660}"#;
+    let text = CASE.replace(r#"{"wait_s": 5}"#, waits);
+    let result = replay(&record_case(&text).await, &text).await;
+    assert_eq!(result.runs[0].verdict, Verdict::Pass, "{}", result.text);
 }
 
 #[tokio::test]
