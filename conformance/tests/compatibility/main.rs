@@ -8,6 +8,7 @@
     missing_docs
 )]
 
+mod fourth_release;
 mod options;
 mod second_release;
 mod third_release;
