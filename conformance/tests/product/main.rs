@@ -19,6 +19,7 @@ mod explore;
 #[cfg(unix)]
 mod explore_interrupted;
 mod explore_recovery;
+mod guard;
 #[path = "../process/guarded.rs"]
 mod guarded;
 #[path = "../hooks/mod.rs"]

@@ -5,7 +5,9 @@
 //! [`GuardedTarget`] keeps one below a command, and [`Ledger::clean_up`] deletes what it holds.
 
 mod guard;
+mod reach;
 mod removal;
+mod statement;
 #[cfg(test)]
 mod tests;
 
@@ -164,10 +166,10 @@ impl Ledger {
 
     /// Enters what a request has created or deleted. `answer` is `None` if the request may have arrived, but no response did.
     pub fn note(&mut self, request: &Request, answer: Option<&Answer>) {
-        if !is_noted(&request.operation) {
+        let (caller, operation) = (request.caller, reach::operation(request));
+        if !is_noted(operation) {
             return;
         }
-        let (caller, operation) = (request.caller, request.operation.as_str());
         let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
         let text = |pointer: &str| body.pointer(pointer).and_then(Value::as_str);
         let has_succeeded = answer.is_some_and(Answer::is_ok);

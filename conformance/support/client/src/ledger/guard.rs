@@ -1,20 +1,24 @@
 //! Keeps a ledger below a command, where every request passes it.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, ready};
-use serde::Deserialize;
-use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
-use super::{Ledger, NOT_SENT, Resource, is_legal_name, is_noted, table_name};
+use super::reach::{self, Reached};
+use super::{Ledger, NOT_SENT, Resource, is_legal_name, is_not_found, is_noted, table_name};
 use crate::in_flight::InFlight;
+use crate::listing::{ListError, Listing};
+use crate::retry::Backoff;
 use crate::s3::{Buckets, FetchedObject, ListedObject, S3Error};
-use crate::{Answer, Description, RawAnswer, Request, Target, Unreachable, retry};
+use crate::{Answer, Caller, Description, RawAnswer, Request, Target, Unreachable, retry};
 
-/// A target that enters what it creates into a [`Ledger`], and sends no request that would change or delete something foreign.
+/// Keeps the listing short that only asks whether a bucket exists.
+const UNUSED_KEY_PREFIX: &str = "lookback-guard/";
+
+/// A target that enters what it creates into a [`Ledger`], and sends no request that could change or delete something foreign.
 pub struct GuardedTarget {
     inner: Arc<dyn Target>,
     ledger: Arc<Mutex<Ledger>>,
@@ -41,56 +45,118 @@ impl GuardedTarget {
         self.in_flight.wait_until_idle(limit).await;
     }
 
-    /// Fails if the request would harm an existing resource that is not the run's. One that does not exist cannot be harmed,
-    /// and cases ask for such on purpose.
+    /// Fails if the request is not understood, or would harm an existing resource that is not the run's. One that does not
+    /// exist cannot be harmed, and cases ask for such on purpose.
     async fn check(&self, request: &Request) -> Result<(), Unreachable> {
-        for (resource, name) in endangered(request) {
-            if !self.ledger().owns(&resource) {
-                self.check_foreign(request, &resource, &name).await?;
+        let (operation, caller) = (&request.operation, request.caller);
+        let reached = reach::of(request).map_err(|why| {
+            Unreachable::Broken(format!(
+                "{NOT_SENT}: {operation} could change something that this run has not created, because {why}"
+            ))
+        })?;
+        for reached in reached {
+            let (resource, is_foreign) = match reached {
+                Reached::Table(name) => (
+                    Resource::Table(caller, table_name(&name).to_owned()),
+                    self.is_foreign_table(caller, &name).await?,
+                ),
+                Reached::Backup(arn) => {
+                    let is_foreign = self.is_foreign_backup(caller, &arn).await?;
+                    (Resource::Backup(caller, arn), is_foreign)
+                }
+                Reached::Files { bucket, prefix } => {
+                    let is_foreign = self.is_foreign_destination(&bucket, &prefix).await;
+                    (Resource::Bucket(bucket), is_foreign)
+                }
+            };
+            if is_foreign {
+                return Err(refusal(operation, &resource));
             }
         }
         Ok(())
     }
 
-    async fn check_foreign(
-        &self,
-        request: &Request,
-        resource: &Resource,
-        name: &str,
-    ) -> Result<(), Unreachable> {
-        let (operation, body) = match resource {
-            Resource::Backup(..) => ("DescribeBackup", json!({ "BackupArn": name })),
-            _ => ("DescribeTable", json!({ "TableName": name })),
+    async fn is_foreign_table(&self, caller: Caller, given: &str) -> Result<bool, Unreachable> {
+        let name = table_name(given);
+        if self.ledger().owns(&Resource::Table(caller, name.into())) {
+            return Ok(false);
+        }
+        let describe = |name: &str| Request {
+            caller,
+            ..Request::of("DescribeTable", &json!({ "TableName": name }))
         };
+        // Cases send illegal names on purpose. Only an emulator that shows such a table has one.
+        if !is_legal_name(name) {
+            let answer = self.inner.call(&describe(name)).await;
+            return Ok(answer.is_ok_and(|it| it.status == 200));
+        }
+        // A service may take an ARN in one operation and not in another.
+        for spelling in BTreeSet::from([name, given]) {
+            let answer = retry::call(self.inner.as_ref(), &describe(spelling)).await?;
+            let exists = match existence(&answer) {
+                Some(exists) => exists,
+                None => self.may_list(Listing::TABLES, caller, "", name).await,
+            };
+            if exists {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    async fn is_foreign_backup(&self, caller: Caller, arn: &str) -> Result<bool, Unreachable> {
+        if self.ledger().owns(&Resource::Backup(caller, arn.into())) {
+            return Ok(false);
+        }
         let describe = Request {
-            caller: request.caller,
-            ..Request::of(operation, &body)
+            caller,
+            ..Request::of("DescribeBackup", &json!({ "BackupArn": arn }))
         };
         let answer = retry::call(self.inner.as_ref(), &describe).await?;
-        // An emulator may crash on a name that it does not know. It then returns no error of DynamoDB.
-        let may_exist = answer.is_ok()
-            || answer.is_throttle()
-            || answer.error().is_some_and(|error| {
-                error == "InternalServerError" || error.starts_with("AccessDenied")
-            });
-        let is_own = || {
-            let table = answer.at("/BackupDescription/SourceTableDetails/TableName");
-            let name = answer.at("/BackupDescription/BackupDetails/BackupName");
-            let mut names = [table, name]
-                .into_iter()
-                .flatten()
-                .filter_map(Value::as_str);
-            names.any(|name| self.ledger().is_own_name(name))
-        };
-        match may_exist && !is_own() {
-            true => Err(refusal(&request.operation, resource)),
-            false => Ok(()),
+        let names = ["SourceTableDetails/TableName", "BackupDetails/BackupName"]
+            .map(|it| answer.at(&format!("/BackupDescription/{it}"))?.as_str());
+        let mut names = names.into_iter().flatten();
+        Ok(match existence(&answer) {
+            Some(exists) => exists && !names.any(|name| self.ledger().is_own_name(name)),
+            None => {
+                self.may_list(Listing::BACKUPS, caller, "/BackupArn", arn)
+                    .await
+            }
+        })
+    }
+
+    /// Whether a listing has an entry with this name at `pointer`, or cannot be read.
+    async fn may_list(&self, listing: Listing, caller: Caller, pointer: &str, name: &str) -> bool {
+        let backoff = Backoff::default();
+        let listed = listing.read(self.inner.as_ref(), caller, json!({}), &backoff);
+        let has_name = |entry: &Value| entry.pointer(pointer).is_some_and(|it| it == name);
+        match listed.await {
+            Ok(entries) => entries.iter().any(has_name),
+            Err(error) => !matches!(error, ListError::Unsupported(_)),
+        }
+    }
+
+    /// Whether an export would write into a bucket that exists, and outside the run's folders.
+    async fn is_foreign_destination(&self, bucket: &str, prefix: &str) -> bool {
+        if self.owns_files(bucket, Some(prefix)) {
+            return false;
+        }
+        // A lenient service could find a bucket in an ARN or a path.
+        let name = bucket.rsplit(':').next().unwrap_or(bucket);
+        let name = name.split('/').find(|it| !it.is_empty()).unwrap_or(name);
+        if !is_legal_name(name) {
+            return false;
+        }
+        match self.s3(|s3| s3.list(name, UNUSED_KEY_PREFIX)).await {
+            Ok(_) => true,
+            Err(S3Error::Missing(_)) => false,
+            Err(_) => name == bucket,
         }
     }
 
     async fn call_guarded(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         self.check(request).await?;
-        if !is_noted(&request.operation) {
+        if !is_noted(reach::operation(request)) {
             return self.inner.call(request).await;
         }
         // In a task of its own, the call reaches the ledger even if its caller is cancelled.
@@ -123,79 +189,44 @@ impl GuardedTarget {
         }
     }
 
-    /// Fails unless the bucket is the run's or, given a key, the folder of that object is.
-    fn check_files(&self, bucket: &str, key: Option<&str>) -> Result<(), S3Error> {
-        let (ledger, whole) = (self.ledger(), Resource::Bucket(bucket.to_owned()));
+    /// Whether the bucket is the run's or, given a key, the folder of that object is.
+    fn owns_files(&self, bucket: &str, key: Option<&str>) -> bool {
         let holds_key = |resource: &Resource| {
             matches!(resource, Resource::Folder { bucket: name, prefix }
                 if name == bucket && key.is_some_and(|key| key.starts_with(prefix)))
         };
-        match ledger.owns(&whole) || ledger.adopted.iter().any(holds_key) {
+        // In a URL or a file's path, `..` leads out of the folder and the bucket.
+        let escapes = key.is_some_and(|key| key.split(['/', '\\']).any(|part| part == ".."));
+        let ledger = self.ledger();
+        (ledger.owns(&Resource::Bucket(bucket.to_owned())) || ledger.adopted.iter().any(holds_key))
+            && !bucket.contains(['/', '\\'])
+            && !escapes
+    }
+
+    fn check_files(&self, bucket: &str, key: Option<&str>) -> Result<(), S3Error> {
+        match self.owns_files(bucket, key) {
             true => Ok(()),
-            false => Err(refusal("the request", &whole).into()),
+            false => Err(refusal("the request", &Resource::Bucket(bucket.to_owned())).into()),
         }
     }
+}
+
+/// Whether the resource may exist that a Describe operation has asked for. `None` if the response does not say: an emulator may
+/// crash on a name that it does not know.
+fn existence(answer: &Answer) -> Option<bool> {
+    let error = answer.error().unwrap_or_default();
+    if is_not_found(answer) || error == "ValidationException" {
+        return Some(false);
+    }
+    let is_withheld =
+        answer.is_throttle() || error == "InternalServerError" || error.starts_with("AccessDenied");
+    (answer.is_ok() || is_withheld).then_some(true)
 }
 
 fn refusal(operation: &str, resource: &Resource) -> Unreachable {
     Unreachable::Broken(format!(
         "{NOT_SENT}: {operation} would change {resource}, which this run has not created"
     ))
-}
-
-/// The members of a request that name what it changes. Items are skipped unparsed.
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct Names {
-    table_name: Option<String>,
-    resource_arn: Option<String>,
-    backup_arn: Option<String>,
-    request_items: Option<BTreeMap<String, IgnoredAny>>,
-    transact_items: Option<Vec<BTreeMap<String, Option<Names>>>>,
-}
-
-/// The tables and the backup that a request changes or deletes, each with its name or ARN as the request gives it.
-fn endangered(request: &Request) -> Vec<(Resource, String)> {
-    // The service goes by the header, which a case may set to another operation.
-    let target = request.target.as_deref().unwrap_or_default();
-    let operation = target.rsplit('.').next().unwrap_or_default();
-    let verbs = [
-        "Put",
-        "Update",
-        "Delete",
-        "BatchWrite",
-        "TransactWrite",
-        "Tag",
-        "Untag",
-        "Enable",
-        "Disable",
-    ];
-    if !verbs.iter().any(|verb| operation.starts_with(verb)) {
-        return Vec::new();
-    }
-    let names: Names = serde_json::from_slice(&request.body).unwrap_or_default();
-    let actions = names.transact_items.into_iter().flatten().flatten();
-    let in_transaction = actions
-        .filter(|(kind, _)| kind != "ConditionCheck")
-        .filter_map(|(_, it)| it?.table_name);
-    let in_batch = names.request_items.unwrap_or_default().into_keys();
-    let tables = [names.table_name, names.resource_arn]
-        .into_iter()
-        .flatten()
-        .chain(in_batch)
-        .chain(in_transaction);
-    // Cases send illegal names on purpose, and no table has one.
-    let tables = tables.filter(|name| is_legal_name(table_name(name)));
-    let tables = tables.map(|name| {
-        (
-            Resource::Table(request.caller, table_name(&name).to_owned()),
-            name,
-        )
-    });
-    let backup = names
-        .backup_arn
-        .map(|arn| (Resource::Backup(request.caller, arn.clone()), arn));
-    tables.chain(backup).collect()
 }
 
 impl Target for GuardedTarget {
@@ -228,8 +259,9 @@ impl Buckets for GuardedTarget {
     fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
         // S3 also accepts the creation of a bucket that the account already has, so only the prefix shows whose it is.
         let resource = Resource::Bucket(bucket.to_owned());
-        self.ledger().note_possible(resource.clone());
         Box::pin(async move {
+            self.check_files(bucket, None)?;
+            self.ledger().note_possible(resource.clone());
             let created = self.s3(|s3| s3.create(bucket)).await;
             if matches!(created, Err(S3Error::NoS3(_))) {
                 self.ledger().release(&resource);
@@ -304,7 +336,11 @@ impl Buckets for GuardedTarget {
         bytes: Vec<u8>,
         kms_key: Option<&'a str>,
     ) -> BoxFuture<'a, Result<(), S3Error>> {
-        self.s3(|s3| s3.put_encrypted(bucket, key, bytes, kms_key))
+        Box::pin(async move {
+            self.check_files(bucket, Some(key))?;
+            self.s3(|s3| s3.put_encrypted(bucket, key, bytes, kms_key))
+                .await
+        })
     }
 
     fn delete_versioned<'a>(

@@ -46,7 +46,10 @@ async fn only_a_prefix_or_a_success_makes_a_table_the_runs() {
         ("orders", error(500, "InternalServerError", ""), false),
         ("orders", ok(json!({})), true),
     ] {
-        let (_, target) = guarded(move |_, _| reply.clone());
+        let (_, target) = guarded(move |operation, _| match operation {
+            "DescribeTable" => error(400, "ResourceNotFoundException", ""),
+            _ => reply.clone(),
+        });
         drop(
             target
                 .call(&Request::of("CreateTable", &json!({ "TableName": name })))
@@ -110,6 +113,64 @@ async fn a_request_that_would_harm_something_foreign_is_not_sent() {
             "{operation} {name}"
         );
         assert_eq!(answer.is_ok(), is_sent);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_table_that_cannot_be_described_is_looked_for_in_the_listing() {
+    for (listing, is_sent) in [
+        (ok(json!({ "TableNames": ["other"] })), true),
+        (ok(json!({ "TableNames": ["orders"] })), false),
+        (error(500, "InternalFailure", ""), false),
+    ] {
+        let (_, target) = guarded(move |operation, _| match operation {
+            "DescribeTable" => error(500, "InternalFailure", ""),
+            "ListTables" => listing.clone(),
+            _ => ok(json!({})),
+        });
+        let request = Request::of("DeleteTable", &json!({ "TableName": "orders" }));
+        assert_eq!(target.call(&request).await.is_ok(), is_sent);
+    }
+}
+
+#[tokio::test]
+async fn what_a_lenient_service_could_apply_to_a_foreign_table_is_not_sent() {
+    let of = |operation: &str, body: &str| Request {
+        body: body.into(),
+        ..Request::of(operation, &json!({}))
+    };
+    let statement = |table: &str| {
+        let text = json!({ "Statement": format!("DELETE FROM \"{table}\" WHERE id = 1") });
+        of(
+            "BatchExecuteStatement",
+            &format!(r#"{{"Statements": [{text}]}}"#),
+        )
+    };
+    let at_path = |method: &str| Request {
+        method: Some(method.to_owned()),
+        path: Some("/drills/payroll".to_owned()),
+        ..of("ListTables", "{}")
+    };
+    let tagging = r#"{"ResourceArn": "arn:aws:dynamodb:us-east-1:1:table/orders"}"#;
+    for (request, is_sent) in [
+        (statement("lb-1-t"), true),
+        (statement("orders"), false),
+        (at_path("GET"), true),
+        (at_path("DELETE"), false),
+        (of("DeleteTable", r#"{"tablename": "orders"}"#), false),
+        (of("DeleteTable", r#"{"TableName": ["orders"]}"#), false),
+        (of("DeleteTable", "{'TableName': 'orders'}"), false),
+        (of("CreateTable", r#"{"TableName": "orders"}"#), false),
+        (of("TagResource", tagging), false),
+        (of("TruncateTable", r#"{"Name": "orders"}"#), false),
+        (of("Nonsense", "{}"), true),
+    ] {
+        // This service describes no table by its ARN.
+        let (_, target) = guarded(|_, body| match body["TableName"].as_str() {
+            Some(name) if name.starts_with("arn") => error(400, "ValidationException", ""),
+            _ => ok(json!({})),
+        });
+        assert_eq!(target.call(&request).await.is_ok(), is_sent, "{request:?}");
     }
 }
 
