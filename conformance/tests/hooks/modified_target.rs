@@ -10,7 +10,8 @@ use flate2::Compression;
 use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use futures::future::{BoxFuture, ready};
-use lookback_conformance::target::buckets::{Buckets, FetchedObject, ListedObject, S3Error};
+use lookback_client::wrapper::{S3Action, S3Reply, S3Request};
+use lookback_conformance::target::buckets::{FetchedObject, ListedObject, S3Error};
 use lookback_conformance::target::{Description, RawAnswer, Request, Target, Unreachable};
 
 /// Objects by key.
@@ -23,7 +24,6 @@ pub type EditResponse = fn(&Request, &mut RawAnswer);
 pub type EditUpload = fn(String) -> String;
 /// Modifies one object, given its key, as it is downloaded.
 pub type EditDownload = fn(&str, &mut FetchedObject);
-type Pending<'a, T> = BoxFuture<'a, Result<T, S3Error>>;
 
 /// Stands in for the target `inner`. A hook that is not overridden forwards.
 #[async_trait]
@@ -113,18 +113,10 @@ impl ModifiedTarget {
         }
     }
 
-    fn send<'a, T: Send + 'a>(&self, request: Pending<'a, T>) -> Pending<'a, T> {
-        self.hooks.delivery().send(request)
-    }
-
-    fn s3(&self) -> &dyn Buckets {
-        self.inner.buckets().unwrap()
-    }
-
     async fn modified_objects(&self, bucket: &str, edit: &EditObjects) -> Result<Objects, S3Error> {
-        let mut objects = Objects::new();
-        for listed in self.s3().list(bucket, "").await? {
-            let object = self.s3().get(bucket, &listed.key).await?;
+        let (s3, mut objects) = (self.inner.buckets().unwrap(), Objects::new());
+        for listed in s3.list(bucket, "").await? {
+            let object = s3.get(bucket, &listed.key).await?;
             objects.insert(listed.key, object);
         }
         edit(&mut objects);
@@ -132,7 +124,11 @@ impl ModifiedTarget {
     }
 }
 
-impl Target for ModifiedTarget {
+impl lookback_client::wrapper::Wrapper for ModifiedTarget {
+    fn inner(&self) -> &dyn Target {
+        self.inner.as_ref()
+    }
+
     fn describe(&self) -> &Description {
         &self.description
     }
@@ -149,93 +145,43 @@ impl Target for ModifiedTarget {
         self.hooks.now(&*self.inner)
     }
 
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.inner.buckets().and(Some(self))
-    }
-}
-
-impl Buckets for ModifiedTarget {
-    fn are_prefixes(&self) -> bool {
-        self.s3().are_prefixes()
-    }
-
-    fn create<'a>(&'a self, bucket: &'a str) -> Pending<'a, ()> {
-        self.send(self.s3().create(bucket))
-    }
-
-    fn names(&self) -> Pending<'_, Vec<String>> {
-        self.send(self.s3().names())
-    }
-
-    fn remove<'a>(&'a self, bucket: &'a str) -> Pending<'a, ()> {
-        self.send(self.s3().remove(bucket))
-    }
-
-    fn put<'a>(&'a self, bucket: &'a str, key: &'a str, bytes: Vec<u8>) -> Pending<'a, ()> {
-        let bytes = match String::from_utf8(bytes) {
-            Ok(text) => (self.edit_upload)(text).into_bytes(),
-            Err(compressed) => compressed.into_bytes(),
-        };
-        self.send(self.s3().put(bucket, key, bytes))
-    }
-
-    fn put_encrypted<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-        bytes: Vec<u8>,
-        kms_key: Option<&'a str>,
-    ) -> Pending<'a, ()> {
-        self.send(self.s3().put_encrypted(bucket, key, bytes, kms_key))
-    }
-
-    fn encryption<'a>(&'a self, bucket: &'a str, key: &'a str) -> Pending<'a, Option<String>> {
-        self.send(self.s3().encryption(bucket, key))
-    }
-
-    fn put_policy<'a>(&'a self, bucket: &'a str, policy: Vec<u8>) -> Pending<'a, ()> {
-        self.send(self.s3().put_policy(bucket, policy))
-    }
-
-    fn get<'a>(&'a self, bucket: &'a str, key: &'a str) -> Pending<'a, FetchedObject> {
-        self.send(Box::pin(async move {
-            let Some(edit) = &self.edit_objects else {
-                let mut object = self.s3().get(bucket, key).await?;
-                (self.edit_download)(key, &mut object);
-                return Ok(object);
-            };
-            let missing = || S3Error::Missing(format!("object {key}"));
-            self.modified_objects(bucket, edit)
-                .await?
-                .remove(key)
-                .ok_or_else(missing)
-        }))
-    }
-
-    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> Pending<'a, ()> {
-        self.send(self.s3().delete(bucket, key))
-    }
-
-    fn delete_versioned<'a>(&'a self, bucket: &'a str, key: &'a str) -> Pending<'a, bool> {
-        self.send(self.s3().delete_versioned(bucket, key))
-    }
-
-    fn list<'a>(&'a self, bucket: &'a str, prefix: &'a str) -> Pending<'a, Vec<ListedObject>> {
-        let Some(edit) = &self.edit_objects else {
-            return self.send(self.s3().list(bucket, prefix));
-        };
-        self.send(Box::pin(async move {
-            let objects = self.modified_objects(bucket, edit).await?.into_iter();
-            let listed = objects.filter(|(key, _)| key.starts_with(prefix));
-            let listed = listed.map(|(key, object)| ListedObject {
-                key,
-                size: object.bytes.len() as u64,
-                etag: object.etag,
-            });
-            Ok(listed.collect())
+    fn s3<'a>(&'a self, mut request: S3Request<'a>) -> BoxFuture<'a, Result<S3Reply, S3Error>> {
+        let (bucket, key) = (request.bucket, request.key);
+        if let S3Action::Put(bytes) = &mut request.action
+            && let Ok(text) = str::from_utf8(bytes)
+        {
+            *bytes = (self.edit_upload)(text.to_owned()).into_bytes();
+        }
+        self.hooks.delivery().send(Box::pin(async move {
+            match (&request.action, &self.edit_objects) {
+                (S3Action::Get, Some(edit)) => {
+                    let object = self.modified_objects(bucket, edit).await?.remove(key);
+                    let missing = || S3Error::Missing(format!("object {key}"));
+                    object.map(S3Reply::Object).ok_or_else(missing)
+                }
+                (S3Action::List, Some(edit)) => {
+                    let objects = self.modified_objects(bucket, edit).await?.into_iter();
+                    let listed = objects.filter(|it| it.0.starts_with(key));
+                    let listed = listed.map(|(key, object)| ListedObject {
+                        key,
+                        size: object.bytes.len() as u64,
+                        etag: object.etag,
+                    });
+                    Ok(S3Reply::Listed(listed.collect()))
+                }
+                _ => {
+                    let mut reply = request.send(self.inner.as_ref()).await?;
+                    if let S3Reply::Object(object) = &mut reply {
+                        (self.edit_download)(key, object);
+                    }
+                    Ok(reply)
+                }
+            }
         }))
     }
 }
+
+lookback_client::target_from_wrapper!(ModifiedTarget);
 
 /// Modifies the text of every object whose key has this suffix.
 pub fn edit_texts(suffix: &'static str, change: impl Fn(&str) -> String) -> impl Fn(&mut Objects) {

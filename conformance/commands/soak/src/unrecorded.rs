@@ -1,15 +1,12 @@
 //! The target behind a [`Caller`], for polls, listings and the clean-up. Only the calls about backups and recovery
 //! windows enter the history.
 
-use std::pin::Pin;
 use std::time::Duration;
 
-use lookback_client::s3::Buckets;
+use lookback_client::wrapper::Pending;
 use lookback_client::{Answer, Description, RawAnswer, Request, Target, Unreachable};
 
 use crate::caller::Caller;
-
-type Pending<'a, T> = Pin<Box<dyn Future<Output = Result<T, Unreachable>> + Send + 'a>>;
 
 /// The checker's specification of the control plane needs every attempt of these operations.
 const RECORDED: [&str; 4] = [
@@ -40,7 +37,11 @@ impl<'a> Unrecorded<'a> {
     }
 }
 
-impl Target for Unrecorded<'_> {
+impl lookback_client::wrapper::Wrapper for Unrecorded<'_> {
+    fn inner(&self) -> &dyn Target {
+        self.caller.target.as_ref()
+    }
+
     fn describe(&self) -> &Description {
         &self.description
     }
@@ -74,12 +75,6 @@ impl Target for Unrecorded<'_> {
             Ok(())
         })
     }
-
-    fn now(&self) -> Pending<'_, f64> {
-        self.caller.target.now()
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.caller.target.buckets()
-    }
 }
+
+lookback_client::target_from_wrapper!(Unrecorded<'_>);

@@ -14,7 +14,6 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use lookback_client::Need;
-use lookback_client::s3::Buckets;
 use lookback_client::{Description, RawAnswer, Request, Target, Unreachable};
 
 /// The S3 requests of one export or import, apart from its source objects: manifests, data files, listings and the bucket.
@@ -323,7 +322,11 @@ impl Drop for Meter {
     }
 }
 
-impl Target for Meter {
+impl lookback_client::wrapper::Wrapper for Meter {
+    fn inner(&self) -> &dyn Target {
+        self.model.as_ref()
+    }
+
     fn describe(&self) -> &Description {
         &self.description
     }
@@ -353,15 +356,9 @@ impl Target for Meter {
         self.hourly().waited += time;
         self.model.wait(time)
     }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.model.now()
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.model.buckets()
-    }
 }
+
+lookback_client::target_from_wrapper!(Meter);
 
 #[cfg(test)]
 mod tests {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 
-use lookback_client::{Description, RawAnswer, Request, Target, Unreachable};
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 
 /// The time within which a write usually reaches replicas and global indexes. DynamoDB does not guarantee it.
 const PROPAGATION: Duration = Duration::from_secs(1);
@@ -33,9 +33,9 @@ impl PropagationDelayTarget {
     }
 }
 
-impl Target for PropagationDelayTarget {
-    fn describe(&self) -> &Description {
-        self.inner.describe()
+impl lookback_client::wrapper::Wrapper for PropagationDelayTarget {
+    fn inner(&self) -> &dyn Target {
+        self.inner.as_ref()
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
@@ -60,8 +60,6 @@ impl Target for PropagationDelayTarget {
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
         self.inner.wait(time * POLL_FACTOR)
     }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.inner.now()
-    }
 }
+
+lookback_client::target_from_wrapper!(PropagationDelayTarget);

@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures::future::BoxFuture;
 use lookback_formats::Md5;
@@ -16,7 +15,8 @@ use serde_json::Value;
 
 use super::names::PREFIX;
 use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
-use lookback_client::{Description, RawAnswer, Request, Target, Unreachable, adapt_headers};
+use lookback_client::wrapper::{S3Action, S3Reply, S3Request};
+use lookback_client::{RawAnswer, Request, Target, Unreachable, adapt_headers};
 
 /// The key of the empty object that marks a folder as created. It is stored in S3, so a later invocation finds it too.
 const FOLDER_MARKER: &str = ".lookback";
@@ -123,7 +123,7 @@ impl SharedBucket {
         Self { inner, location }
     }
 
-    fn s3(&self) -> Result<&dyn Buckets, S3Error> {
+    fn real_s3(&self) -> Result<&dyn Buckets, S3Error> {
         self.inner
             .buckets()
             .ok_or_else(|| S3Error::NoS3(self.location.to_string()))
@@ -140,11 +140,23 @@ impl SharedBucket {
         Ok(format!("{}{bucket}/{key}", self.location.root))
     }
 
+    /// The names of the folders that runs have created.
+    async fn folders(&self) -> Result<Vec<String>, S3Error> {
+        let BucketLocation { name, root } = &self.location;
+        let prefix = format!("{root}{PREFIX}");
+        let listed = self.real_s3()?.list(name, &prefix).await?;
+        let folders = listed
+            .iter()
+            .filter_map(|object| Some(object.key.strip_prefix(root)?.split_once('/')?.0));
+        let folders = BTreeSet::from_iter(folders).into_iter();
+        Ok(folders.map(str::to_owned).collect())
+    }
+
     /// Lists a folder, including its marker, with keys relative to it.
     async fn list_folder(&self, bucket: &str, prefix: &str) -> Result<Vec<ListedObject>, S3Error> {
         let folder = self.real_key(bucket, "")?;
         let listed = self
-            .s3()?
+            .real_s3()?
             .list(&self.location.name, &self.real_key(bucket, prefix)?)
             .await?;
         let relative = |object: ListedObject| {
@@ -242,7 +254,11 @@ impl SharedBucket {
 
     /// Manifests and their checksum files are translated back.
     async fn fetch(&self, bucket: &str, key: &str) -> Result<FetchedObject, S3Error> {
-        let (s3, name, key) = (self.s3()?, &self.location.name, self.real_key(bucket, key)?);
+        let (s3, name, key) = (
+            self.real_s3()?,
+            &self.location.name,
+            self.real_key(bucket, key)?,
+        );
         let mut object = s3.get(name, &key).await?;
         match key.rsplit_once('.').filter(|(stem, _)| {
             stem.ends_with("/manifest-summary") || stem.ends_with("/manifest-files")
@@ -268,9 +284,9 @@ impl SharedBucket {
     }
 }
 
-impl Target for SharedBucket {
-    fn describe(&self) -> &Description {
-        self.inner.describe()
+impl lookback_client::wrapper::Wrapper for SharedBucket {
+    fn inner(&self) -> &dyn Target {
+        self.inner.as_ref()
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
@@ -297,103 +313,52 @@ impl Target for SharedBucket {
         })
     }
 
-    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        self.inner.wait(time)
+    fn buckets_are_prefixes(&self) -> Option<bool> {
+        Some(true)
     }
 
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.inner.now()
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        Some(self)
-    }
-}
-
-impl Buckets for SharedBucket {
-    fn are_prefixes(&self) -> bool {
-        true
-    }
-
-    fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
-        self.put(bucket, FOLDER_MARKER, Vec::new())
-    }
-
-    fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>> {
+    fn s3<'a>(&'a self, request: S3Request<'a>) -> BoxFuture<'a, Result<S3Reply, S3Error>> {
+        let (bucket, key) = (request.bucket, request.key);
         Box::pin(async move {
-            let BucketLocation { name, root } = &self.location;
-            let listed = self.s3()?.list(name, &format!("{root}{PREFIX}")).await?;
-            let folders = listed
-                .iter()
-                .filter_map(|object| Some(object.key.strip_prefix(root)?.split_once('/')?.0));
-            Ok(BTreeSet::from_iter(folders)
-                .into_iter()
-                .map(str::to_owned)
-                .collect())
-        })
-    }
-
-    fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
-        Box::pin(async move {
-            for object in self.list_folder(bucket, "").await? {
-                self.delete(bucket, &object.key).await?;
+            match request.action {
+                S3Action::Names => self.folders().await.map(S3Reply::Names),
+                S3Action::Get => self.fetch(bucket, key).await.map(S3Reply::Object),
+                S3Action::List => {
+                    let mut listed = self.list_folder(bucket, key).await?;
+                    listed.retain(|object| object.key != FOLDER_MARKER);
+                    Ok(S3Reply::Listed(listed))
+                }
+                S3Action::Create => {
+                    let marked = self.put(bucket, FOLDER_MARKER, Vec::new());
+                    marked.await.map(S3Reply::Done)
+                }
+                S3Action::Remove => {
+                    for object in self.list_folder(bucket, "").await? {
+                        self.delete(bucket, &object.key).await?;
+                    }
+                    Ok(S3Reply::Done(()))
+                }
+                // It would be the policy of the user's bucket.
+                S3Action::PutPolicy(_) => {
+                    Err(S3Error::Refused("this S3 has no policies".to_owned()))
+                }
+                action @ (S3Action::Put(_)
+                | S3Action::PutEncrypted(..)
+                | S3Action::Encryption
+                | S3Action::Delete) => {
+                    let real = S3Request {
+                        action,
+                        bucket: &self.location.name,
+                        key: &self.real_key(bucket, key)?,
+                    };
+                    real.send(self.inner.as_ref()).await
+                }
             }
-            Ok(())
-        })
-    }
-
-    fn put<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-        bytes: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), S3Error>> {
-        Box::pin(async move {
-            self.s3()?
-                .put(&self.location.name, &self.real_key(bucket, key)?, bytes)
-                .await
-        })
-    }
-
-    fn encryption<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<Option<String>, S3Error>> {
-        Box::pin(async move {
-            let key = self.real_key(bucket, key)?;
-            self.s3()?.encryption(&self.location.name, &key).await
-        })
-    }
-
-    fn get<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
-        Box::pin(self.fetch(bucket, key))
-    }
-
-    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
-        Box::pin(async move {
-            self.s3()?
-                .delete(&self.location.name, &self.real_key(bucket, key)?)
-                .await
-        })
-    }
-
-    fn list<'a>(
-        &'a self,
-        bucket: &'a str,
-        prefix: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
-        Box::pin(async move {
-            let mut listed = self.list_folder(bucket, prefix).await?;
-            listed.retain(|object| object.key != FOLDER_MARKER);
-            Ok(listed)
         })
     }
 }
+
+lookback_client::target_from_wrapper!(SharedBucket);
 
 #[cfg(test)]
 mod tests {

@@ -42,6 +42,8 @@ pub mod trust;
 #[doc(hidden)]
 pub mod wait;
 mod wire;
+#[doc(hidden)]
+pub mod wrapper;
 
 #[doc(hidden)]
 pub use answer::adapt_headers;

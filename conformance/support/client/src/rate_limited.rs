@@ -13,8 +13,7 @@ use tokio::sync::SetOnce;
 use crate::Answer;
 use crate::in_flight::InFlight;
 use crate::pace::Pacer;
-use crate::s3::Buckets;
-use crate::target::{Caller, Description, RawAnswer, Request, Target, Unreachable};
+use crate::target::{Caller, RawAnswer, Request, Target, Unreachable};
 
 /// The maximum number of retries of a throttled call.
 const RETRIES_MAX: u32 = 12;
@@ -210,27 +209,17 @@ fn is_rate_exceeded(raw: &RawAnswer) -> bool {
     answer.error() == Some("RequestLimitExceeded") || (answer.is_throttle() && has_rate_message)
 }
 
-impl Target for RateLimitedTarget {
-    fn describe(&self) -> &Description {
-        self.inner.describe()
+impl crate::wrapper::Wrapper for RateLimitedTarget {
+    fn inner(&self) -> &dyn Target {
+        self.inner.as_ref()
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(self.call_with_retries(request))
     }
-
-    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        self.inner.wait(time)
-    }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.inner.now()
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.inner.buckets()
-    }
 }
+
+crate::target_from_wrapper!(RateLimitedTarget);
 
 #[cfg(test)]
 mod tests;

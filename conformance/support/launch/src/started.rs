@@ -8,12 +8,11 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use futures::future::BoxFuture;
 use lookback_client::ConnectOptions;
-use lookback_client::s3::Buckets;
 use lookback_command::CommandError;
 use serde_json::json;
 
 use lookback_client::endpoint::Endpoint;
-use lookback_client::{Description, Need, RawAnswer, Request, Target, Unreachable};
+use lookback_client::{Description, Need, Request, Target, Unreachable};
 
 use crate::{LaunchSpec, PreloadedClock, Process, free_port, one_clock};
 
@@ -263,13 +262,13 @@ impl std::fmt::Debug for Instance {
     }
 }
 
-impl Target for Instance {
-    fn describe(&self) -> &Description {
-        &self.description
+impl lookback_client::wrapper::Wrapper for Instance {
+    fn inner(&self) -> &dyn Target {
+        &self.endpoint
     }
 
-    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        self.endpoint.call(request)
+    fn describe(&self) -> &Description {
+        &self.description
     }
 
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
@@ -293,8 +292,6 @@ impl Target for Instance {
             Ok(since_epoch.unwrap_or_default().as_millis() as f64 / 1000.0)
         })
     }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.endpoint.buckets()
-    }
 }
+
+lookback_client::target_from_wrapper!(Instance);

@@ -14,8 +14,7 @@ use aws_smithy_runtime_api::client::http::{
 use aws_smithy_runtime_api::client::orchestrator::{HttpRequest, HttpResponse};
 use aws_smithy_runtime_api::client::result::ConnectorError;
 use futures::future::BoxFuture;
-use lookback_cases::target::buckets::Buckets;
-use lookback_cases::target::{Description, RawAnswer, Request, Target, Unreachable};
+use lookback_cases::target::{RawAnswer, Request, Target, Unreachable};
 
 use super::{SdkCheck, typed};
 use crate::campaign::TargetFactory;
@@ -132,9 +131,9 @@ impl SdkTarget {
     }
 }
 
-impl Target for SdkTarget {
-    fn describe(&self) -> &Description {
-        self.inner.describe()
+impl lookback_client::wrapper::Wrapper for SdkTarget {
+    fn inner(&self) -> &dyn Target {
+        self.inner.as_ref()
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
@@ -145,16 +144,6 @@ impl Target for SdkTarget {
             }
         })
     }
-
-    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        self.inner.wait(time)
-    }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.inner.now()
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.inner.buckets()
-    }
 }
+
+lookback_client::target_from_wrapper!(SdkTarget);

@@ -9,7 +9,7 @@ use lookback_command::CommandError;
 use super::analysis::{self, CaseAnalysis};
 use super::file::{Entry, Header, Recording};
 use super::tape::Tape;
-use super::target::TapedTarget;
+use super::target::{Offline, TapedTarget};
 use crate::aws::guard::unfinished_result;
 use crate::case::Case;
 use crate::run::{CaseRun, Options, Shared, UnsupportedCapabilities, Verdict, run_on_tape};
@@ -161,9 +161,8 @@ impl Header {
         let tape = Tape::replaying(&entry.events);
         let target = TapedTarget {
             tape: &tape,
-            description: &description,
             shared_bucket: self.shared_bucket,
-            live: None,
+            inner: &Offline(&description),
         };
         let run = run_on_tape(&target, case, &options, &tape).await;
         match tape.divergence() {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures::future::{BoxFuture, ready};
+use futures::future::BoxFuture;
 use serde_json::{Value, json};
 
 use super::reach::{self, Reached};
@@ -12,8 +12,9 @@ use super::{Ledger, NOT_SENT, Resource, is_legal_name, is_not_found, is_noted, t
 use crate::in_flight::InFlight;
 use crate::listing::{ListError, Listing};
 use crate::retry::Backoff;
-use crate::s3::{Buckets, FetchedObject, ListedObject, S3Error};
-use crate::{Answer, Caller, Description, RawAnswer, Request, Target, Unreachable, retry};
+use crate::s3::S3Error;
+use crate::wrapper::{S3Action, S3Reply, S3Request};
+use crate::{Answer, Caller, RawAnswer, Request, Target, Unreachable, retry};
 
 /// Keeps the listing short that only asks whether a bucket exists.
 const UNUSED_KEY_PREFIX: &str = "lookback-guard/";
@@ -138,7 +139,7 @@ impl GuardedTarget {
 
     /// Whether an export would write into a bucket that exists, and outside the run's folders.
     async fn is_foreign_destination(&self, bucket: &str, prefix: &str) -> bool {
-        if self.owns_files(bucket, Some(prefix)) {
+        if self.owns_files(bucket, prefix) {
             return false;
         }
         // A lenient service could find a bucket in an ARN or a path.
@@ -147,7 +148,12 @@ impl GuardedTarget {
         if !is_legal_name(name) {
             return false;
         }
-        match self.s3(|s3| s3.list(name, UNUSED_KEY_PREFIX)).await {
+        let listing = S3Request {
+            action: S3Action::List,
+            bucket: name,
+            key: UNUSED_KEY_PREFIX,
+        };
+        match listing.send(self.inner.as_ref()).await {
             Ok(_) => true,
             Err(S3Error::Missing(_)) => false,
             Err(_) => name == bucket,
@@ -178,36 +184,18 @@ impl GuardedTarget {
             .unwrap_or_else(|error| Err(Unreachable::Broken(error.to_string())))
     }
 
-    /// Runs a request on the target's S3.
-    fn s3<'a, T: Send + 'a>(
-        &'a self,
-        request: impl FnOnce(&'a dyn Buckets) -> BoxFuture<'a, Result<T, S3Error>>,
-    ) -> BoxFuture<'a, Result<T, S3Error>> {
-        match self.inner.buckets() {
-            Some(buckets) => request(buckets),
-            None => Box::pin(ready(Err(S3Error::NoS3(self.describe().name.clone())))),
-        }
-    }
-
-    /// Whether the bucket is the run's or, given a key, the folder of that object is.
-    fn owns_files(&self, bucket: &str, key: Option<&str>) -> bool {
+    /// Whether the bucket is the run's, or the folder in which the key lies.
+    fn owns_files(&self, bucket: &str, key: &str) -> bool {
         let holds_key = |resource: &Resource| {
             matches!(resource, Resource::Folder { bucket: name, prefix }
-                if name == bucket && key.is_some_and(|key| key.starts_with(prefix)))
+                if name == bucket && key.starts_with(prefix))
         };
         // In a URL or a file's path, `..` leads out of the folder and the bucket.
-        let escapes = key.is_some_and(|key| key.split(['/', '\\']).any(|part| part == ".."));
+        let escapes = key.split(['/', '\\']).any(|part| part == "..");
         let ledger = self.ledger();
         (ledger.owns(&Resource::Bucket(bucket.to_owned())) || ledger.adopted.iter().any(holds_key))
             && !bucket.contains(['/', '\\'])
             && !escapes
-    }
-
-    fn check_files(&self, bucket: &str, key: Option<&str>) -> Result<(), S3Error> {
-        match self.owns_files(bucket, key) {
-            true => Ok(()),
-            false => Err(refusal("the request", &Resource::Bucket(bucket.to_owned())).into()),
-        }
     }
 }
 
@@ -229,136 +217,34 @@ fn refusal(operation: &str, resource: &Resource) -> Unreachable {
     ))
 }
 
-impl Target for GuardedTarget {
-    fn describe(&self) -> &Description {
-        self.inner.describe()
+impl crate::wrapper::Wrapper for GuardedTarget {
+    fn inner(&self) -> &dyn Target {
+        self.inner.as_ref()
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(self.call_guarded(request))
     }
 
-    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        self.inner.wait(time)
-    }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.inner.now()
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.inner.buckets().map(|_| self as &dyn Buckets)
-    }
-}
-
-impl Buckets for GuardedTarget {
-    fn are_prefixes(&self) -> bool {
-        self.inner.buckets().is_some_and(Buckets::are_prefixes)
-    }
-
-    fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
-        // S3 also accepts the creation of a bucket that the account already has, so only the prefix shows whose it is.
-        let resource = Resource::Bucket(bucket.to_owned());
+    fn s3<'a>(&'a self, request: S3Request<'a>) -> BoxFuture<'a, Result<S3Reply, S3Error>> {
         Box::pin(async move {
-            self.check_files(bucket, None)?;
-            self.ledger().note_possible(resource.clone());
-            let created = self.s3(|s3| s3.create(bucket)).await;
-            if matches!(created, Err(S3Error::NoS3(_))) {
-                self.ledger().release(&resource);
+            let bucket = Resource::Bucket(request.bucket.to_owned());
+            if !request.is_read() && !self.owns_files(request.bucket, request.key) {
+                return Err(refusal("the request", &bucket).into());
             }
-            created
+            // S3 also accepts the creation of a bucket that the account already has, so only the prefix shows whose it is.
+            let creates = matches!(request.action, S3Action::Create);
+            let removes = matches!(request.action, S3Action::Remove);
+            if creates {
+                self.ledger().note_possible(bucket.clone());
+            }
+            let reply = request.send(self.inner.as_ref()).await;
+            if (removes && reply.is_ok()) || (creates && matches!(reply, Err(S3Error::NoS3(_)))) {
+                self.ledger().release(&bucket);
+            }
+            reply
         })
-    }
-
-    fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>> {
-        self.s3(Buckets::names)
-    }
-
-    fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
-        Box::pin(async move {
-            self.check_files(bucket, None)?;
-            self.s3(|s3| s3.remove(bucket)).await?;
-            self.ledger().release(&Resource::Bucket(bucket.to_owned()));
-            Ok(())
-        })
-    }
-
-    fn put<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-        bytes: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), S3Error>> {
-        Box::pin(async move {
-            self.check_files(bucket, Some(key))?;
-            self.s3(|s3| s3.put(bucket, key, bytes)).await
-        })
-    }
-
-    fn encryption<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<Option<String>, S3Error>> {
-        self.s3(|s3| s3.encryption(bucket, key))
-    }
-
-    fn put_policy<'a>(
-        &'a self,
-        bucket: &'a str,
-        policy: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), S3Error>> {
-        Box::pin(async move {
-            self.check_files(bucket, None)?;
-            self.s3(|s3| s3.put_policy(bucket, policy)).await
-        })
-    }
-
-    fn get<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
-        self.s3(|s3| s3.get(bucket, key))
-    }
-
-    fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
-        Box::pin(async move {
-            self.check_files(bucket, Some(key))?;
-            self.s3(|s3| s3.delete(bucket, key)).await
-        })
-    }
-
-    fn put_encrypted<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-        bytes: Vec<u8>,
-        kms_key: Option<&'a str>,
-    ) -> BoxFuture<'a, Result<(), S3Error>> {
-        Box::pin(async move {
-            self.check_files(bucket, Some(key))?;
-            self.s3(|s3| s3.put_encrypted(bucket, key, bytes, kms_key))
-                .await
-        })
-    }
-
-    fn delete_versioned<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<bool, S3Error>> {
-        Box::pin(async move {
-            self.check_files(bucket, Some(key))?;
-            self.s3(|s3| s3.delete_versioned(bucket, key)).await
-        })
-    }
-
-    fn list<'a>(
-        &'a self,
-        bucket: &'a str,
-        prefix: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
-        self.s3(|s3| s3.list(bucket, prefix))
     }
 }
+
+crate::target_from_wrapper!(GuardedTarget);

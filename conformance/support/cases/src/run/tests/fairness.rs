@@ -12,7 +12,6 @@ use lookback_reference::{Settings, Throttling};
 use super::*;
 use crate::corpus::{Corpus, Source};
 use crate::run::{Answer, Shared, UnsupportedCapabilities, run_many};
-use crate::target::buckets::Buckets;
 use crate::target::model::Model;
 
 static CORPUS: LazyLock<Corpus> = LazyLock::new(|| Corpus::load(&Source::BuiltIn).unwrap());
@@ -50,7 +49,11 @@ fn faulty_network(
     }
 }
 
-impl Target for FaultyNetwork {
+impl lookback_client::wrapper::Wrapper for FaultyNetwork {
+    fn inner(&self) -> &dyn Target {
+        &self.model
+    }
+
     fn describe(&self) -> &Description {
         &self.description
     }
@@ -66,19 +69,9 @@ impl Target for FaultyNetwork {
             ScriptedTarget::new([answer]).call(request).await
         })
     }
-
-    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        self.model.wait(time)
-    }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.model.now()
-    }
-
-    fn buckets(&self) -> Option<&dyn Buckets> {
-        self.model.buckets()
-    }
 }
+
+lookback_client::target_from_wrapper!(FaultyNetwork);
 
 fn http_500() -> ScriptedAnswer {
     error(500, "InternalServerError")

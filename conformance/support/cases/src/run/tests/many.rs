@@ -55,13 +55,9 @@ struct Rendezvous {
     barrier: tokio::sync::Barrier,
 }
 
-impl Target for Rendezvous {
-    fn describe(&self) -> &Description {
-        self.scripted.describe()
-    }
-
-    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        self.scripted.call(request)
+impl lookback_client::wrapper::Wrapper for Rendezvous {
+    fn inner(&self) -> &dyn Target {
+        &self.scripted
     }
 
     fn wait(&self, _: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
@@ -70,11 +66,9 @@ impl Target for Rendezvous {
             Ok(())
         })
     }
-
-    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        self.scripted.now()
-    }
 }
+
+lookback_client::target_from_wrapper!(Rendezvous);
 
 #[tokio::test]
 async fn long_waits_overlap_even_with_a_concurrency_of_one() {
