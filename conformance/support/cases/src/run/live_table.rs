@@ -9,6 +9,7 @@ use super::Failure;
 use super::session::{Session, Stop};
 use crate::case::generated::{TableData, data_reference};
 use crate::case::{ItemsStep, Step};
+use crate::pattern::Difference;
 use crate::target::Request;
 
 /// The maximum number of requests in a BatchWriteItem (ITEM-016).
@@ -21,27 +22,30 @@ impl Session<'_> {
         step: &Step,
         failure: &Failure,
     ) -> Option<Failure> {
-        let (are, within_s) = match step {
+        let (mut are, within_s) = match step {
             Step::Items(step) if step.index.is_none() => {
                 // A table that was restored under its old name is no control for itself.
                 let table = self.text(&step.items).await.ok()?;
                 self.written_tables.remove(&table);
                 (step.are.clone()?, step.within_s.clone())
             }
-            Step::Export(step) => {
-                let mut are = step.are.as_ref()?.as_array()?.clone();
-                let reference = are.first_mut().and_then(Value::as_object_mut);
-                if let Some(reference) = reference.filter(|it| it.contains_key("$data")) {
-                    reference.insert("scan_only".to_owned(), true.into());
-                }
-                (are, None)
-            }
+            Step::Export(step) => (step.are.as_ref()?.as_array()?.clone(), None),
             _ => return None,
         };
         // Recordings of earlier releases lack these requests.
         if !self.attempt.tape.flag("reads_live_table", true) {
             return None;
         }
+        // Only the reads that could show the same differences are repeated. Recordings of earlier releases have all of them.
+        let is_brief = self.attempt.tape.flag("reads_live_table_briefly", true);
+        let is_of_plain_scan = |it: &Difference| it.at.matches('/').count() == 2;
+        let is_scan_enough = matches!(step, Step::Export(_))
+            || (is_brief && failure.differences.iter().all(is_of_plain_scan));
+        let reference = are.first_mut().and_then(Value::as_object_mut);
+        if let Some(reference) = reference.filter(|it| is_scan_enough && it.contains_key("$data")) {
+            reference.insert("scan_only".to_owned(), true.into());
+        }
+        let lacks_every_item = is_brief && failure.differences.iter().any(misses_every_item);
         let step = ItemsStep {
             items: String::new(),
             index: None,
@@ -56,7 +60,7 @@ impl Session<'_> {
             self.last_exchange.take(),
             self.attempt.ambiguous_write.take(),
         );
-        let outcome = self.compare_live_table(step).await;
+        let outcome = self.compare_live_table(step, lacks_every_item).await;
         (self.last_exchange, self.attempt.ambiguous_write) = saved;
         let Err(Stop::Fail(live)) = outcome else {
             return None;
@@ -69,7 +73,12 @@ impl Session<'_> {
             .then_some(*live)
     }
 
-    async fn compare_live_table(&mut self, mut step: ItemsStep) -> Result<(), Stop> {
+    /// If the failed step `lacks_every_item`, the first item that a new table returns settles the matter.
+    async fn compare_live_table(
+        &mut self,
+        mut step: ItemsStep,
+        lacks_every_item: bool,
+    ) -> Result<(), Stop> {
         let items: Vec<Value> = match data_reference(step.are.as_ref()) {
             Some(reference) => {
                 let expected: TableData = self.resolve(reference).await?;
@@ -105,7 +114,7 @@ impl Session<'_> {
         self.create_table(&definition).await?;
         self.wait_for_table_status(&step.items, "ACTIVE", super::TABLE_WITHIN_S)
             .await?;
-        for chunk in items.chunks(BATCH_ITEMS_MAX) {
+        for (number, chunk) in items.chunks(BATCH_ITEMS_MAX).enumerate() {
             let puts = Value::from_iter(
                 chunk
                     .iter()
@@ -116,10 +125,18 @@ impl Session<'_> {
             let answer = self
                 .send_batch(request, "/UnprocessedItems", |_| {})
                 .await?;
-            if !answer.is_ok() {
+            let is_probe = lacks_every_item && number == 0;
+            if !answer.is_ok() || (is_probe && !self.scan(&step.items, None).await?.is_empty()) {
                 return Ok(());
             }
         }
         self.run_items(&step).await
     }
+}
+
+/// Whether a difference of generated data says that a Scan or an export had none of the expected items.
+fn misses_every_item(difference: &Difference) -> bool {
+    let counts = difference.got.strip_suffix(" expected in all)");
+    let counts = counts.and_then(|it| it.rsplit_once('(')?.1.split_once(" missing, "));
+    difference.at == "/Items/missing" && counts.is_some_and(|(missing, all)| missing == all)
 }

@@ -47,6 +47,10 @@ impl Mismatches {
     pub fn count(&self) -> usize {
         self.failures.len()
     }
+
+    pub fn has_wrong_items(&self) -> bool {
+        self.failures.iter().any(Failure::has_wrong_items)
+    }
 }
 
 impl Session<'_> {

@@ -108,7 +108,9 @@ impl RealTime {
         let may_help = self.shared.graces.with(operation, |count| {
             count.is_none_or(|it| it < FRUITLESS_GRACES_MAX)
         });
-        let grace = if self.can_fail && may_help && !is_pending {
+        // Once a case has found wrong items, more of them are no sign of a delay, and could not change its verdict.
+        let is_settled = is_item_operation(operation) && session.mismatches.has_wrong_items();
+        let grace = if self.can_fail && may_help && !is_pending && !is_settled {
             GRACE
         } else {
             SHORT_GRACE
