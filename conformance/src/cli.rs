@@ -19,6 +19,7 @@ mod more_commands;
 mod overview;
 mod owned;
 mod packaged;
+mod profile;
 mod progress;
 mod rehearse;
 mod setup;

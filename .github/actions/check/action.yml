@@ -15,7 +15,7 @@ inputs:
     description: The file with the verdicts that are known and not a pass
     default: lookback.json
   profile:
-    description: quick ends within a minute or two; full runs the whole catalogue
+    description: smoke checks only the data of each recovery path; quick takes a few minutes; full runs the whole catalogue
     default: quick
   options:
     description: More options of `lookback check`, such as --filter 'restore*'

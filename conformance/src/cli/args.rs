@@ -16,6 +16,8 @@ use super::explore::args::{
 use super::history::args::HistoryArgs;
 use super::more_commands::MoreCommands;
 use super::overview::with_commands_by_job;
+pub use super::profile::Profile;
+use super::profile::{Smoke, profile_parser};
 use super::sibling::Words;
 use super::soak::args::{EXAMPLES as SOAK_EXAMPLES, SoakArgs};
 use super::sweep::args::SWEEP_EXAMPLES;
@@ -24,7 +26,6 @@ use super::triage::{EXAMPLES as TRIAGE_EXAMPLES, TriageArgs};
 use super::verify_export::{
     EXAMPLES as VERIFY_EXAMPLES, MORE_EXAMPLES as MORE_VERIFY_EXAMPLES, VerifyExportArgs,
 };
-use crate::case::Case;
 use crate::report::levels::{LEVELS, Level};
 use crate::serve;
 use crate::tier::Tier;
@@ -128,7 +129,7 @@ pub enum Command {
 
 const CHECK_EXAMPLES: &str = "\
 Examples:
-  lookback check --start-cmd 'moto_server -p {port}' --profile quick
+  lookback check --start-cmd 'moto_server -p {port}' --profile smoke
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
   lookback check --endpoint http://127.0.0.1:8000 --filter 'restore/*' \\
     --html report.html
@@ -140,7 +141,7 @@ is missing, or nothing was judged.";
 
 const MORE_CHECK_EXAMPLES: &str = "\
 Examples:
-  lookback check --start-cmd 'moto_server -p {port}' --profile quick
+  lookback check --start-cmd 'moto_server -p {port}' --profile smoke
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
   lookback check --endpoint http://127.0.0.1:8000 --filter 'restore/*' \\
     --json report.json
@@ -189,10 +190,14 @@ pub struct CheckArgs {
     /// Run the cases whose id matches a pattern with * and ?, or contains a word; may be repeated
     #[arg(long = "filter", value_name = "GLOB")]
     pub filters: Vec<String>,
-    /// quick leaves out the largest datasets, and on a real clock cases that wait more than a minute; full runs all [default: full]
+    /// Whether `--profile` is `smoke`. This comes before `profile`, whose parser removes the value.
+    #[command(flatten)]
+    pub smoke: Smoke,
+    /// smoke shows which recovery paths bring back the right data; quick leaves out the largest datasets, and on a real clock
+    /// cases that wait more than a minute; full runs all [default: full]
     #[arg(
         long,
-        value_enum,
+        value_parser = profile_parser(),
         default_value = "full",
         hide_default_value = true,
         hide_possible_values = true
@@ -233,7 +238,7 @@ pub struct CheckArgs {
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub lacks: Vec<String>,
     /// The longest real wait of a case, in seconds; a movable clock needs none
-    /// [default: 90; 7200 with --aws, 1800 with --resume too; with --profile quick 61, and 15 for a response that shows no progress]
+    /// [default: 90; 7200 with --aws, 1800 with --resume too; with --profile quick or smoke 61, and 15 for a response that shows no progress]
     #[arg(long, value_name = "S", value_parser = seconds, help_heading = CASES)]
     pub max_wait: Option<Seconds>,
     /// Spread cases that wait longer than --max-wait over several runs: FILE keeps their state, and the same command, run
@@ -290,62 +295,10 @@ pub struct CheckArgs {
 }
 
 impl CheckArgs {
-    /// Whether `--profile` includes a case. With a movable clock waits are free: at `--endpoint` all cases are included, and
-    /// with `--start-cmd` those that wait are included if their data is small.
-    pub fn has_time_for(&self, case: &Case, has_movable_clock: bool) -> bool {
-        // With these options a wait for the lag would take place, instead of ending its case as unsupported.
-        let waits_s = match self.aws.aws || self.resume.is_some() || case.has_bulk_data() {
-            true => case.waits_s(),
-            false => case.waits_s_without_lag(),
-        };
-        match self.profile {
-            Profile::Full => true,
-            Profile::Quick if has_movable_clock && self.start_cmd.is_none() => true,
-            Profile::Quick if waits_s <= QUICK_WAITS_S => !case.is_slow(),
-            Profile::Quick => has_movable_clock && !case.is_slow() && !case.has_bulk_data(),
-        }
-    }
-
     /// The least important class of differences that is still checked: data, behaviour or wording.
     pub(super) fn tier(&self) -> Tier {
         self.tiers.iter().copied().max().unwrap_or_default()
     }
-
-    /// The longest real wait of a case, in seconds.
-    pub fn wait_s_max(&self) -> f64 {
-        let default = match self.profile {
-            // Some incremental exports need two hours. With --resume, such cases are suspended until a later run instead.
-            _ if self.aws.aws && self.resume.is_none() => 7200.0,
-            // On AWS a restore takes minutes, and up to half an hour under load.
-            _ if self.aws.aws => 1800.0,
-            Profile::Quick => QUICK_WAITS_S,
-            Profile::Full => 90.0,
-        };
-        self.max_wait.as_ref().map_or(default, |seconds| seconds.0)
-    }
-
-    /// The quick profile's shorter time limit for polling a status, in seconds: on emulators a status changes either quickly or
-    /// never. `None` in the full profile, with `--aws` and with `--max-wait`; then [`Self::wait_s_max`] applies.
-    pub fn poll_s_max(&self) -> Option<f64> {
-        let is_quick = self.profile == Profile::Quick && !self.aws.aws;
-        (is_quick && self.max_wait.is_none()).then_some(QUICK_POLLS_S)
-    }
-}
-
-/// The longest total wait of a case in the quick profile, in seconds. A backup or an export may include writes within a minute of
-/// its request (CONSISTENCY-001), so its content cannot be checked with a shorter wait.
-const QUICK_WAITS_S: f64 = 61.0;
-/// The quick profile's time limit for polling a status, in seconds.
-const QUICK_POLLS_S: f64 = 15.0;
-
-/// The set of cases to run.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum Profile {
-    /// Cases that wait a minute at most, without the largest datasets; all cases on a movable clock.
-    Quick,
-    /// All cases.
-    #[default]
-    Full,
 }
 
 /// A duration in seconds, given on the command line.

@@ -17,7 +17,9 @@ use lookback_runner::recording::Recorder;
 use super::args::CheckArgs;
 use super::owned::Completion;
 use super::setup::TargetSetup;
-use super::{CommandError, EXIT_ERROR, INTERRUPTED, aws, listen, load_corpus, print, setup};
+use super::{
+    CommandError, EXIT_ERROR, INTERRUPTED, aws, listen, load_corpus, print, profile, setup,
+};
 use crate::case::Case;
 use crate::corpus::{Corpus, Source};
 use crate::report::{Report, TargetReport};
@@ -32,7 +34,7 @@ use output::Output;
 /// An option or a file is invalid, or the target is unreachable.
 pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
     let (corpus_source, mut corpus) = load_corpus(args.corpus.as_deref())?;
-    let selection = args.selection(&mut corpus)?;
+    let selection = args.selection(&corpus_source, &mut corpus)?;
     if let Some(id) = &args.explain {
         let (files, endpoint) = (&args.case_files, args.at.endpoint.as_deref());
         print(&explain::script_by_name(&mut corpus, id, files, endpoint)?);
@@ -251,7 +253,9 @@ impl<'a> Check<'a> {
             }
         }
         // A full run also checks that the recorded histories in the corpus still get their known verdicts.
-        let is_full_run = !self.selection.is_by_name() && self.selection.level.is_none();
+        let is_full_run = !self.selection.is_by_name()
+            && self.selection.level.is_none()
+            && self.selection.smoke.is_none();
         let history_verdicts = is_full_run
             .then(|| traces::replay(self.corpus_source))
             .transpose();
@@ -288,6 +292,9 @@ impl<'a> Check<'a> {
         soak_status?;
         if let Some(history_verdicts) = history_verdicts? {
             print(&traces::text(&history_verdicts));
+        }
+        if self.selection.smoke.is_some() {
+            print(&profile::left_out_by_smoke(self.selection, self.corpus));
         }
         Ok(outcome.status)
     }

@@ -12,14 +12,14 @@ use crate::mutant::Layer;
 use crate::prelude::*;
 use crate::{runner, trial};
 
-/// A model whose Scans lack their first item, in the tables whose names end in `suffix`.
-fn loses_an_item(suffix: &'static str) -> Layer {
+/// A model whose Scans lack their first `count` items, in the tables whose names end in `suffix`.
+fn loses_items(count: usize, suffix: &'static str) -> Layer {
     Layer::Model(Arc::new(move |model, call| {
         let mut reply = model.forward(&call);
         let is_hit = call.is("Scan") && call.table_name().ends_with(suffix);
         if let Some(Value::Array(items)) = reply.body.get_mut("Items").filter(|_| is_hit) {
             items.sort_by_key(Value::to_string);
-            items.drain(..items.len().min(1));
+            items.drain(..items.len().min(count));
         }
         reply
     }))
@@ -86,11 +86,24 @@ pub fn trials() -> Vec<Trial> {
             "backup: wrong items",
         ),
     ];
-    Vec::from_iter(rows.map(|(name, suffix, id, clause, cause)| {
+    // Where no item comes back, a new live table gets only one batch of them, unless it returns none either.
+    let empty_tables = [
+        ("import", "-copy", "import: wrong items"),
+        ("live-table", "", live),
+    ];
+    let empty_tables = empty_tables.map(|(name, suffix, cause)| {
+        trial(format!("blame-empty-{name}"), move || {
+            let id = "data-import/complete-from-json-bytes";
+            let (_, found_cause, text) = finding(&loses_items(usize::MAX, suffix), id);
+            assert_eq!(found_cause, cause, "{text}");
+        })
+    });
+    let rows = rows.map(|(name, suffix, id, clause, cause)| {
         trial(format!("blame-{name}"), move || {
-            let (found_clause, found_cause, text) = finding(&loses_an_item(suffix), id);
+            let (found_clause, found_cause, text) = finding(&loses_items(1, suffix), id);
             assert_eq!((&*found_clause, &*found_cause), (clause, cause), "{text}");
             assert!(text.contains("request   Scan {"), "{text}");
         })
-    }))
+    });
+    rows.into_iter().chain(empty_tables).collect()
 }

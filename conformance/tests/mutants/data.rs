@@ -11,15 +11,14 @@ use std::sync::Arc;
 
 use libtest_mimic::Trial;
 use lookback_conformance::case::Case;
-use lookback_conformance::cli::args::{CheckArgs, Profile};
 use lookback_conformance::run::{CaseRun, Verdict};
+use lookback_runner::check::SmokeProfile;
 
-use crate::hooks::modified_target::ModifiedTarget;
+use crate::smoke::{self, Goal};
 use crate::{format_verdicts, runner, trial};
 use target::{Defect, damaged_model};
 
-/// Each recovery mechanism as [`damaged_model`] names it, and the id prefix of the cases that must catch its
-/// defects.
+/// Each recovery mechanism as [`damaged_model`] names it, and the id prefix of cases that read its items in every way.
 const MECHANISMS: [(&str, &str); 10] = [
     ("backup", "data-backup/restores"),
     ("system-backup", "data-system-backup/restores"),
@@ -43,48 +42,84 @@ const SOURCE_ORIGINS: [(&str, &str, &str); 5] = [
     ("re-creation", "after-re-creation", "numbers"),
 ];
 
-/// The tests of each defect in each mechanism that it applies to, and tests that a mere change of encoding passes.
-///
-/// The case that catches a defect has to be one that `--profile quick` runs on a real clock. Only incremental exports are exempt,
-/// since their period lasts at least a quarter of an hour.
-pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
-    let mut trials = drill::trials();
-    trials.extend(situations::trials(cases));
-    let mut add_trials = |name: String,
-                          case_id: String,
-                          mechanism: &'static str,
-                          source_origin: Option<&'static str>,
-                          defect: Defect| {
-        trials.push(exploration::trial(&name, mechanism, source_origin, defect));
-        trials.push(trial(format!("data-{name}-on-{mechanism}"), move || {
-            let run = run_case(
-                cases,
-                &case_id,
-                damaged_model(mechanism, source_origin, defect),
-            );
-            let case = cases.iter().find(|case| case.id == case_id).unwrap();
-            let quick = CheckArgs {
-                profile: Profile::Quick,
-                ..CheckArgs::default()
-            };
-            let is_quick = quick.has_time_for(case, false) && case.waits_s() <= quick.wait_s_max();
-            assert!(
-                is_quick || mechanism.starts_with("incremental"),
-                "{case_id} is not quick"
-            );
-            // Cases call their source table `${t}`. A difference in that table would say nothing about the recovered copy.
-            let failure = run
-                .failure
-                .as_ref()
-                .filter(|failure| !failure.step.contains("${t}"));
-            let is_caught =
-                failure.is_some_and(|failure| failure.differences[0].at.starts_with("/Items/"));
-            assert!(is_caught, "not caught: {}", format_verdicts(&[run]));
-        }));
-    };
+/// A defect in one recovery mechanism.
+#[derive(Clone)]
+struct DataMutant {
+    defect_name: String,
+    defect: Defect,
+    mechanism: &'static str,
+    /// If set, only tables that were created in this way have the defect.
+    source_origin: Option<&'static str>,
+    catcher: Catcher,
+}
+
+/// The case that has to catch a mutant.
+#[derive(Clone)]
+enum Catcher {
+    /// One of the smoke profile, whose id contains `id_part`. It belongs to `group`, whose column of the table of paths it decides.
+    Smoke {
+        group: &'static str,
+        id_part: &'static str,
+    },
+    /// The case with this id.
+    Case(String),
+}
+
+impl DataMutant {
+    fn name(&self) -> String {
+        format!("data-{}-on-{}", self.defect_name, self.mechanism)
+    }
+
+    fn run(&self, case: &Case) -> CaseRun {
+        let model = damaged_model(self.mechanism, self.source_origin, self.defect);
+        runner::run_on(Arc::new(model), case)
+    }
+
+    fn into_smoke_goal(self) -> Option<Goal> {
+        let Catcher::Smoke { group, id_part } = self.catcher else {
+            return None;
+        };
+        let format = match self.mechanism.rsplit('-').next() {
+            Some("json") => "\"DYNAMODB_JSON\"",
+            Some("ion") => "\"ION\"",
+            Some("csv") => "\"CSV\"",
+            _ => "",
+        };
+        Some(Goal {
+            name: self.name(),
+            may_catch: Box::new(move |case| {
+                case.capability() == group
+                    && case.id.contains(id_part)
+                    && case.source.to_string().contains(format)
+            }),
+            catches: Box::new(move |case| shows_wrong_copy(&self.run(case))),
+        })
+    }
+}
+
+fn shows_wrong_copy(run: &CaseRun) -> bool {
+    // Cases call their source table `${t}`. A difference in that table would say nothing about the recovered copy.
+    run.failure.as_ref().is_some_and(|failure| {
+        !failure.step.contains("${t}") && failure.differences[0].at.starts_with("/Items/")
+    })
+}
+
+/// Each defect in each mechanism that it applies to.
+fn mutants() -> Vec<DataMutant> {
+    let mut mutants = Vec::new();
+    let in_smoke = |group, id_part| Catcher::Smoke { group, id_part };
     for (mechanism, id_prefix) in MECHANISMS {
-        let yields_table =
-            !mechanism.starts_with("export") && !mechanism.starts_with("incremental");
+        let mut add = |defect_name: &str, defect, source_origin, catcher| {
+            mutants.push(DataMutant {
+                defect_name: defect_name.to_owned(),
+                defect,
+                mechanism,
+                source_origin,
+                catcher,
+            });
+        };
+        let is_incremental = mechanism.starts_with("incremental");
+        let yields_table = !mechanism.starts_with("export") && !is_incremental;
         let is_import = mechanism.starts_with("import");
         for (name, dataset_kind, defect) in defects::all() {
             let applies = match defect {
@@ -95,52 +130,83 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
                 Defect::Read(_) => yields_table,
                 Defect::Write(_) => !is_import && !mechanism.ends_with("-ion"),
             };
+            // The quick profile has no case that both waits long and has bulk data.
+            let catcher = match is_incremental && ["large", "many"].contains(&dataset_kind) {
+                true => Catcher::Case(format!("{id_prefix}-{dataset_kind}")),
+                false => in_smoke(id_prefix.split('/').next().unwrap(), dataset_kind),
+            };
             if applies {
-                let case_id = match dataset_kind {
-                    "many" if yields_table && !is_import => {
-                        format!("data-{mechanism}/complete-when-active-many")
-                    }
-                    _ => format!("{id_prefix}-{dataset_kind}"),
-                };
-                add_trials(name.to_owned(), case_id, mechanism, None, defect);
+                add(name, defect, None, catcher);
             }
         }
-        if !is_import && !mechanism.ends_with("-ion") {
-            let loses_last_item = Defect::Items(|items, _| drop(items.pop()));
-            for (source_origin, name, dataset_kind) in SOURCE_ORIGINS {
-                let case_id = match mechanism.starts_with("incremental") {
-                    true => format!("data-chain/{name}-{dataset_kind}"),
-                    false => format!("data-chain/a-minute-{name}-numbers"),
-                };
-                add_trials(
-                    format!("loss-after-{source_origin}"),
-                    case_id,
-                    mechanism,
-                    Some(source_origin),
-                    loses_last_item,
-                );
-            }
-            if !mechanism.starts_with("incremental") {
-                let case_id = "data-chain/a-minute-after-re-creation-numbers".to_owned();
-                add_trials(
-                    "items-with-a-time-to-live-are-lost".to_owned(),
-                    case_id,
-                    mechanism,
-                    None,
-                    defects::LOSES_ITEMS_WITH_TTL,
-                );
-            }
+        if is_import || mechanism.ends_with("-ion") {
+            continue;
         }
+        // The smoke profile has one origin for each mechanism. Incremental exports need S3 anyway, so they take the import.
+        let smoke_origin = if is_incremental {
+            "import-json"
+        } else {
+            "backup"
+        };
+        let loses_last_item = Defect::Items(|items, _| drop(items.pop()));
+        for (origin, name, dataset_kind) in SOURCE_ORIGINS {
+            let catcher = match is_incremental {
+                _ if origin == smoke_origin => in_smoke("data-chain", name),
+                true => Catcher::Case(format!("data-chain/{name}-{dataset_kind}")),
+                false => Catcher::Case(format!("data-chain/a-minute-{name}-numbers")),
+            };
+            let name = format!("loss-after-{origin}");
+            add(&name, loses_last_item, Some(origin), catcher);
+        }
+        if !is_incremental {
+            let name = "items-with-a-time-to-live-are-lost";
+            let catcher = in_smoke("data-chain", "after-re-creation");
+            add(name, defects::LOSES_ITEMS_WITH_TTL, None, catcher);
+        }
+    }
+    mutants
+}
+
+/// The mutants that the smoke profile has to catch.
+pub fn smoke_goals() -> impl Iterator<Item = Goal> {
+    mutants()
+        .into_iter()
+        .filter_map(DataMutant::into_smoke_goal)
+}
+
+/// The test of each mutant, and tests that a mere change of encoding passes.
+///
+/// The case that catches a defect has to be one that `--profile quick` runs on a real clock. Only incremental exports are exempt,
+/// since their period lasts at least a quarter of an hour.
+pub fn trials(cases: &'static [Case], smoke: &'static SmokeProfile) -> Vec<Trial> {
+    let mut trials = drill::trials();
+    trials.extend(situations::trials(cases));
+    for mutant in mutants() {
+        let (name, mechanism) = (&mutant.defect_name, mutant.mechanism);
+        let (origin, defect) = (mutant.source_origin, mutant.defect);
+        trials.push(exploration::trial(name, mechanism, origin, defect));
+        trials.push(trial(mutant.name(), move || {
+            let case_id = match &mutant.catcher {
+                Catcher::Smoke { .. } => smoke::case_for(smoke, &mutant.name()),
+                Catcher::Case(id) => id,
+            };
+            let case = case_by_id(cases, case_id);
+            assert!(
+                smoke::runs_on_a_real_clock(case) || mechanism.starts_with("incremental"),
+                "{case_id} is not quick"
+            );
+            let run = mutant.run(case);
+            let is_caught = shows_wrong_copy(&run);
+            assert!(is_caught, "not caught: {}", format_verdicts(&[run]));
+        }));
     }
     trials.extend(MECHANISMS.map(|(mechanism, id_prefix)| {
         trial(
             format!("data-other-spelling-passes-on-{mechanism}"),
             move || {
-                let run = run_case(
-                    cases,
-                    &format!("{id_prefix}-numbers"),
-                    damaged_model(mechanism, None, defects::EQUIVALENT_ENCODING),
-                );
+                let model = damaged_model(mechanism, None, defects::EQUIVALENT_ENCODING);
+                let case = case_by_id(cases, &format!("{id_prefix}-numbers"));
+                let run = runner::run_on(Arc::new(model), case);
                 assert_eq!(run.verdict, Verdict::Pass, "{run:#?}");
             },
         )
@@ -148,7 +214,6 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
     trials
 }
 
-fn run_case(cases: &[Case], id: &str, target: ModifiedTarget) -> CaseRun {
-    let case = cases.iter().find(|case| case.id == id).expect(id);
-    runner::run_on(Arc::new(target), case)
+fn case_by_id<'c>(cases: &'c [Case], id: &str) -> &'c Case {
+    cases.iter().find(|case| case.id == id).expect(id)
 }

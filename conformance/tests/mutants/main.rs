@@ -10,12 +10,14 @@
 //! - [`content`]: mutations of backup content; [`hooks`]: mutations of HTTP responses and S3 objects;
 //! - [`data`]: defects in restored, exported and imported items, for the cases with generated data;
 //! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
+//! - [`smoke`]: computes the cases of `check --profile smoke` from the mutants;
 //! - [`runner`]: runs cases on a mutant; [`report`]: reports which cases catch which mutant.
 //!
 //! ```text
 //! cargo test -p lookback-conformance --test mutants                # one test for each mutant
 //! cargo test -p lookback-conformance --test mutants -- incremental # mutants with this in their name
 //! LOOKBACK_MUTANTS=gate cargo test -p lookback-conformance --test mutants    # the quick profile over HTTP, in real time
+//! LOOKBACK_MUTANTS=smoke cargo test -p lookback-conformance --test mutants   # writes corpus/profiles/smoke.json
 //! LOOKBACK_MUTANTS=table cargo test -p lookback-conformance --test mutants   # which cases catch which mutant
 //! LOOKBACK_MUTANTS=matrix cargo test -p lookback-conformance --test mutants  # every mutant against every case
 //! ```
@@ -61,6 +63,7 @@ mod restore_overrides;
 mod restored_settings;
 mod runner;
 mod settings;
+mod smoke;
 mod survival;
 mod system_backups;
 mod tables;
@@ -76,6 +79,7 @@ use libtest_mimic::{Arguments, Trial};
 use lookback_conformance::case::Case;
 use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::run::{CaseRun, Verdict};
+use lookback_runner::check::SmokeProfile;
 use serde_json::Value;
 
 use mutant::{Layer, Mutant};
@@ -118,8 +122,10 @@ fn mutants() -> Vec<Mutant> {
 fn main() {
     let arguments = Arguments::from_args();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");
-    let source = Source::Folder(folder);
+    let source = Source::Folder(folder.clone());
     let mut corpus = Corpus::load(&source).unwrap();
+    let whole_corpus: &'static Corpus = Box::leak(Box::new(corpus.clone()));
+    let smoke: &'static SmokeProfile = Box::leak(Box::new(SmokeProfile::read(&source).unwrap()));
     // Cases with generated data are slow, and have mutants of their own.
     let generated_data_cases: Vec<Case> = corpus
         .cases
@@ -130,6 +136,7 @@ fn main() {
     let mutants: &'static [Mutant] = mutants().leak();
     match std::env::var("LOOKBACK_MUTANTS").as_deref() {
         Ok("gate") => return quick_profile::run_in_real_time(mutants),
+        Ok("smoke") => return smoke::write(mutants, whole_corpus, &folder),
         Ok("table") => return report::print(mutants, &corpus.cases, CaseScope::Citing),
         Ok("matrix") => return report::print(mutants, &corpus.cases, CaseScope::Every),
         _ => {}
@@ -158,9 +165,11 @@ fn main() {
     trials.extend(quick_profile::trials(mutants, corpus));
     trials.extend(promises::trials(corpus));
     trials.extend(blame::trials());
-    trials.extend(data::trials(generated_data_cases.leak()));
-    let mutant_trial =
-        |mutant: &'static Mutant| trial(mutant.name, || assert_caught(mutant, &corpus.cases));
+    trials.extend(data::trials(generated_data_cases.leak(), smoke));
+    trials.extend(smoke::trials(mutants, whole_corpus, smoke, folder));
+    let mutant_trial = |mutant: &'static Mutant| {
+        trial(mutant.name, || assert_caught(mutant, &corpus.cases, smoke))
+    };
     trials.extend(mutants.iter().map(mutant_trial));
     libtest_mimic::run(&arguments, trials).exit();
 }
@@ -174,7 +183,7 @@ fn trial(name: impl Into<String>, check: impl FnOnce() + Send + 'static) -> Tria
 }
 
 /// Asserts that at least one case that cites the mutant's clause fails on the mutant.
-fn assert_caught(mutant: &Mutant, cases: &[Case]) {
+fn assert_caught(mutant: &Mutant, cases: &[Case], smoke: &SmokeProfile) {
     let runs = runner::run(&mutant.layer, &cases_citing(mutant.clause, cases));
     // A failure in the setup of a case says nothing about its clause.
     let fails = |run: &CaseRun| {
@@ -188,6 +197,7 @@ fn assert_caught(mutant: &Mutant, cases: &[Case]) {
         mutant.clause,
         format_verdicts(&runs)
     );
+    smoke::assert_catches_if_data_is_wrong(smoke, mutant, cases, &runs);
 }
 
 /// The cases that cite a clause.

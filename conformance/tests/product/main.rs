@@ -39,6 +39,7 @@ mod reports;
 #[cfg(unix)]
 mod sibling;
 #[cfg(target_os = "linux")]
+mod smoke;
 mod started;
 mod tiers;
 mod verify_export;

@@ -5,6 +5,7 @@ mod expectation_file;
 #[cfg(feature = "embedded")]
 mod parallel;
 mod selection;
+mod smoke;
 
 pub use expectation_file::{ExpectationFile, ExpectationFileError, ensure_writable};
 #[cfg(feature = "embedded")]
@@ -12,3 +13,5 @@ pub use parallel::run_on_two_servers;
 pub use selection::{
     Selection, SelectionError, add_case_file, case_file_id, filter_matches, find_case,
 };
+#[doc(hidden)]
+pub use smoke::SmokeProfile;

@@ -5,14 +5,16 @@ use std::sync::Arc;
 use lookback_command::counted;
 use lookback_launch::started::Launcher;
 use lookback_reference::Settings;
-use lookback_runner::check::{ExpectationFile, ExpectationFileError, Selection, add_case_file};
+use lookback_runner::check::{
+    ExpectationFile, ExpectationFileError, Selection, SmokeProfile, add_case_file,
+};
 
 use super::output::Output;
 use crate::aws::cost::Estimate;
 use crate::aws::plan::estimate_cases;
 use crate::case::{Case, Need, lint};
 use crate::cli::CommandError;
-use crate::cli::args::{CheckArgs, Profile};
+use crate::cli::args::CheckArgs;
 use crate::cli::aws::Location;
 use crate::cli::setup::{TargetSetup, model_settings};
 use crate::corpus::{Corpus, Source};
@@ -41,7 +43,11 @@ impl CheckArgs {
     }
 
     /// The requested cases. Those of `--case-file` are added to the corpus.
-    pub(super) fn selection(&self, corpus: &mut Corpus) -> Result<Selection, CommandError> {
+    pub(super) fn selection(
+        &self,
+        corpus_source: &Source,
+        corpus: &mut Corpus,
+    ) -> Result<Selection, CommandError> {
         let mut selection = Selection::default();
         selection.ids.clone_from(&self.cases);
         selection.filters.clone_from(&self.filters);
@@ -51,6 +57,10 @@ impl CheckArgs {
         selection.tier = self.tier();
         for path in &self.case_files {
             selection.ids.extend(add_case_file(corpus, path)?);
+        }
+        // No profile leaves out a case that is requested by id.
+        if self.is_smoke() && selection.ids.is_empty() {
+            selection.smoke = Some(SmokeProfile::read(corpus_source)?);
         }
         if !self.case_files.is_empty() {
             // Lint the user's own cases. With a misspelt clause id, a case would count as only weakly supported, and
@@ -238,10 +248,9 @@ impl CheckArgs {
                 .map(|it| it.versions.clone())
                 .unwrap_or_default();
         }
-        let profile = match self.profile {
-            _ if selection.is_by_name() => "selection",
-            Profile::Quick => "quick",
-            Profile::Full => "full",
+        let profile = match selection.is_by_name() {
+            true => "selection",
+            false => self.profile_name(),
         };
         RunInfo {
             target,

@@ -100,7 +100,8 @@ impl Case {
     }
 
     /// Whether the case sets a time to live, and lets enough time pass for items to be deleted.
-    pub(crate) fn waits_for_expiry(&self) -> bool {
+    #[doc(hidden)]
+    pub fn waits_for_expiry(&self) -> bool {
         let text = self.source.to_string();
         text.contains("UpdateTimeToLive")
             && (self.waits_s() >= EXPIRY_WAIT_S_MIN || text.contains("every_s"))

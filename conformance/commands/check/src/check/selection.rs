@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use wildmatch::WildMatch;
 
+use super::SmokeProfile;
 use crate::case::{Case, load};
 use crate::corpus::{Corpus, CorpusError};
 use crate::expectations::OWN;
@@ -25,6 +26,9 @@ pub enum SelectionError {
     /// The criteria exclude every case.
     #[error("no case matches; `lookback cases` lists them")]
     Empty,
+    /// The other criteria exclude every case of the smoke profile.
+    #[error("no case of the smoke profile matches; give --profile quick or --profile full")]
+    NotInSmoke,
     /// `--tier data` was given, but no selected case compares items.
     #[error(
         "no selected case compares items, which --tier data requires; `lookback cases` lists the cases"
@@ -58,6 +62,9 @@ pub struct Selection {
     /// The least severe kind of difference (data, behaviour or wording) that counts. Cases that check only less severe kinds
     /// are excluded.
     pub tier: Tier,
+    /// If set, the case must belong to this profile.
+    #[doc(hidden)]
+    pub smoke: Option<SmokeProfile>,
 }
 
 impl Selection {
@@ -72,6 +79,7 @@ impl Selection {
         let selected: Vec<&Case> = cases.iter().filter(|case| self.includes(case)).collect();
         match (selected.is_empty(), self.tier) {
             (false, _) => Ok(selected),
+            (true, _) if self.smoke.is_some() => Err(SelectionError::NotInSmoke),
             (true, Tier::Data) => Err(SelectionError::NoData),
             (true, _) => Err(SelectionError::Empty),
         }
@@ -85,6 +93,7 @@ impl Selection {
                     it == level || (self.has_lower_levels && level.builds_on(it.name))
                 })
             })
+            && self.smoke.as_ref().is_none_or(|it| it.includes(case))
             && Tier::of_case(case) <= self.tier
             && (self.filters.is_empty()
                 || self

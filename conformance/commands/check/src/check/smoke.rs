@@ -1,0 +1,41 @@
+//! The cases of `--profile smoke`.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::case::Case;
+use crate::corpus::{CorpusError, Source};
+
+/// The cheapest cases that together catch the data mutants of every recovery path. The mutation tests compute them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SmokeProfile {
+    /// The id of each case, with the names of the mutants that it is there to catch.
+    pub cases: BTreeMap<String, Vec<String>>,
+}
+
+impl SmokeProfile {
+    /// Its file in the corpus.
+    pub const PATH: &str = "profiles/smoke.json";
+
+    /// Reads the profile of a corpus. A folder without one, such as that of an earlier release, gets the built-in profile.
+    ///
+    /// # Errors
+    /// The file is unreadable or malformed.
+    pub fn read(source: &Source) -> Result<Self, CorpusError> {
+        let text = match source.file(Self::PATH)? {
+            Some(text) => text,
+            None => Source::BuiltIn.file(Self::PATH)?.unwrap_or_default(),
+        };
+        serde_json::from_str(&text).map_err(|error| CorpusError::Malformed {
+            path: source.display(Self::PATH),
+            reason: error.to_string(),
+        })
+    }
+
+    /// Whether a case belongs to the profile.
+    pub fn includes(&self, case: &Case) -> bool {
+        self.cases.contains_key(&case.id)
+    }
+}

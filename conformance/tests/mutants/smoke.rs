@@ -1,0 +1,241 @@
+//! Computes the smoke profile: the cheapest cases that together catch the data mutants of every recovery path.
+//!
+//! The test of each mutant also checks that the profile catches it, which needs no further run. Only an ignored test checks
+//! that no cheaper cases have turned up.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use async_trait::async_trait;
+use libtest_mimic::Trial;
+use lookback_conformance::case::{Case, Need};
+use lookback_conformance::cli::args::{CheckArgs, Profile};
+use lookback_conformance::corpus::Corpus;
+use lookback_conformance::expectations::Expectations;
+use lookback_conformance::report::paths::{self, Row};
+use lookback_conformance::run::CaseRun;
+use lookback_conformance::target::model::Model;
+use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_conformance::tier::Tier;
+use lookback_conformance::tier::path::RecoveryPath;
+use lookback_reference::Settings;
+use lookback_runner::check::SmokeProfile;
+
+use crate::hooks::modified_target::{Hooks, ModifiedTarget};
+use crate::mutant::{Layer, Mutant};
+use crate::{data, runner, trial};
+
+const REMEDY: &str =
+    "run `LOOKBACK_MUTANTS=smoke cargo test -p lookback-conformance --test mutants`";
+/// A request costs an emulator about as much as this many bytes of items.
+const REQUEST_COST_BYTES: usize = 4096;
+/// The promises of 35 days. A service that breaks one has lost data, although it returns no wrong item.
+const RETENTION_CLAUSES: [&str; 2] = ["PITR-CFG-015", "SYSTEM-BACKUP-006"];
+
+/// A mutant that the profile catches if any eligible case does.
+pub struct Goal {
+    pub name: String,
+    /// A cheap filter of the cases that are worth running.
+    pub may_catch: Box<dyn Fn(&Case) -> bool>,
+    pub catches: Box<dyn Fn(&Case) -> bool>,
+}
+
+fn quick() -> CheckArgs {
+    CheckArgs {
+        profile: Profile::Quick,
+        start_cmd: Some(String::new()),
+        ..CheckArgs::default()
+    }
+}
+
+/// Whether a case may be in the profile: it is quick, and waits for no real timer.
+fn is_eligible(case: &Case) -> bool {
+    quick().has_time_for(case, true) && !case.waits_for_expiry() && case.unspecified.is_none()
+}
+
+/// Whether the quick profile runs a case to its end without a movable clock.
+pub fn runs_on_a_real_clock(case: &Case) -> bool {
+    let needs_clock = case.needs.contains(&Need::MovableClock);
+    !needs_clock && quick().has_time_for(case, false) && case.waits_s() <= quick().wait_s_max()
+}
+
+/// The id of the case that the profile has for a mutant.
+pub fn case_for<'p>(profile: &'p SmokeProfile, mutant: &str) -> &'p str {
+    let mut cases = profile.cases.iter();
+    let found = cases.find(|(_, mutants)| mutants.iter().any(|it| it == mutant));
+    found
+        .unwrap_or_else(|| panic!("the smoke profile lacks {mutant}: {REMEDY}"))
+        .0
+}
+
+/// Whether a case can show that a mutant of this clause loses or changes data on a recovery path.
+fn is_about_data(case: &Case, clause: &str) -> bool {
+    let recovers_items =
+        Tier::of_case(case) == Tier::Data && !RecoveryPath::all_of(case).is_empty();
+    case.clauses.iter().any(|it| it == clause)
+        && (recovers_items || RETENTION_CLAUSES.contains(&clause))
+        && !case.has_generated_data()
+}
+
+fn shows_wrong_data(run: &CaseRun, clause: &str) -> bool {
+    run.failure.as_ref().is_some_and(|failure| {
+        let names_path = RecoveryPath::named_in(&failure.step).is_some();
+        (names_path && Tier::of_failure(failure) == Tier::Data)
+            || RETENTION_CLAUSES.contains(&clause)
+    })
+}
+
+/// If one of a mutant's `runs` shows wrong data, asserts that the profile's case for that mutant does.
+pub fn assert_catches_if_data_is_wrong(
+    profile: &SmokeProfile,
+    mutant: &Mutant,
+    cases: &[Case],
+    runs: &[CaseRun],
+) {
+    let counts = |run: &&CaseRun| {
+        let case = cases.iter().find(|case| case.id == run.id).unwrap();
+        shows_wrong_data(run, mutant.clause)
+            && is_about_data(case, mutant.clause)
+            && is_eligible(case)
+    };
+    let ids = Vec::from_iter(runs.iter().filter(counts).map(|run| run.id.as_str()));
+    if !ids.is_empty() && !matches!(mutant.layer, Layer::Http(_)) {
+        let id = case_for(profile, mutant.name);
+        assert!(ids.contains(&id), "{id} no longer catches it: {REMEDY}");
+    }
+}
+
+fn goals(mutants: &'static [Mutant]) -> Vec<Goal> {
+    let in_process = mutants
+        .iter()
+        .filter(|it| !matches!(it.layer, Layer::Http(_)));
+    let goals = in_process.map(|mutant| Goal {
+        name: mutant.name.to_owned(),
+        may_catch: Box::new(|case| is_about_data(case, mutant.clause)),
+        catches: Box::new(|case| {
+            shows_wrong_data(&runner::run(&mutant.layer, &[case])[0], mutant.clause)
+        }),
+    });
+    goals.chain(data::smoke_goals()).collect()
+}
+
+/// Adds up what the requests of a case cost a service, in bytes.
+#[derive(Default)]
+struct Meter(AtomicUsize);
+
+#[async_trait]
+impl Hooks for Meter {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let answer = inner.call(request).await?;
+        let cost = REQUEST_COST_BYTES + request.body.len() + answer.body.len();
+        self.0.fetch_add(cost, Ordering::Relaxed);
+        Ok(answer)
+    }
+}
+
+/// The cost of a case on the unmodified model. It is the same in every run.
+fn cost(case: &Case) -> usize {
+    let (meter, model) = (Arc::new(Meter::default()), Model::new(Settings::default()));
+    let target = ModifiedTarget::with_hooks(Arc::new(model), meter.clone());
+    runner::run_on(Arc::new(target), case);
+    meter.0.load(Ordering::Relaxed)
+}
+
+/// An eligible case in the search.
+struct Candidate<'c> {
+    case: &'c Case,
+    cost: usize,
+    /// The open goals, by index, that it is not known to miss.
+    goals: BTreeSet<usize>,
+    /// Whether it has run on these.
+    is_tried: bool,
+}
+
+/// Repeatedly takes the case with the least cost for each mutant that it newly catches. Cases that run on a real clock come
+/// first, so that a mutant needs a movable clock only if there is no other way.
+///
+/// A case runs on the mutants only once it would be the best choice if it caught them all, which saves most runs.
+fn compute(mutants: &'static [Mutant], corpus: &Corpus) -> SmokeProfile {
+    let goals = goals(mutants);
+    let (mut caught, mut cases) = (BTreeSet::new(), BTreeMap::new());
+    let eligible = corpus.cases.iter().filter(|case| is_eligible(case));
+    let stages: (Vec<&Case>, Vec<&Case>) = eligible.partition(|case| runs_on_a_real_clock(case));
+    for stage in <[_; 2]>::from(stages) {
+        let candidates = stage.into_iter().filter_map(|case| {
+            let is_open =
+                |index: &usize| !caught.contains(index) && (goals[*index].may_catch)(case);
+            let goals: BTreeSet<usize> = (0..goals.len()).filter(is_open).collect();
+            (!goals.is_empty()).then(|| Candidate {
+                case,
+                cost: cost(case),
+                goals,
+                is_tried: false,
+            })
+        });
+        let mut candidates: Vec<Candidate<'_>> = candidates.collect();
+        while let Some(best) = candidates
+            .iter_mut()
+            .filter(|it| !it.goals.is_empty())
+            .min_by_key(|it| it.cost / it.goals.len())
+        {
+            if !std::mem::replace(&mut best.is_tried, true) {
+                let case = best.case;
+                best.goals.retain(|index| (goals[*index].catches)(case));
+                continue;
+            }
+            let mut names = Vec::from_iter(best.goals.iter().map(|it| goals[*it].name.clone()));
+            names.sort();
+            println!("{:>9} {}: {}", best.cost, best.case.id, names.join(", "));
+            cases.insert(best.case.id.clone(), names);
+            caught.append(&mut best.goals);
+            for candidate in &mut candidates {
+                candidate.goals.retain(|index| !caught.contains(index));
+            }
+        }
+    }
+    SmokeProfile { cases }
+}
+
+/// Computes the profile, and writes it into the corpus in `folder`.
+pub fn write(mutants: &'static [Mutant], corpus: &Corpus, folder: &Path) {
+    let text = serde_json::to_string_pretty(&compute(mutants, corpus)).unwrap();
+    std::fs::write(folder.join(SmokeProfile::PATH), text + "\n").unwrap();
+}
+
+pub fn trials(
+    mutants: &'static [Mutant],
+    corpus: &'static Corpus,
+    profile: &'static SmokeProfile,
+    folder: PathBuf,
+) -> Vec<Trial> {
+    let is_cheapest = trial("smoke-has-the-cheapest-cases", move || {
+        assert_eq!(&compute(mutants, corpus), profile, "{REMEDY}");
+    });
+    let is_well_formed = trial("smoke-has-eligible-cases-and-known-mutants", move || {
+        let goals = goals(mutants);
+        for (id, names) in &profile.cases {
+            let case = corpus.cases.iter().find(|case| case.id == *id);
+            assert!(case.is_some_and(is_eligible), "{id}: {REMEDY}");
+            for name in names {
+                assert!(goals.iter().any(|it| it.name == *name), "{name}: {REMEDY}");
+            }
+        }
+    });
+    let tables = ["ministack", "moto", "roto"].map(|target| {
+        let path = folder.join(format!("targets/{target}.json"));
+        let name = format!("smoke-gives-the-whole-table-of-paths-of-{target}");
+        trial(name, move || {
+            let text = std::fs::read_to_string(path).unwrap();
+            let verdicts: Expectations = serde_json::from_str(&text).unwrap();
+            let table = |corpus| paths::markdown(&[Row::of_expectations(corpus, &verdicts)]);
+            let mut part = corpus.clone();
+            part.cases.retain(|case| profile.includes(case));
+            assert_eq!(table(&part), table(corpus));
+        })
+    });
+    let mut trials = vec![is_cheapest.with_ignored_flag(true), is_well_formed];
+    trials.extend(tables);
+    trials
+}
