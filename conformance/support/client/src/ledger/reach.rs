@@ -164,7 +164,18 @@ fn members(object: &RawValue) -> Result<Vec<(String, &RawValue)>, String> {
         }
     }
     let members = serde_json::Deserializer::from_str(object.get()).deserialize_map(Members);
-    members.map_err(|_| "its body has something else where an object belongs".to_owned())
+    members.or_else(|_| mistyped(object, "an object"))
+}
+
+/// A value of another type than `expected` reaches nothing if no three letters in it could be a name. Cases send such values.
+fn mistyped<T>(value: &RawValue, expected: &str) -> Result<Vec<T>, String> {
+    let mut words = value.get().split(|it| "\"[]{}:, ".contains(it));
+    match words.all(|word| word.len() < 3) {
+        true => Ok(Vec::new()),
+        false => Err(format!(
+            "its body has something else where {expected} belongs"
+        )),
+    }
 }
 
 /// The values other than null at a path of member names. `[]` stands for the elements of a list, and `*` for the actions of a
@@ -179,9 +190,7 @@ fn select<'j>(body: &'j RawValue, path: &str) -> Result<Vec<&'j RawValue>, Strin
         for value in std::mem::take(&mut values) {
             if step == "[]" {
                 let elements = serde_json::from_str::<Vec<&RawValue>>(value.get());
-                values.extend(
-                    elements.map_err(|_| "its body has something else where a list belongs")?,
-                );
+                values.extend(elements.or_else(|_| mistyped(value, "a list"))?);
             } else {
                 let selected = members(value)?.into_iter().filter(|it| is_selected(&it.0));
                 values.extend(selected.map(|it| it.1));

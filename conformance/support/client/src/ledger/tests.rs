@@ -164,6 +164,11 @@ async fn what_a_lenient_service_could_apply_to_a_foreign_table_is_not_sent() {
         (of("TagResource", tagging), false),
         (of("TruncateTable", r#"{"Name": "orders"}"#), false),
         (of("Nonsense", "{}"), true),
+        (of("BatchWriteItem", r#"{"RequestItems": ["a"]}"#), true),
+        (
+            of("BatchWriteItem", r#"{"RequestItems": ["orders"]}"#),
+            false,
+        ),
     ] {
         // This service describes no table by its ARN.
         let (_, target) = guarded(|_, body| match body["TableName"].as_str() {
