@@ -39,6 +39,8 @@ pub enum Defect {
     IonUnsupported,
     /// Point-in-time recovery is rejected with a non-standard error.
     PitrDeclined,
+    /// Every restore to a point in time is denied.
+    PitrRestoresDenied,
     /// A restored table has no secondary indexes.
     IndexesLost,
     /// A restored index lists its key attributes in reverse order, which is legal.
@@ -66,6 +68,9 @@ fn answer(mut call: Call<'_>, defect: Defect, trigger_count: &mut u64) -> Answer
     match (defect, operation) {
         (Defect::PitrDeclined, "UpdateContinuousBackups") => {
             return error_response(400, "NotInThisEditionException");
+        }
+        (Defect::PitrRestoresDenied, "RestoreTableToPointInTime") => {
+            return error_response(400, "AccessDeniedException");
         }
         (Defect::IonUnsupported, _) if is_ion => {
             return error_response(400, "UnsupportedOperationException");

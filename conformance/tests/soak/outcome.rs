@@ -38,13 +38,10 @@ async fn assert_soak_outcome_with(
     let folder = folder(&format!("{defect:?}{}", options.concat()));
     let [json, html, history] =
         ["json", "html", "jsonl"].map(|name| folder.join(name).display().to_string());
-    let mut args = vec![
-        "soak",
-        "--profile=steady",
-        "--seed=1",
-        "--clients=1",
-        "--seconds=15",
-    ];
+    let mut args = vec!["soak", "--profile=steady", "--seed=1", "--clients=1"];
+    if !options.iter().any(|it| it.starts_with("--seconds")) {
+        args.push("--seconds=15");
+    }
     args.extend(["--json", &json, "--html", &html, "--history", &history]);
     let running = match defect {
         Some(defect) => Some(serve(ClockKind::Real, Box::new(with_defect(defect))).await),
@@ -107,6 +104,18 @@ async fn a_default_run_has_edge_case_data_an_incremental_export_and_a_system_bac
             .lines()
             .any(|line| line.contains("export-at") && line.contains("hard_number"))
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn the_shortest_run_takes_every_path_and_names_the_one_without_an_artefact() {
+    let (short, denied) = (
+        ["--seconds=1", "--lacks=exports"],
+        Some(Defect::PitrRestoresDenied),
+    );
+    let history = assert_soak_outcome_with(&short, None, PASS, "point-in-time-restore").await;
+    assert!(history.contains("on-demand-backup") && history.contains("system-backup"));
+    let named = "left out  no restore to a point in time was judged";
+    assert_soak_outcome_with(&short, denied, UNKNOWN, named).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]

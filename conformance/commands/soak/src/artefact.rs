@@ -9,6 +9,7 @@ mod deletion;
 mod error;
 mod export;
 mod final_checks;
+mod paths;
 mod point_in_time;
 mod read;
 mod retry;
@@ -17,7 +18,7 @@ mod table;
 mod wait;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use lookback_protocol::time::MINUTE_US;
@@ -71,6 +72,8 @@ pub struct Driver {
     real_time_gains: Mutex<BTreeMap<String, i32>>,
     /// The operations whose polls have run out of time.
     stuck_polls: Mutex<BTreeSet<String>>,
+    /// How many reads and writes have been drawn after the load.
+    final_calls: AtomicUsize,
 }
 
 /// Findings that are not part of the history. Each map is from an error message to its number of occurrences.
@@ -145,6 +148,7 @@ impl Driver {
             wait_s_max: table::WAIT_S_MAX,
             real_time_gains: Mutex::default(),
             stuck_polls: Mutex::default(),
+            final_calls: AtomicUsize::new(0),
         }
     }
 

@@ -3,6 +3,7 @@
 //! One lock orders all entries. A call is timestamped before it is sent and again after its response, so its effect lies
 //! in that interval. Entries are written unbuffered, so a killed run leaves a readable file.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::Path;
@@ -36,6 +37,8 @@ struct Inner {
     calls: u64,
     /// The number of backups, restores and exports recorded so far.
     recovered_dataset_count: u64,
+    /// The kinds of those backups, restores and exports, and whether one of each has held an item.
+    artefact_kinds: BTreeMap<String, bool>,
     ended: bool,
 }
 
@@ -70,6 +73,7 @@ impl Recorder {
             write_error: None,
             calls: 0,
             recovered_dataset_count: 0,
+            artefact_kinds: BTreeMap::new(),
             ended: false,
         };
         Ok(Self {
@@ -124,8 +128,17 @@ impl Recorder {
     pub fn artefact(&self, artefact: Artefact) {
         let mut inner = self.lock();
         inner.recovered_dataset_count += 1;
+        *inner
+            .artefact_kinds
+            .entry(artefact.kind.clone())
+            .or_default() |= !artefact.items.is_empty();
         let id = inner.recovered_dataset_count;
         inner.push(Entry::Artefact(Artefact { id, ..artefact }));
+    }
+
+    /// Whether an artefact of this kind has held an item; `None` if there was none.
+    pub(crate) fn has_items(&self, kind: &str) -> Option<bool> {
+        self.lock().artefact_kinds.get(kind).copied()
     }
 
     /// Records an injected fault.

@@ -315,10 +315,11 @@ impl Run<'_> {
         tokio::join!(clients, driver.run_random_operations(end_us), restarting);
         driver.set_deadline(time.now_us() + drain_us);
         let lost_tables = driver.final_scans().await;
-        // Only the built-in workloads (random and steady) get the final operations. A custom one runs only what it lists.
-        let built_in = [Profile::drawn(self.plan.seed), Profile::steady()];
-        if built_in.contains(&self.plan.profile) && lost_tables.is_empty() && !time.is_stopped() {
-            driver.run_final_operations().await;
+        if lost_tables.is_empty() {
+            // A profile from a file takes only the paths that it lists.
+            let built_in = [Profile::drawn(self.plan.seed), Profile::steady()];
+            let listed = Some(&self.plan.profile).filter(|it| !built_in.contains(it));
+            driver.take_every_path(listed, drain_us).await;
         }
         driver.remove_bucket().await;
         Ok((driver.notes(), lost_tables))

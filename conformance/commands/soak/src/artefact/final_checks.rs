@@ -1,6 +1,4 @@
-//! After the load: a final scan of each table, and the exports and SYSTEM backup that a short random run might miss.
-//!
-//! What needs a capability that the target does not offer is left out (see `--lacks`).
+//! After the load: a final scan of each table, and exports of a period whose writes are certain.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -9,7 +7,7 @@ use lookback_formats::Format;
 use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::query::ScanInput;
 use lookback_traffic::Step;
-use lookback_traffic::artefact::back_up;
+use serde_json::json;
 
 use super::export::PERIOD_US_MIN;
 use super::{AdminClient, AdminError, Driver};
@@ -18,9 +16,10 @@ use crate::lacks::ION;
 
 /// The pause between writes and the time of a backup or export. It exceeds the allowed deviation from that time
 /// (CONSISTENCY-001, -005), so each write must definitely be included or definitely be excluded.
-const BOUNDARY_MARGIN: Duration = Duration::from_secs(120);
-/// How many calls fall into the period of the incremental export.
-const INCREMENTAL_EXPORT_CALLS: usize = 120;
+pub(super) const BOUNDARY_MARGIN: Duration = Duration::from_secs(120);
+/// How many calls fall into the period of the incremental export, or into one attempt to fill a table.
+const MORE_CALLS: usize = 120;
+const FILL_ROUNDS_MAX: u32 = 10;
 
 impl Driver {
     /// Records a strongly consistent Scan of every table. Returns the tables that are gone although the run did not delete them.
@@ -43,34 +42,6 @@ impl Driver {
             }
         }
         lost_tables
-    }
-
-    /// Checks full and incremental exports of the first table if the target has S3 and a movable clock, then the table's
-    /// SYSTEM backup. If point-in-time recovery cannot be enabled, checks an on-demand backup instead.
-    pub(crate) async fn run_final_operations(&self) {
-        let _task = self.caller.time.register_task();
-        let Some(table) = self.traffic.names().first() else {
-            return;
-        };
-        let client = self.free_client_ids().first().copied().unwrap_or_default();
-        let admin = AdminClient::new(self, client);
-        if let Err(failure) = admin.set_recovery(table, true).await {
-            self.record_failure(Err(failure));
-            if self.caller.time.is_movable() {
-                self.caller.time.sleep(BOUNDARY_MARGIN).await;
-            }
-            if !self.caller.time.is_stopped() {
-                self.record_failure(back_up(&admin, table, 1).await);
-            }
-            return;
-        }
-        if self.caller.time.is_movable() && self.caller.target.buckets().is_some() {
-            self.record_failure(admin.write_and_export_period(table).await);
-        }
-        if !self.caller.time.is_stopped() {
-            // Deleting the first table (index 0) triggers its SYSTEM backup.
-            self.record_failure(admin.delete(0, table).await);
-        }
     }
 }
 
@@ -98,16 +69,8 @@ impl AdminClient<'_> {
         Ok(())
     }
 
-    /// Sends more reads and writes. Then, in each format, takes a full export of the state before those calls and an
-    /// incremental export of the period that contains them.
-    async fn write_and_export_period(&self, table: &str) -> Result<(), AdminError> {
-        let request = self.export_request(table).await?;
-        self.caller.time.sleep(BOUNDARY_MARGIN).await;
-        let now_s = self.caller.target.now().await;
-        let now_s = now_s.map_err(|error| format!("the target's clock: {error}"))?;
-        let from_us = now_s as i64 * SECOND_US;
-        self.caller.time.sleep(BOUNDARY_MARGIN).await;
-        // The calls that the load generator yields for this client id, without its pauses.
+    /// Sends the next calls that the load generator yields for this client id, without its pauses.
+    async fn send_more_calls(&self) -> Result<(), AdminError> {
         let calls = self
             .traffic
             .client(self.client)
@@ -115,11 +78,38 @@ impl AdminClient<'_> {
                 Step::Call(call) => Some(call),
                 _ => None,
             });
-        let calls = calls.take(INCREMENTAL_EXPORT_CALLS);
+        let sent = self.final_calls.fetch_add(MORE_CALLS, Ordering::Relaxed);
+        let calls = calls.skip(sent).take(MORE_CALLS);
         for call in calls.filter(|call| self.options.lacks.allows(&call.request)) {
-            self.check_deadline("an incremental export")?;
+            self.check_deadline("the last writes")?;
             call_all_pages(&self.caller, self.client, *call).await;
         }
+        Ok(())
+    }
+
+    /// Sends more calls while the table is empty, since its artefacts would prove nothing.
+    pub(super) async fn fill(&self, table: &str) -> Result<(), AdminError> {
+        let scan = json!({ "TableName": table, "Limit": 1, "ConsistentRead": true });
+        for _ in 0..FILL_ROUNDS_MAX {
+            let page = self.request_unrecorded("Scan", &scan).await;
+            if !page.is_ok_and(|it| it.at("/Items/0").is_none()) {
+                break;
+            }
+            self.send_more_calls().await?;
+        }
+        Ok(())
+    }
+
+    /// Sends more reads and writes. Then, in each format, takes a full export of the state before those calls and an
+    /// incremental export of the period that contains them.
+    pub(super) async fn write_and_export_period(&self, table: &str) -> Result<(), AdminError> {
+        let request = self.export_request(table).await?;
+        self.caller.time.sleep(BOUNDARY_MARGIN).await;
+        let now_s = self.caller.target.now().await;
+        let now_s = now_s.map_err(|error| format!("the target's clock: {error}"))?;
+        let from_us = now_s as i64 * SECOND_US;
+        self.caller.time.sleep(BOUNDARY_MARGIN).await;
+        self.send_more_calls().await?;
         let to_us = from_us + PERIOD_US_MIN;
         self.wait_until_restorable(table, to_us).await?;
         let period = (Some(from_us), Some(to_us));

@@ -18,7 +18,7 @@ const CALL_US: u64 = 2_000;
 /// The mean length of a client's pause until the next whole second.
 const SECOND_BOUNDARY_WAIT_US: u64 = 500_000;
 /// The number of checks at the end of a soak run, in addition to one Scan of each table.
-const FINAL_CHECKS: usize = 2;
+const FINAL_CHECKS: usize = 4;
 
 /// A fresh in-process reference model that adds the cost of each call to `estimate`.
 pub fn metered_model(estimate: &Estimate) -> Arc<dyn Target> {

@@ -1,0 +1,129 @@
+//! After the load: an artefact on every path by which items come back, whatever the seed has drawn.
+
+use lookback_traffic::artefact::back_up;
+use lookback_traffic::{AdminOperation, AdminOperationKind as Kind, Profile};
+
+use super::final_checks::BOUNDARY_MARGIN;
+use super::{AdminClient, AdminError, Driver};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Path {
+    Export,
+    PointInTime,
+    Backup,
+    SystemBackup,
+}
+
+const RESTORES: &[Kind] = &[
+    Kind::RestoreToSecond,
+    Kind::RestoreToMillisecond,
+    Kind::RestoreToLatest,
+];
+
+/// Each path with its name, its kinds of artefacts, and the operations of a profile that lead to it. The last one deletes the table.
+const PATHS: [(Path, &str, &[&str], &[Kind]); 4] = [
+    (Path::Export, "export", &["export", "export-at"], RESTORES),
+    (
+        Path::PointInTime,
+        "restore to a point in time",
+        &["point-in-time-restore"],
+        RESTORES,
+    ),
+    (
+        Path::Backup,
+        "on-demand backup",
+        &["on-demand-backup"],
+        &[Kind::Backup, Kind::BackupTwice],
+    ),
+    (
+        Path::SystemBackup,
+        "SYSTEM backup",
+        &["system-backup"],
+        &[Kind::DeleteTable],
+    ),
+];
+
+impl Driver {
+    /// Takes every path, or those that the profile `listed` leads to, and names each that has no artefact with an item. Each gets `wait_us`.
+    pub(crate) async fn take_every_path(&self, listed: Option<&Profile>, wait_us: i64) {
+        let (time, _task) = (&self.caller.time, self.caller.time.register_task());
+        let Some(table) = self.traffic.names().first() else {
+            return;
+        };
+        let client = self.free_client_ids().first().copied().unwrap_or_default();
+        let admin = AdminClient::new(self, client);
+        for (path, name, kinds, operations) in PATHS {
+            let recorder = &self.caller.recorder;
+            let has_items = || kinds.iter().filter_map(|it| recorder.has_items(it)).max();
+            let note = |why: &str| format!("no {name} was judged{why}");
+            let is_wanted = |it: &(Kind, u32)| it.1 > 0 && operations.contains(&it.0);
+            if listed.is_some_and(|profile| !profile.deeds.iter().any(is_wanted)) {
+                let why = note(", because the profile asks for none");
+                self.record_failure(Err(AdminError::Skipped(why)));
+                continue;
+            }
+            // Where waiting is free, every path gets an artefact that is far from any write, and so is judged exactly.
+            let is_repeated = time.is_movable() && listed.is_none();
+            if time.is_stopped() || (has_items() == Some(true) && !is_repeated) {
+                continue;
+            }
+            self.set_deadline(time.now_us().saturating_add(wait_us));
+            let result = admin.take(path, table).await;
+            // A lack, a finding and a promise that the contract does not make are reported as such.
+            let is_explained = matches!(
+                result,
+                Err(AdminError::Unsupported(_)
+                    | AdminError::Violation(_)
+                    | AdminError::CorruptExport(_)
+                    | AdminError::NoSystemBackup)
+            );
+            self.record_failure(result);
+            match has_items() {
+                Some(true) => {}
+                _ if is_explained || time.is_stopped() => {}
+                Some(false) if !time.is_movable() => {
+                    let why = note(", because the run is too short for one to hold an item");
+                    self.record_failure(Err(AdminError::Skipped(why)));
+                }
+                _ => self.record_inconclusive(note("")),
+            }
+        }
+    }
+}
+
+impl AdminClient<'_> {
+    /// Takes one path on the first table.
+    async fn take(&self, path: Path, table: &str) -> Result<(), AdminError> {
+        let time = &self.caller.time;
+        if path != Path::Backup {
+            self.set_recovery(table, true).await?;
+        }
+        self.fill(table).await?;
+        if time.is_movable() && matches!(path, Path::PointInTime | Path::Backup) {
+            time.sleep(BOUNDARY_MARGIN).await;
+        }
+        let operation = |kind, draw| AdminOperation {
+            table: 0,
+            kind,
+            draw,
+        };
+        match path {
+            Path::Export if time.is_movable() => self.write_and_export_period(table).await,
+            // These draws choose the present for an export, and a recent time for a restore.
+            Path::Export => {
+                self.export(operation(Kind::RestoreToLatest, 0), table)
+                    .await
+            }
+            Path::PointInTime => {
+                let restore = |kind| self.restore_to_point_in_time(operation(kind, 1), table);
+                match restore(Kind::RestoreToSecond).await {
+                    // On a real clock, the window may hold no time to name yet.
+                    Err(AdminError::Skipped(_)) => restore(Kind::RestoreToLatest).await,
+                    result => result,
+                }
+            }
+            Path::Backup => back_up(self, table, 1).await,
+            Path::SystemBackup => self.delete(0, table).await,
+        }
+    }
+}
