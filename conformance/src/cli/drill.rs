@@ -3,6 +3,7 @@
 pub mod args;
 
 use std::convert::Infallible;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -30,15 +31,24 @@ const LOG_PERIOD: Duration = Duration::from_secs(60);
 /// The plan cannot be made or exceeds the budget, or a report cannot be written. A missing `--i-accept-costs` is an error
 /// too if a report or a restore time limit is requested without `--dry-run`.
 pub async fn run(mut args: DrillArgs) -> Result<u8, CommandError> {
-    if !args.join.is_empty() {
-        let (text, verdict) = lookback_drill::join(&args.options(), &args.join)?;
-        print(&text);
-        return Ok(verdict.exit_status());
-    }
+    let result = run_drill(&mut args).await;
+    result.map_err(|error| match args.resume.as_deref().and_then(lookback_drill::unfinished) {
+        Some((resources, name)) => CommandError(format!(
+            "{error}. The drill of --resume has not deleted {resources}; to give it up, run: {}",
+            sweep_command(&args, &name)
+        )),
+        None => error,
+    })
+}
+
+async fn run_drill(args: &mut DrillArgs) -> Result<u8, CommandError> {
     let reports = [&args.json, &args.junit, &args.html];
-    check_report_paths(reports.into_iter().flatten(), args.resume.as_ref())?;
-    // If this drill cannot start or is killed, a CI job must not publish the verdict of an earlier one.
-    for path in reports.into_iter().flatten().filter(|_| !args.dry_run) {
+    // The shards' reports are inputs, like the file of --resume.
+    for input in args.join.iter().map(Some).chain([args.resume.as_ref()]) {
+        check_report_paths(reports.into_iter().flatten(), input)?;
+    }
+    // If this drill does not start or is killed, a CI job must not publish the verdict of an earlier one.
+    for path in reports.into_iter().flatten() {
         discard(path).map_err(|error| {
             CommandError(format!(
                 "cannot delete the earlier report {}: {error}",
@@ -46,11 +56,26 @@ pub async fn run(mut args: DrillArgs) -> Result<u8, CommandError> {
             ))
         })?;
     }
+    if !args.join.is_empty() {
+        let joined = lookback_drill::join(&args.options(), &args.join)?;
+        print(&joined.text());
+        write_reports(args, &joined, |_| true)?;
+        return Ok(joined.verdict().exit_status());
+    }
     args.connection
         .resolve_defaults(args.aws, args.profile_name.as_deref())
         .await?;
-    let (target, options) = connect(&args).await?;
-    let plan = Plan::new(target, options).await?;
+    let [region, copy_region] = args.regions();
+    args.connection.region = region;
+    let args = &*args;
+    let (target, options) = connect(args).await?;
+    let mut copy_target = target.clone();
+    if copy_region != args.connection.region {
+        let mut args = args.clone();
+        args.connection.region = copy_region;
+        copy_target = connect(&args).await?.0;
+    }
+    let plan = Plan::across_regions(target, copy_target, options).await?;
     print(&format!("{}\n", plan.text()));
     if let Some(budget) = args.budget.filter(|budget| plan.cost() > *budget) {
         return Err(CommandError(format!(
@@ -76,36 +101,46 @@ pub async fn run(mut args: DrillArgs) -> Result<u8, CommandError> {
         print(&format!("This is only the plan: {message}.\n"));
         return Ok(0);
     }
-    let sweep = sweep_command(&args, plan.name());
+    let sweep = sweep_command(args, plan.name());
     let drill = Drill::new(plan);
     let bar = ProgressBar::new_spinner();
     let result = tokio::select! {
-        result = execute(&drill, &args, &sweep, &bar) => result,
+        result = execute(&drill, args, &sweep, &bar) => result,
         never = show_progress(&drill.progress, &bar) => match never {},
     };
     bar.finish_and_clear();
     let (report, is_interrupted) = result?;
-    print(&report.text());
+    print(&report.conclusion_text());
     if !report.left.is_empty() {
         print_diagnostic(&format!("to delete what is left: {sweep}"));
     }
-    if is_suspended(&args, &report) {
+    if drill.can_resume(&report) && report.checks.iter().all(|it| it.name != "clean-up") {
         print_diagnostic(
             "the copy and the exports are kept: run the same command again to go on with them",
         );
     }
-    for (path, text) in [
-        (&args.json, report.json()),
-        (&args.junit, report.junit()?),
-        (&args.html, report.html()),
-    ] {
-        path.iter().try_for_each(|path| write(path, &text))?;
-    }
+    write_reports(args, &report, |_| true)?;
     Ok(if is_interrupted {
         INTERRUPTED
     } else {
         report.verdict().exit_status()
     })
+}
+
+fn write_reports(
+    args: &DrillArgs,
+    report: &Report,
+    is_wanted: fn(&Path) -> bool,
+) -> Result<(), CommandError> {
+    for (path, text) in [
+        (&args.json, report.json()),
+        (&args.junit, report.junit()?),
+        (&args.html, report.html()),
+    ] {
+        let mut wanted = path.iter().filter(|path| is_wanted(path));
+        wanted.try_for_each(|path| write(path, &text))?;
+    }
+    Ok(())
 }
 
 async fn connect(args: &DrillArgs) -> Result<(Arc<dyn Target>, Options), CommandError> {
@@ -164,7 +199,15 @@ async fn execute(
         }
     };
     let mut report = drill.run(interrupt).await;
-    if !args.keep && !is_suspended(args, &report) {
+    bar.suspend(|| print(&report.findings_text()));
+    if !args.keep && !drill.can_resume(&report) {
+        // A kill during the clean-up must not take the findings with it. A stream cannot be written twice, and an error
+        // recurs when the reports are written again.
+        let mut unfinished = report.clone();
+        let clean_up = Check::new("clean-up", Status::Error, "it has not ended");
+        unfinished.checks.push(clean_up);
+        let is_file = |path: &Path| !path.exists() || (path.is_file() && !path.starts_with("/dev"));
+        drop(write_reports(args, &unfinished, is_file));
         let second_signal = async {
             if !is_interrupted {
                 signals.next().await;
@@ -183,12 +226,6 @@ async fn execute(
         }
     }
     Ok((report, is_interrupted))
-}
-
-/// Whether the drill has ended early, and keeps what it has created for `--resume`.
-fn is_suspended(args: &DrillArgs, report: &Report) -> bool {
-    let has = |name: &str| report.checks.iter().any(|check| check.name == name);
-    args.resume.is_some() && has("drill") && !has("clean-up") && !report.left.is_empty()
 }
 
 /// Shows a spinner on a terminal, and otherwise a line for each step and each minute.
@@ -233,7 +270,7 @@ fn sweep_command(args: &DrillArgs, name_prefix: &str) -> String {
     let options = [
         ("endpoint", endpoint.as_ref()),
         ("s3-endpoint", endpoint.as_ref().and(s3_endpoint.as_ref())),
-        ("region", Some(region)),
+        ("region", Some(region).filter(|it| !it.is_empty())),
         ("bucket", bucket.as_ref()),
         ("profile-name", args.profile_name.as_ref()),
         ("access-key", args.connection.access_key_for_rerun()),

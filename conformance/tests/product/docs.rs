@@ -41,6 +41,7 @@ fn shell_lines(page: &str) -> Vec<String> {
 /// The arguments of `lookback` in a shell line, whether it is started directly or through `cargo run`.
 fn arguments(line: &str) -> Option<Vec<String>> {
     let line = line.replace("$AWS_ENDPOINT_URL", "http://127.0.0.1:8000");
+    let line = line.replace("$BEFORE", "1800000000");
     let line = line.replace("$(conformance/peers/peer command", "PORT={port} (");
     let words = shlex::split(&line)?;
     let words: Vec<String> = words

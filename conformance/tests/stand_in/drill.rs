@@ -269,7 +269,10 @@ async fn a_killed_or_interrupted_drill_is_resumed_with_its_copy_and_its_export()
     account
         .drill(&format!("{resume} --at {}", account.earlier_s().await))
         .await
-        .assert_exit(2, &["is of another drill"]);
+        .assert_exit(
+            2,
+            &["is of another drill", "has not deleted the table lb-r"],
+        );
     account
         .drill(&resume)
         .await
@@ -285,7 +288,34 @@ async fn a_killed_or_interrupted_drill_is_resumed_with_its_copy_and_its_export()
             .len(),
         1
     );
-    assert!(!file.exists());
+    assert_eq!(folder.path().read_dir().unwrap().count(), 0);
+    account.assert_clean().await;
+}
+
+#[tokio::test]
+async fn a_failure_is_printed_and_written_before_the_clean_up_and_survives_a_kill_in_it() {
+    let (account, folder) = (Account::start().await, tempfile::tempdir().unwrap());
+    let [state, report] = ["state", "report"].map(|name| folder.path().join(name));
+    let options = format!(
+        "--no-preflight --resume {} --json {}",
+        state.display(),
+        report.display()
+    );
+    account.describe_with(
+        json!({ "LocalSecondaryIndexes": [{ "IndexName": "lost" }] }),
+        json!({}),
+    );
+    let (drill, _paused) = account.start_drill_paused_at(&options, "DeleteTable").await;
+    drill.signal("KILL");
+    let output = drill.wait_for_exit().await;
+    assert!(output.text.contains("FAILED"), "{}", output.text);
+    let report = std::fs::read_to_string(report).unwrap();
+    assert!(report.contains(r#""verdict": "failed""#), "{report}");
+    account.describe_with(json!({}), json!({}));
+    account
+        .drill(&options)
+        .await
+        .assert_exit(1, &["FAILED: schema"]);
     account.assert_clean().await;
 }
 

@@ -10,9 +10,23 @@ use lookback_command::CommandError;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::restore::Timing;
+use crate::json::JsonPointerExt;
+use crate::record::Report;
 
-const VERSION: u64 = 1;
+const VERSION: u64 = 2;
+
+/// When the drill saw what, in seconds since the Unix epoch.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Timing {
+    /// The restore began between this time and `accepted_s`.
+    pub requested_s: f64,
+    pub accepted_s: Option<f64>,
+    pub active_s: Option<f64>,
+    /// The restore ended between this time and `ready_s`.
+    pub unready_s: f64,
+    pub ready_s: Option<f64>,
+}
 
 /// How far a drill has come.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -31,13 +45,17 @@ pub struct State {
     pub round: u32,
     /// The ARN of each export, by its ClientToken.
     pub exports: BTreeMap<String, String>,
+    /// When the drill chose its instant, in seconds since the Unix epoch. Version 1 lacks it.
+    pub began_s: Option<f64>,
+    /// What the finished stages have found. Version 1 lacks it.
+    pub record: Option<Report>,
 }
 
 /// The state of a drill, and the file that it is kept in, if any.
 #[derive(Default)]
 pub struct Checkpoint {
-    /// The path, and the open lock file beside it.
-    file: Option<(PathBuf, File)>,
+    /// The path, and the lock beside it.
+    file: Option<(PathBuf, Lock)>,
     state: Mutex<State>,
     /// Whether the drill goes on with the work of an earlier invocation.
     pub is_resumed: bool,
@@ -52,13 +70,7 @@ impl Checkpoint {
         let unusable = |why: &dyn std::fmt::Display| {
             CommandError(format!("--resume {}: {why}", path.display()))
         };
-        let lock =
-            File::create(path.with_added_extension("lock")).map_err(|error| unusable(&error))?;
-        lock.try_lock().map_err(|error| {
-            unusable(&format!(
-                "another drill is using it ({error}); wait for its end"
-            ))
-        })?;
+        let lock = Lock::take(path.with_added_extension("lock")).map_err(|why| unusable(&why))?;
         let state = match lookback_command::read(path) {
             Ok(text) if text.is_empty() => State::default(),
             Ok(text) => parse(&text).map_err(|why| unusable(&why))?,
@@ -81,16 +93,14 @@ impl Checkpoint {
 
     /// Replaces the state, without writing the file.
     pub fn set(&mut self, state: State) {
-        self.state = Mutex::new(State {
-            version: VERSION,
-            ..state
-        });
+        self.state = Mutex::new(state);
     }
 
     /// Changes the state, and writes the file.
     pub fn save(&self, change: impl FnOnce(&mut State)) -> Result<(), CommandError> {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         change(&mut state);
+        state.version = VERSION;
         let text = serde_json::to_string_pretty(&*state).unwrap_or_default() + "\n";
         self.file
             .iter()
@@ -103,6 +113,54 @@ impl Checkpoint {
             .iter()
             .try_for_each(|(path, _)| lookback_command::discard(path))
     }
+}
+
+/// Keeps other drills from the file. Only a killed drill leaves it behind.
+struct Lock {
+    path: PathBuf,
+    _file: File,
+}
+
+impl Lock {
+    fn take(path: PathBuf) -> Result<Self, String> {
+        loop {
+            let file = File::create(&path).map_err(|error| error.to_string())?;
+            file.try_lock().map_err(|error| {
+                format!("another drill is using it ({error}); wait for its end")
+            })?;
+            // A drill that has just ended may have deleted the file that this one has opened.
+            if is_linked(&file) {
+                return Ok(Self { path, _file: file });
+            }
+        }
+    }
+}
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        drop(std::fs::remove_file(&self.path));
+    }
+}
+
+#[cfg(unix)]
+fn is_linked(file: &File) -> bool {
+    use std::os::unix::fs::MetadataExt;
+    !file.metadata().is_ok_and(|it| it.nlink() == 0)
+}
+
+#[cfg(not(unix))]
+fn is_linked(_: &File) -> bool {
+    true
+}
+
+/// What may still exist of the drill that has written this file of `--resume`, and the drill's name.
+pub fn unfinished(path: &Path) -> Option<(String, String)> {
+    let state = parse(&lookback_command::read(path).ok()?).ok()?;
+    let (name, bucket) = (state.name, state.subject.text("/bucket"));
+    let copy = (state.subject.at("/copy").is_null()).then(|| format!("the table {name}"));
+    let files = (!bucket.is_empty()).then(|| format!("the files in s3://{bucket}{name}/"));
+    let resources = Vec::from_iter(copy.into_iter().chain(files));
+    (!resources.is_empty()).then(|| (resources.join(" and "), name))
 }
 
 fn parse(text: &str) -> Result<State, String> {

@@ -1,38 +1,41 @@
 //! The restore drill: restores a table into a copy, measures the time, compares data and settings, and deletes the copy.
 //!
-//! [`Plan::new`] only reads. A [`Drill`] carries the plan out and gives a [`Report`]. [`sweep`] cleans up after killed drills.
+//! A drill is five stages around one `record`, which is saved after each of them. A stage uses only earlier ones:
 //!
-//! A drill's DynamoDB requests go through `service`, which rejects every change to anything but the copy and the drill's
-//! folder in S3. `restore` makes the copy, `exports` exports the source table into that folder, and `data`, `indexes`,
-//! `lookups` and `settings` check the copy.
+//! 1. `plan` only reads, and decides what is restored and what it is compared with.
+//! 2. `restore` makes the copy and the exports, and records the time.
+//! 3. `compare` records how the copy's items, indexes and settings differ.
+//! 4. `verdict` is a pure function of records and limits, for one drill or for its shards. [`report`] shows it.
+//! 5. `cleanup` deletes what the drill has created.
+//!
+//! A [`Drill`] runs the stages, and [`sweep`] cleans up after killed ones. All requests go through `service`, which rejects every
+//! change to anything but the copy and the drill's folder in S3.
 
-mod capacity;
 mod checkpoint;
 mod cleanup;
-mod cost;
-mod data;
+mod compare;
+mod description;
 mod drill;
-mod export_periods;
-mod exports;
-mod heartbeat;
-mod indexes;
-mod join;
+mod folder;
 mod json;
-mod lookups;
+mod layout;
 mod names;
 mod options;
 mod plan;
-mod preflight;
-mod quotas;
+mod record;
 pub mod report;
 mod restore;
 mod service;
-mod settings;
 pub mod sweep;
+mod verdict;
+mod verifier;
 
-pub use drill::{Drill, Progress};
 #[doc(hidden)]
-pub use join::join;
+pub use checkpoint::unfinished;
+pub use drill::Drill;
 pub use options::{Bucket, Options, Origin};
 pub use plan::Plan;
-pub use report::Report;
+pub use record::Report;
+pub use restore::Progress;
+#[doc(hidden)]
+pub use verdict::join;

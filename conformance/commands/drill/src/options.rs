@@ -104,6 +104,8 @@ pub struct Options {
     pub copy: Option<String>,
     /// Whether that table is a point-in-time restore, which is more accurate than a backup.
     pub is_copy_of_instant: bool,
+    /// Whether that table was restored from a backup that was made at the instant.
+    pub is_copy_of_backup: bool,
     /// The KMS key that encrypts the exports, instead of S3's own.
     pub export_kms_key: Option<String>,
     /// The file through which a later drill can go on with this one's copy and exports.
@@ -135,6 +137,7 @@ impl Default for Options {
             heartbeat_period: Duration::from_secs(10),
             copy: None,
             is_copy_of_instant: false,
+            is_copy_of_backup: false,
             export_kms_key: None,
             resume: None,
             is_kept: false,

@@ -1,6 +1,13 @@
 //! Plans a restore drill, using read-only calls: what to restore into a temporary table, the *copy*, and what to compare it
 //! with.
 
+pub mod capacity;
+mod cost;
+pub mod disk;
+pub mod export_periods;
+mod quotas;
+mod resume;
+mod source;
 mod text;
 
 use std::num::NonZero;
@@ -8,49 +15,27 @@ use std::sync::Arc;
 
 use lookback_client::Target;
 use lookback_client::prices::Dollars;
+use lookback_client::s3::S3Error;
 use lookback_command::CommandError;
 use lookback_formats::manifest::ManifestTime;
-use lookback_protocol::time::SECOND_US;
 use serde_json::{Value, json};
 
-use crate::checkpoint::{Checkpoint, State};
-use crate::cleanup::{Folder, s3_error};
-use crate::json::{JsonPointerExt, seconds, with_member};
+use crate::checkpoint::{Checkpoint, State, Timing};
+use crate::description::FEATURES_UNKNOWN;
+use crate::folder::{Folder, s3_error};
+use crate::json::{JsonPointerExt, seconds};
 use crate::options::{Bucket, Options, Origin};
-use crate::quotas::Quotas;
+use crate::record::{Authority, Band, Report, Times};
 use crate::service::Service;
-use crate::{capacity, cost, data, names, settings};
+use crate::{names, verifier};
+use quotas::Quotas;
+pub(crate) use resume::Ending;
+pub(crate) use source::RecoveryWindow;
+use source::{Obstacle, choose_instant_us, describe_backup};
 
 const READ_UNITS_PER_S_DEFAULT: u64 = 500;
 /// How far the service's clock may be ahead of this machine's, or of the latest restorable time.
 const FUTURE_S_MAX: f64 = 600.0;
-/// Marks the description of a backup that does not record its table's features, as a SYSTEM backup (SYSTEM-BACKUP-011).
-pub(crate) const FEATURES_UNKNOWN: &str = "lookback:features-unknown";
-
-/// The point-in-time recovery window, in microseconds since the Unix epoch.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct RecoveryWindow {
-    pub earliest_us: i64,
-    pub latest_us: i64,
-}
-
-impl RecoveryWindow {
-    /// Reads a table's window. `None` if point-in-time recovery is off.
-    pub async fn of(service: &Service, table: &str) -> Result<Option<Self>, CommandError> {
-        let response = service
-            .call("DescribeContinuousBackups", json!({ "TableName": table }))
-            .await?;
-        let recovery = response.at("/ContinuousBackupsDescription/PointInTimeRecoveryDescription");
-        let ends = recovery
-            .instant_us("/EarliestRestorableDateTime")
-            .zip(recovery.instant_us("/LatestRestorableDateTime"));
-        let ends = ends.filter(|_| recovery.text("/PointInTimeRecoveryStatus") == "ENABLED");
-        Ok(ends.map(|(earliest_us, latest_us)| Self {
-            earliest_us,
-            latest_us,
-        }))
-    }
-}
 
 /// What the copy is compared with.
 pub(crate) enum ComparedWith {
@@ -67,6 +52,8 @@ pub(crate) enum ComparedWith {
 /// What a restore drill will restore and compare. Creating a plan changes nothing on the service.
 pub struct Plan {
     pub(crate) service: Service,
+    /// Reads the copy, which may be in another region.
+    pub(crate) copy_service: Service,
     pub(crate) options: Options,
     pub(crate) table: String,
     /// The description of the source table, unless it has been deleted.
@@ -86,6 +73,10 @@ pub struct Plan {
     has_resource_policy: Option<bool>,
     pub(crate) quotas: Quotas,
     pub(crate) checkpoint: Checkpoint,
+    /// Whether an earlier invocation may have created something, even if this one has to start again.
+    pub(crate) has_predecessor: bool,
+    /// Set if a resumed drill only cleans up. The source may then not have been read.
+    pub(crate) ending: Option<Ending>,
 }
 
 impl Plan {
@@ -94,203 +85,285 @@ impl Plan {
     /// # Errors
     /// There is nothing to restore, or the bucket or export cannot be used.
     pub async fn new(target: Arc<dyn Target>, options: Options) -> Result<Self, CommandError> {
-        let mut checkpoint = Checkpoint::open(options.resume.as_deref())?;
-        let mut state = checkpoint.get();
-        if !checkpoint.is_resumed {
-            state.name = names::generate(options.is_kept || options.resume.is_some());
+        Self::across_regions(target.clone(), target, options).await
+    }
+
+    /// As [`Self::new`], with the table of [`Options::copy`] on `copy_target`.
+    #[doc(hidden)]
+    pub async fn across_regions(
+        target: Arc<dyn Target>,
+        copy_target: Arc<dyn Target>,
+        options: Options,
+    ) -> Result<Self, CommandError> {
+        if let Some(folder) = options.temp_dir.as_ref().filter(|it| !it.is_dir()) {
+            return Err(CommandError(format!(
+                "{} is not a folder; correct --temp-dir",
+                folder.display()
+            )));
         }
-        let service = Service::new(target, &state.name, options.wait_max);
-        let backup = match &options.origin {
-            Origin::Backup(arn) => {
-                Some(describe_backup(&service, arn, options.table.as_deref()).await?)
-            }
-            _ => None,
+        let checkpoint = Checkpoint::open(options.resume.as_deref())?;
+        let name = match checkpoint.is_resumed {
+            true => checkpoint.get().name,
+            false => names::generate(options.is_kept || options.resume.is_some()),
         };
-        let table_name = backup
-            .as_ref()
-            .map(|(source_description, _)| source_description.text("/TableName"))
-            .or(options.table.as_deref());
-        let table_name = table_name
-            .ok_or_else(|| CommandError("give --table NAME or --backup ARN".to_owned()))?;
+        let service = Service::new(target, &name, options.wait_max);
+        let mut plan = Self {
+            copy_service: match options.copy {
+                Some(_) => Service::new(copy_target, "", options.wait_max),
+                None => service.clone(),
+            },
+            service,
+            options,
+            table: String::new(),
+            live_description: None,
+            source_description: Value::Null,
+            instant_us: 0,
+            recovery_window: None,
+            planned_at_s: 0.0,
+            compared_with: ComparedWith::Nothing,
+            given_copy: None,
+            has_resource_policy: Some(false),
+            quotas: Quotas::default(),
+            has_predecessor: checkpoint.is_resumed,
+            checkpoint,
+            ending: None,
+        };
+        match plan.has_predecessor {
+            true => plan.resume().await?,
+            false => plan.read().await?,
+        }
+        Ok(plan)
+    }
+
+    /// Fills the plan in from what the service says.
+    async fn read(&mut self) -> Result<(), Obstacle> {
+        let backup_us = self.read_source().await?;
+        self.check_subject()?;
+        self.given_copy = self.describe_given_copy().await?;
+        self.instant_us = match (backup_us, &self.options.origin) {
+            _ if self.checkpoint.is_resumed => self.checkpoint.get().instant_us,
+            (Some(backup_us), _) => backup_us,
+            // An existing copy may be of an instant that recovery does not reach.
+            (None, Origin::At(at_us)) if self.given_copy.is_some() => at_us - at_us % 1_000,
+            (None, origin) => choose_instant_us(&self.table, self.recovery_window, origin)?,
+        };
+        let (options, live) = (&self.options, &self.live_description);
+        self.compared_with = match (&options.bucket, &options.export, live) {
+            (Some(bucket), ..) => ComparedWith::NewExport(bucket.clone()),
+            (None, Some(export), _) => ComparedWith::GivenExport(export.clone()),
+            (None, None, Some(live)) => {
+                ComparedWith::Live(options.read_units_per_s.unwrap_or(default_read_rate(live)))
+            }
+            (None, None, None) => ComparedWith::Nothing,
+        };
+        if let Some(live) = live.as_ref().filter(|_| self.given_copy.is_none()) {
+            let (service, arn) = (self.service.impatient(), live.text("/TableArn"));
+            self.has_resource_policy = service.policy(arn).await.ok().map(|it| it.is_some());
+        }
+        self.planned_at_s = self.service.now().await?;
+        self.check_reference().await?;
+        if !self.checkpoint.is_resumed {
+            let state = State {
+                name: self.name().to_owned(),
+                subject: self.subject(),
+                instant_us: self.instant_us,
+                overrides: self.choose_overrides().await,
+                timing: Timing::default(),
+                round: self.checkpoint.get().round.wrapping_add(1),
+                began_s: Some(self.planned_at_s),
+                record: None,
+                ..self.checkpoint.get()
+            };
+            self.checkpoint.set(state);
+        }
+        Ok(())
+    }
+
+    /// Reads the table, its recovery window and the backup. Returns the backup's instant.
+    async fn read_source(&mut self) -> Result<Option<i64>, Obstacle> {
+        let (service, options) = (&self.service, &self.options);
+        let backup = match self.backup_arn() {
+            Some(arn) => Some(describe_backup(service, arn, options.table.as_deref()).await?),
+            None => None,
+        };
+        let recorded = backup.as_ref().map(|it| &it.0);
+        let name = recorded.map(|it| it.text("/TableName"));
+        let name = name.or(options.table.as_deref());
+        let name = name.ok_or(CommandError("give --table NAME or --backup ARN".to_owned()))?;
         // A table that was created again under the same name is not the backup's source.
         let is_source = |live: &Value| {
             let has_other_id = |id: &Value| {
                 !id.is_null() && !live.at("/TableId").is_null() && id != live.at("/TableId")
             };
             live.text("/TableStatus") != "DELETING"
-                && !backup
-                    .iter()
-                    .any(|(source_description, _)| has_other_id(source_description.at("/TableId")))
+                && !recorded.is_some_and(|it| has_other_id(it.at("/TableId")))
         };
-        let live = service.table(table_name).await?.filter(is_source);
-        let table = live
+        let live = service.table(name).await?.filter(is_source);
+        let Some(source) = recorded.or(live.as_ref()) else {
+            let region = &service.target.describe().identities.region;
+            return Err(Obstacle::Lasting(format!(
+                "there is no table {name} in {region}; check --table, --region and the account (--profile-name or --access-key), or give --backup ARN"
+            )));
+        };
+        self.table = live
             .as_ref()
-            .map_or(table_name, |live| live.text("/TableName"))
+            .map_or(name, |it| it.text("/TableName"))
             .to_owned();
-        let window = match &live {
-            Some(_) if (backup.is_some() || options.copy.is_some()) && options.bucket.is_none() => {
-                RecoveryWindow::of(&service, &table).await.unwrap_or(None)
-            }
-            Some(_) => RecoveryWindow::of(&service, &table).await?,
-            None => None,
-        };
-        let given_copy = describe_given_copy(&service, &options, live.as_ref()).await?;
-        let (source_description, instant_us) = match (backup, &live) {
-            (Some(backup), _) => backup,
-            // An existing copy may be of an instant that recovery does not reach.
-            (None, Some(live))
-                if let (Some(_), Origin::At(at_us)) = (&given_copy, &options.origin) =>
-            {
-                (live.clone(), at_us - at_us % 1_000)
-            }
-            (None, Some(live)) => (
-                live.clone(),
-                choose_instant_us(&table, window, &options.origin)?,
-            ),
-            (None, None) => {
-                let region = &service.target.describe().identities.region;
-                return Err(CommandError(format!(
-                    "there is no table {table} in {region}; check --table, --region and the account (--profile-name or --access-key), or give --backup ARN"
-                )));
-            }
-        };
-        let compared_with = match (&options.bucket, &options.export, &live) {
-            (Some(bucket), ..) => ComparedWith::NewExport(bucket.clone()),
-            (None, Some(export), _) => ComparedWith::GivenExport(export.clone()),
-            (None, None, Some(live)) => ComparedWith::Live(
-                options
-                    .read_units_per_s
-                    .unwrap_or_else(|| default_read_rate(live)),
-            ),
-            (None, None, None) => ComparedWith::Nothing,
-        };
-        let mut fresh = State {
-            subject: json!({
-                "table": source_description.at("/TableArn"),
-                "origin": match &options.origin {
-                    Origin::Latest => Value::Null,
-                    Origin::At(at_us) => json!(at_us),
-                    Origin::Backup(arn) => json!(arn),
-                },
-                "copy": options.copy,
-                "point_in_time": options.is_copy_of_instant.then_some(true),
-                "bucket": options.bucket.as_ref().map(|it| format!("{}/{}", it.name, it.prefix)),
-                "export_kms_key": options.export_kms_key,
-            }),
-            instant_us,
-            overrides: match given_copy {
-                Some(_) => json!({}),
-                None => capacity::overrides(&source_description),
-            },
-            round: state.round.wrapping_add(1),
-            ..state.clone()
-        };
-        let earlier = |name: &str| state.subject.at(&format!("/{name}"));
-        let mut members = fresh.subject.as_object().into_iter().flatten();
-        if checkpoint.is_resumed
-            && let Some((name, value)) = members.find(|(name, value)| earlier(name) != *value)
-        {
-            return Err(CommandError(format!(
-                "the file of --resume is of another drill: its {name} is {} instead of {value}; run that one to its end, or \
-                 delete the file and sweep with --prefix {}",
-                earlier(name),
-                state.name
-            )));
+        self.source_description = source.clone();
+        if live.is_some() {
+            let is_needed =
+                options.bucket.is_some() || (backup.is_none() && options.copy.is_none());
+            self.recovery_window = match RecoveryWindow::of(service, &self.table).await {
+                Err(_) if !is_needed => None,
+                window => window?,
+            };
         }
-        if checkpoint.is_resumed && given_copy.is_none() {
-            // If the copy is gone, the drill starts again under its name, so that its clean-up covers the earlier files.
-            let copy = service.table_or_soon(&state.name).await?;
-            checkpoint.is_resumed = copy.is_some_and(|it| it.text("/TableStatus") != "DELETING");
-        }
-        let mut quotas = Quotas::default();
-        if service.is_aws() && !checkpoint.is_resumed {
-            let service = service.impatient();
-            if given_copy.is_none() && fresh.overrides.get(capacity::ON_DEMAND).is_none() {
-                quotas
-                    .check_capacity(&service, &source_description, live.as_ref())
-                    .await;
-            }
-            if quotas.lacks_capacity {
-                fresh.overrides = capacity::on_demand();
-            }
-            if options.bucket.is_some() {
-                quotas.check_exports(&service).await;
-            }
-        }
-        checkpoint.set(if checkpoint.is_resumed { state } else { fresh });
-        let has_resource_policy = match &live {
-            Some(live) if given_copy.is_none() => {
-                settings::has_policy(&service.impatient(), live).await
-            }
-            _ => Some(false),
-        };
-        let plan = Self {
-            planned_at_s: service.now().await?,
-            service,
-            options,
-            table,
-            live_description: live,
-            source_description,
-            instant_us: checkpoint.get().instant_us,
-            recovery_window: window,
-            compared_with,
-            given_copy,
-            has_resource_policy,
-            quotas,
-            checkpoint,
-        };
-        let latest_s = window.map_or(0.0, |it| seconds(it.latest_us));
-        if seconds(plan.instant_us) > plan.planned_at_s.max(latest_s) + FUTURE_S_MAX
-            && plan.options.bucket.is_some()
-            && window.is_some()
-        {
-            return Err(CommandError(format!(
-                "{} is in the future; give --at the instant of which the table is a copy",
-                ManifestTime(plan.instant_us)
-            )));
-        }
-        plan.check_reference().await?;
-        Ok(plan)
+        self.live_description = live;
+        Ok(backup.map(|it| it.1))
     }
 
-    /// Checks that the temporary folder and the bucket or export are usable, before a restore has been paid for.
-    async fn check_reference(&self) -> Result<(), CommandError> {
-        if let Some(folder) = self
-            .options
-            .temp_dir
-            .as_ref()
-            .filter(|folder| !folder.is_dir())
+    /// The description of the table that [`Options::copy`] names, if it names one.
+    async fn describe_given_copy(&self) -> Result<Option<Value>, Obstacle> {
+        let Some(name) = &self.options.copy else {
+            return Ok(None);
+        };
+        let is_source = |copy: &Value| {
+            let members = ["/TableName", "/TableId", "/CreationDateTime"];
+            let mut live = self.live_description.iter();
+            live.any(|live| members.iter().all(|it| live.at(it) == copy.at(it)))
+        };
+        let region = &self.copy_service.target.describe().identities.region;
+        let problem = match self.copy_service.table(name).await? {
+            None => format!(
+                "there is no table {name} in {region}; check --copy, --region and the account"
+            ),
+            Some(copy) if is_source(&copy) => {
+                format!(
+                    "{name} is the source table; give --copy the table that was restored from it"
+                )
+            }
+            Some(_) if self.options.origin == Origin::Latest => {
+                format!(
+                    "give the instant of which {name} is a copy by --at TIME, or its backup by --backup ARN"
+                )
+            }
+            copy => return Ok(copy),
+        };
+        Err(Obstacle::Lasting(problem))
+    }
+
+    /// Checks the quotas, and returns the members of the restore request that change the copy's capacity.
+    async fn choose_overrides(&mut self) -> Value {
+        let (source, service) = (&self.source_description, self.service.impatient());
+        let overrides = match self.given_copy {
+            Some(_) => json!({}),
+            None => capacity::overrides(source),
+        };
+        if service.is_aws() {
+            if self.given_copy.is_none() && overrides.get(capacity::ON_DEMAND).is_none() {
+                let live = self.live_description.as_ref();
+                self.quotas.check_capacity(&service, source, live).await;
+            }
+            if self.options.bucket.is_some() {
+                self.quotas.check_exports(&service).await;
+            }
+        }
+        match self.quotas.lacks_capacity {
+            true => capacity::on_demand(),
+            false => overrides,
+        }
+    }
+
+    /// Checks that the bucket or export is usable, before a restore has been paid for.
+    async fn check_reference(&self) -> Result<(), Obstacle> {
+        let bucket = match &self.compared_with {
+            ComparedWith::NewExport(bucket) => bucket,
+            ComparedWith::GivenExport(location) => {
+                return Ok(verifier::check_location(&self.options, location).await?);
+            }
+            ComparedWith::Live(_) | ComparedWith::Nothing => return Ok(()),
+        };
+        let (instant, window) = (ManifestTime(self.instant_us), self.recovery_window);
+        let Some(window) = window.filter(|it| it.earliest_us <= self.instant_us) else {
+            return Err(Obstacle::Lasting(format!(
+                "{} cannot be exported as of {instant}, because point-in-time recovery does not reach that instant; leave out \
+                 --bucket, or give an existing export by --export",
+                self.table
+            )));
+        };
+        if seconds(self.instant_us)
+            > self.planned_at_s.max(seconds(window.latest_us)) + FUTURE_S_MAX
         {
-            return Err(CommandError(format!(
-                "{} is not a folder; correct --temp-dir",
-                folder.display()
+            return Err(Obstacle::Lasting(format!(
+                "{instant} is in the future; give --at the instant of which the table is a copy"
             )));
         }
-        match &self.compared_with {
-            ComparedWith::NewExport(_)
-                if self
-                    .recovery_window
-                    .is_none_or(|window| self.instant_us < window.earliest_us) =>
-            {
-                Err(CommandError(format!(
-                    "{} cannot be exported as of {}, because point-in-time recovery does not reach that instant; leave out --bucket, \
-                 or give an existing export by --export",
-                    self.table,
-                    ManifestTime(self.instant_us)
-                )))
-            }
-            ComparedWith::NewExport(bucket) => {
-                let Folder { bucket, prefix } = self.folder(bucket);
-                let listed = self.service.s3(|s3| s3.list(&bucket, &prefix)).await;
-                listed.map(drop).map_err(|error| CommandError(format!(
-                    "cannot list the bucket {bucket}: {}; give --bucket an existing bucket in the table's region",
-                    s3_error(error)
-                )))
-            }
-            ComparedWith::GivenExport(location) => {
-                data::check_location(&self.options, location).await
-            }
-            ComparedWith::Live(_) | ComparedWith::Nothing => Ok(()),
+        let Folder { bucket, prefix } = self.folder(bucket);
+        let listed = self.service.s3(|s3| s3.list(&bucket, &prefix)).await;
+        listed.map(drop).map_err(|error| {
+            let obstacle = match error {
+                S3Error::Missing(_) => Obstacle::Lasting,
+                _ => Obstacle::Passing,
+            };
+            obstacle(format!(
+                "cannot list the bucket {bucket}: {}; give --bucket an existing bucket in the table's region",
+                s3_error(error)
+            ))
+        })
+    }
+
+    /// The record with which this invocation begins.
+    pub(crate) fn record(&self) -> Report {
+        let (state, target) = (self.checkpoint.get(), self.service.target.describe());
+        let resumed_after_s = self.resumed_after_s();
+        if let Some(mut saved) = state.record.filter(|_| self.ending.is_some()) {
+            saved.times.resumed_after_s = resumed_after_s;
+            return saved;
+        }
+        let unchecked_resources = "Anything about auto scaling, alarms, IAM policies, stream consumers and AWS Backup plans. They are kept outside \
+                       the table, and a restore does not bring them back.";
+        let (arn, window) = (state.subject.text("/table"), self.recovery_window);
+        let age_s = |instant_us| (self.planned_at_s - seconds(instant_us)).max(0.0);
+        let identity = |copy: &Value| match copy.text("/TableId") {
+            "" => format!(
+                "{} of {}",
+                copy.text("/TableArn"),
+                copy.at("/CreationDateTime")
+            ),
+            id => id.to_owned(),
+        };
+        Report {
+            table: self.table.clone(),
+            region: target.identities.region.clone(),
+            account: arn.split(':').nth(4).map(str::to_owned),
+            endpoint: target.url.clone(),
+            backup: self.backup_arn().map(str::to_owned),
+            instant: ManifestTime(state.instant_us),
+            is_instant_requested: matches!(self.options.origin, Origin::At(_)),
+            band: Some(self.band()),
+            copy: self
+                .options
+                .copy
+                .as_deref()
+                .unwrap_or(self.name())
+                .to_owned(),
+            copy_id: self.given_copy.as_ref().map(identity),
+            is_copy_given: self.options.copy.is_some(),
+            shard: (self.options.shard != Default::default())
+                .then(|| self.options.shard.to_string()),
+            checks: Vec::new(),
+            times: Times {
+                latest_restorable_age_s: window.map(|it| age_s(it.latest_us)),
+                restored_age_s: age_s(state.instant_us),
+                resumed_after_s,
+                ..Times::default()
+            },
+            data: None,
+            settings: Vec::new(),
+            not_proved: vec![unchecked_resources.to_owned()],
+            left: Vec::new(),
+            is_complete: false,
+            joined: None,
         }
     }
 
@@ -314,9 +387,12 @@ impl Plan {
         }
     }
 
-    /// The name of the table that is judged.
+    /// The name or ARN of the table that is judged. A namesake of the source in another region goes by its ARN.
     pub(crate) fn copy_name(&self) -> &str {
-        self.options.copy.as_deref().unwrap_or(self.name())
+        match &self.given_copy {
+            Some(copy) if copy.text("/TableName") == self.table => copy.text("/TableArn"),
+            _ => self.options.copy.as_deref().unwrap_or(self.name()),
+        }
     }
 
     /// Whether the restore request has this member, which changes the copy's capacity.
@@ -324,17 +400,23 @@ impl Plan {
         self.checkpoint.get().overrides.get(member).is_some()
     }
 
-    /// Whether the copy is as accurate as a backup, rather than as a point in time. A given copy is, unless it or the user says otherwise.
-    pub(crate) fn has_band_of_backup(&self) -> bool {
-        let may_be_of_backup = |copy: &Value| {
-            copy.at("/RestoreSummary/SourceTableArn").is_null()
-                || !copy.at("/RestoreSummary/SourceBackupArn").is_null()
+    /// How accurate the copy has to be.
+    pub(crate) fn band(&self) -> Band {
+        let options = &self.options;
+        let has_summary = |member: &str| {
+            let mut copy = self.given_copy.iter();
+            copy.any(|it| !it.at("/RestoreSummary").at(member).is_null())
         };
-        let given_copy = self
-            .given_copy
-            .as_ref()
-            .filter(|_| !self.options.is_copy_of_instant);
-        self.backup_arn().is_some() || given_copy.is_some_and(may_be_of_backup)
+        match (&options.copy, self.backup_arn()) {
+            (None, Some(_)) => Band::Backup(Authority::Drill),
+            (None, None) => Band::PointInTime(Authority::Drill),
+            (_, Some(_)) => Band::Backup(Authority::User),
+            _ if options.is_copy_of_instant => Band::PointInTime(Authority::User),
+            _ if options.is_copy_of_backup => Band::Backup(Authority::User),
+            _ if has_summary("/SourceBackupArn") => Band::Backup(Authority::Service),
+            _ if has_summary("/SourceTableArn") => Band::PointInTime(Authority::Service),
+            _ => Band::Unknown,
+        }
     }
 
     /// Whether the source's description says which indexes, stream, time to live and encryption it had.
@@ -350,111 +432,6 @@ impl Plan {
                 .map(|(_, amount)| amount)
                 .sum(),
         )
-    }
-
-    /// The age of the newest restorable instant, in seconds.
-    pub(crate) fn latest_restorable_age_s(&self) -> Option<f64> {
-        self.recovery_window
-            .map(|window| (self.planned_at_s - seconds(window.latest_us)).max(0.0))
-    }
-}
-
-/// The description of the table that [`Options::copy`] names, if it names one. `live` describes the source table.
-async fn describe_given_copy(
-    service: &Service,
-    options: &Options,
-    live: Option<&Value>,
-) -> Result<Option<Value>, CommandError> {
-    let Some(name) = &options.copy else {
-        return Ok(None);
-    };
-    let problem = match service.table(name).await? {
-        None => format!("there is no table {name}; check --copy, --region and the account"),
-        Some(copy) if live.is_some_and(|it| it.at("/TableName") == copy.at("/TableName")) => {
-            format!("{name} is the source table; give --copy the table that was restored from it")
-        }
-        Some(_) if options.origin == Origin::Latest => {
-            format!(
-                "give the instant of which {name} is a copy by --at TIME, or its backup by --backup ARN"
-            )
-        }
-        copy => return Ok(copy),
-    };
-    Err(CommandError(problem))
-}
-
-/// What a backup recorded of its table, in the shape of a table's description, and the backup's instant.
-async fn describe_backup(
-    service: &Service,
-    arn: &str,
-    table: Option<&str>,
-) -> Result<(Value, i64), CommandError> {
-    let response = service
-        .call("DescribeBackup", json!({ "BackupArn": arn }))
-        .await;
-    let response = response.map_err(|error| {
-        CommandError(format!(
-            "{error}; give --backup an ARN from `aws dynamodb list-backups`"
-        ))
-    })?;
-    let backup = response.at("/BackupDescription");
-    let (source, status) = (
-        backup.text("/SourceTableDetails/TableName"),
-        backup.text("/BackupDetails/BackupStatus"),
-    );
-    if table.is_some_and(|table| table.rsplit('/').next() != Some(source)) {
-        return Err(CommandError(format!(
-            "the backup is of the table {source}; correct --table or leave it out"
-        )));
-    }
-    if status != "AVAILABLE" {
-        return Err(CommandError(format!(
-            "the backup is {status}; try again when it is AVAILABLE"
-        )));
-    }
-    let instant_us = backup.instant_us("/BackupDetails/BackupCreationDateTime");
-    let instant_us = instant_us
-        .ok_or_else(|| CommandError("DescribeBackup returns no creation time".to_owned()))?;
-    let details = backup.at("/SourceTableDetails").clone();
-    let is_system = backup.text("/BackupDetails/BackupType") == "SYSTEM";
-    let source_description = match backup.at("/SourceTableFeatureDetails").as_object() {
-        Some(features) if !(is_system && features.is_empty()) => {
-            features.iter().fold(details, |all, (name, value)| {
-                with_member(all, name, value.clone())
-            })
-        }
-        _ => with_member(details, FEATURES_UNKNOWN, true),
-    };
-    let bytes = source_description
-        .count("/TableSizeBytes")
-        .max(backup.count("/BackupDetails/BackupSizeBytes"));
-    Ok((
-        with_member(source_description, "TableSizeBytes", bytes),
-        instant_us,
-    ))
-}
-
-/// The instant for a point-in-time restore: the requested one if the recovery window contains it, or by default the latest.
-fn choose_instant_us(
-    table: &str,
-    window: Option<RecoveryWindow>,
-    origin: &Origin,
-) -> Result<i64, CommandError> {
-    let RecoveryWindow { earliest_us, latest_us } = window.ok_or_else(|| CommandError(format!(
-        "point-in-time recovery is off for {table}; give --backup ARN, or turn it on: aws dynamodb update-continuous-backups \
-         --table-name {table} --point-in-time-recovery-specification PointInTimeRecoveryEnabled=true"
-    )))?;
-    match *origin {
-        Origin::At(at_us) if (earliest_us..=latest_us).contains(&at_us) => {
-            Ok(at_us - at_us % 1_000)
-        }
-        Origin::At(_) => Err(CommandError(format!(
-            "{table} can be restored from {} to {}; give --at a time between them",
-            ManifestTime(earliest_us),
-            ManifestTime(latest_us)
-        ))),
-        // Round down to a whole second, so that the restore and the export use the same instant however they round times.
-        _ => Ok((latest_us - latest_us % SECOND_US).max(earliest_us)),
     }
 }
 

@@ -1,39 +1,72 @@
 //! Restores the table into a copy, and measures how long that takes.
 
+pub mod exports;
+pub mod heartbeat;
+mod preflight;
+mod work;
+
 use lookback_command::CommandError;
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::drill::Drill;
-use crate::indexes;
+use crate::checkpoint::Timing;
+use crate::description::{is_building, is_readable};
 use crate::json::{JsonPointerExt, seconds, with_member};
-use crate::report::{Check, Report, Status, duration};
+use crate::plan::ComparedWith;
+use crate::record::Report;
 use crate::service::{require_success, unless_over_quota};
+pub use work::{Progress, Work};
 
 /// DescribeTable may briefly fail to find a new table (TABLE-002). A copy that is missing this long after the restore request
 /// counts as gone.
 const VISIBILITY_DELAY_S_MAX: f64 = 120.0;
-/// The most by which polling overstates the time of a restore. A longer gap is an outage or an interruption.
-const POLLING_ERROR_S_MAX: f64 = 30.0;
-/// The same for the shortest restores, which are polled most often.
-const POLLING_ERROR_S_MIN: f64 = 2.0;
 
-/// When the drill saw what, in seconds since the Unix epoch.
-#[derive(Clone, Copy, Default, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Timing {
-    /// The restore began between this time and `accepted_s`.
-    requested_s: f64,
-    accepted_s: Option<f64>,
-    active_s: Option<f64>,
-    /// The restore ended between this time and `ready_s`.
-    unready_s: f64,
-    ready_s: Option<f64>,
+/// A copy that can be read.
+pub struct Restored {
+    /// Its description.
+    pub copy: Value,
+    /// The ARN of the full export, if that was requested beside the restore.
+    pub export_arn: Option<Result<String, CommandError>>,
+}
+
+/// Restores the copy, or waits for the given one, and adds the times to `report`.
+pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandError> {
+    let plan = &work.plan;
+    if !plan.options.skips_preflight {
+        work.progress.set("checking disk space and permissions");
+        preflight::check(work).await?;
+    }
+    if plan.options.copy.is_some() {
+        work.progress.set("waiting for the copy");
+        let limitation =
+            "How long the restore took, and that nothing has written to the copy since.";
+        report.not_proved.push(limitation.to_owned());
+        return Ok(Restored {
+            copy: wait_for_given_copy(work).await?,
+            export_arn: None,
+        });
+    }
+    work.progress.set("restoring");
+    if !plan.checkpoint.is_resumed {
+        start(work).await?;
+    }
+    // The export runs concurrently with the restore, unless the instant cannot be exported yet: waiting for that would
+    // distort the measured restore time.
+    let window = plan.recovery_window;
+    let export_arn = match &plan.compared_with {
+        ComparedWith::NewExport(bucket)
+            if window.is_some_and(|it| it.latest_us >= plan.instant_us) =>
+        {
+            Some(exports::start_full(work, bucket).await)
+        }
+        _ => None,
+    };
+    let copy = wait(work, report).await?;
+    Ok(Restored { copy, export_arn })
 }
 
 /// Requests the restore. While a quota of the account rejects it, the request is repeated.
-pub async fn start(drill: &Drill) -> Result<(), CommandError> {
-    let (plan, service) = (&drill.plan, &drill.plan.service);
+async fn start(work: &Work) -> Result<(), CommandError> {
+    let (plan, service) = (&work.plan, &work.plan.service);
     let request = with_member(
         plan.checkpoint.get().overrides,
         "TargetTableName",
@@ -87,26 +120,9 @@ pub async fn start(drill: &Drill) -> Result<(), CommandError> {
         .save(|state| state.timing.accepted_s = Some(accepted_s))
 }
 
-fn is_index_building(index: &Value) -> bool {
-    index.text("/IndexStatus") == "CREATING" || index.at("/Backfilling") == true
-}
-
-/// Whether the drill can read a table and its indexes. It does not read vector indexes.
-fn is_readable(table: &Value) -> bool {
-    table.text("/TableStatus") == "ACTIVE" && !indexes::descriptions(table).any(is_index_building)
-}
-
-/// Whether a table or one of its indexes is still being built.
-pub fn is_building(table: &Value) -> bool {
-    matches!(table.text("/TableStatus"), "CREATING" | "UPDATING")
-        || indexes::descriptions(table)
-            .chain(indexes::vectors(table))
-            .any(is_index_building)
-}
-
 /// Waits until a copy that something else has restored can be read, and returns its description.
-pub async fn wait_for_given_copy(drill: &Drill) -> Result<Value, CommandError> {
-    let (service, name) = (&drill.plan.service, drill.plan.copy_name());
+async fn wait_for_given_copy(work: &Work) -> Result<Value, CommandError> {
+    let (service, name) = (&work.plan.copy_service, work.plan.copy_name());
     let look = async || match service.table(name).await? {
         Some(copy) => Ok(Some(copy).filter(is_readable)),
         None => Err(CommandError(format!("the table {name} has been deleted"))),
@@ -115,8 +131,8 @@ pub async fn wait_for_given_copy(drill: &Drill) -> Result<Value, CommandError> {
 }
 
 /// Waits until the copy and its indexes are ready, adds the timings to `report`, and returns the copy's description.
-pub async fn wait(drill: &Drill, report: &mut Report) -> Result<Value, CommandError> {
-    let (plan, service) = (&drill.plan, &drill.plan.service);
+async fn wait(work: &Work, report: &mut Report) -> Result<Value, CommandError> {
+    let (plan, service) = (&work.plan, &work.plan.service);
     let limit_s = plan.options.restore_time_max.map(|it| it.as_secs_f64());
     let mut timing = plan.checkpoint.get().timing;
     // If the drill was killed before the response arrived, the restore had at least begun when this invocation was planned.
@@ -137,7 +153,7 @@ pub async fn wait(drill: &Drill, report: &mut Report) -> Result<Value, CommandEr
             };
             if copy.text("/TableStatus") == "ACTIVE" && timing.active_s.is_none() {
                 timing.active_s = Some(now_s);
-                drill.progress.set("waiting for the indexes");
+                work.progress.set("waiting for the indexes");
             }
             if timing.ready_s.is_none() {
                 match is_readable(&copy) && !is_building(&copy) {
@@ -154,62 +170,6 @@ pub async fn wait(drill: &Drill, report: &mut Report) -> Result<Value, CommandEr
     let elapsed = |at_s: f64| (at_s - timing.requested_s).max(0.0);
     report.times.active_s = timing.active_s.map(elapsed);
     report.times.indexes_ready_s = timing.ready_s.map(elapsed);
-    let least_s = (timing.unready_s - accepted_s).max(0.0);
-    report.checks.push(judge(
-        report.times.active_s.zip(report.times.indexes_ready_s),
-        least_s,
-        limit_s,
-    ));
+    report.times.unready_s = Some((timing.unready_s - accepted_s).max(0.0));
     copy
-}
-
-/// The `time` check. `seen_s` says when the copy was seen ACTIVE and seen ready; the restore took at least `least_s`.
-fn judge(seen_s: Option<(f64, f64)>, least_s: f64, limit_s: Option<f64>) -> Check {
-    let most_s = seen_s.map_or(f64::INFINITY, |(_, ready_s)| ready_s);
-    // Where the limit lies between the two, a shorter gap than that already decides the verdict.
-    let error_s_max = match limit_s.is_some_and(|it| (least_s..most_s).contains(&it)) {
-        true => POLLING_ERROR_S_MAX.min(POLLING_ERROR_S_MIN + most_s / 10.0),
-        false => POLLING_ERROR_S_MAX,
-    };
-    let is_measured = most_s - least_s <= error_s_max;
-    let timing = match seen_s {
-        Some((active_s, _)) if is_measured => format!(
-            "ACTIVE after {}, with all indexes after {}",
-            duration(active_s),
-            duration(most_s)
-        ),
-        Some(_) => format!(
-            "ready after {} to {}, while the drill could not watch",
-            duration(least_s),
-            duration(most_s)
-        ),
-        None => format!("not ready after {}", duration(least_s)),
-    };
-    let (status, relation) = match limit_s {
-        Some(limit_s) if most_s <= limit_s => (Status::Passed, "within"),
-        Some(limit_s) if is_measured || least_s > limit_s => (Status::Failed, "more than"),
-        None if seen_s.is_some() => (Status::Passed, ""),
-        _ => (Status::Unproved, "not known to be within"),
-    };
-    let limit = limit_s.map(|limit_s| format!(": {relation} the limit of {}", duration(limit_s)));
-    Check::new("time", status, timing + &limit.unwrap_or_default())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn time_in_which_the_drill_could_not_watch_neither_fails_nor_passes_a_restore() {
-        for (least_s, most_s, status) in [
-            (95.0, 105.0, Status::Failed),
-            (50.0, 150.0, Status::Unproved),
-            (85.0, 105.0, Status::Unproved),
-            (101.0, 900.0, Status::Failed),
-            (0.0, 99.0, Status::Passed),
-        ] {
-            let check = judge(Some((most_s, most_s)), least_s, Some(100.0));
-            assert_eq!(check.status, status, "{check:?}");
-        }
-    }
 }

@@ -178,6 +178,13 @@ impl Service {
             .await
     }
 
+    /// The response to GetResourcePolicy, or `None` if the table has no policy.
+    pub async fn policy(&self, arn: &str) -> Result<Option<Value>, CommandError> {
+        let request = json!({ "ResourceArn": arn });
+        self.find("GetResourcePolicy", request, "PolicyNotFoundException")
+            .await
+    }
+
     /// Sends a request to S3, and repeats it after transient failures.
     pub async fn s3<'a, T>(
         &'a self,

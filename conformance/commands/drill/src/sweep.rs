@@ -17,11 +17,12 @@ use lookback_client::{Caller, Target};
 use lookback_command::{CommandError, counted};
 use serde_json::{Value, json};
 
-use crate::cleanup::{self, Folder};
+use crate::folder::{Folder, s3_error};
 use crate::json::JsonPointerExt;
 use crate::options::Bucket;
+use crate::restore::heartbeat;
 use crate::service::Service;
-use crate::{heartbeat, names, restore};
+use crate::{cleanup, description, names};
 
 /// By how much an export may seem to be older than its drill, since two clocks give the times.
 const CLOCK_SKEW_MS_MAX: u64 = 3_600_000;
@@ -249,7 +250,7 @@ impl Sweep {
         let prefix = format!("{}{}", bucket.prefix, self.filter.prefix);
         let objects = match reader.s3(|s3| s3.list(&bucket.name, &prefix)).await {
             Err(S3Error::Missing(_)) => return Ok(()),
-            objects => objects.map_err(cleanup::s3_error)?,
+            objects => objects.map_err(s3_error)?,
         };
         let folder_names = objects
             .iter()
@@ -300,7 +301,7 @@ impl Sweep {
             return Ok(None);
         };
         // A table that is being restored can be neither tagged nor deleted.
-        if restore::is_building(&copy) {
+        if description::is_building(&copy) {
             // A restore can take hours, so wait in real time only if the filter names exactly this drill.
             if self.is_dry_run
                 || (self.filter.prefix != *name && !service.target.describe().movable_clock)
@@ -314,7 +315,7 @@ impl Sweep {
                 .poll("the restore", async || {
                     Ok(describe_copy()
                         .await?
-                        .is_none_or(|copy| !restore::is_building(&copy))
+                        .is_none_or(|copy| !description::is_building(&copy))
                         .then_some(()))
                 })
                 .await?;

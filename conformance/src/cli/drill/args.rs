@@ -22,10 +22,10 @@ Examples:
   lookback drill --endpoint http://127.0.0.1:8000 --table orders \\
     --max-restore-time 30m
   lookback drill --aws --table orders --copy restored --bucket drills \\
-    --at 2027-02-03T04:05:06Z                a copy that something else restored
+    --at 2027-02-03T04:05:06Z --of-backup    a copy that something else restored
 
-Exit status: 0 passed, 1 the restore is wrong or too slow, 2 the drill could not finish, 3 the data is not \
-proved right (drift, or undecided keys). See docs/drill.md.";
+Exit status: 0 passed, 1 the restore is wrong or too slow, 2 the drill could not finish, 3 the restore is not \
+proved right (drift, undecided keys, or a drill that was resumed too late). See docs/drill.md.";
 
 // Headings in the help text.
 const COMPARISON: &str = "Comparison";
@@ -50,12 +50,15 @@ pub struct DrillArgs {
     /// Compare with an export of the same instant, written here [default: with the live table]
     #[arg(long, value_name = "NAME[/PREFIX]")]
     bucket: Option<Bucket>,
-    /// Judge this existing table as the copy of --at or --backup; it is only read
+    /// Judge this existing table as the copy of --at or --backup; it is only read. An ARN may name another region
     #[arg(long, value_name = "NAME", conflicts_with = "max_restore_time", help_heading = COMPARISON)]
     pub copy: Option<String>,
-    /// The copy is a point-in-time restore: its items may be a second off, instead of a backup's minute
+    /// The copy is a point-in-time restore: an item that is more than a second off is wrong
     #[arg(long, requires = "copy", conflicts_with = "backup", help_heading = COMPARISON)]
     point_in_time: bool,
+    /// The copy is of a backup that was made at --at: an item that is up to a minute off is right
+    #[arg(long, requires = "copy", conflicts_with = "point_in_time", help_heading = COMPARISON)]
+    of_backup: bool,
     /// Encrypt the exports with this KMS key [default: S3's own key]
     #[arg(long, value_name = "KEY", requires = "bucket", help_heading = COMPARISON)]
     export_kms_key: Option<String>,
@@ -98,7 +101,7 @@ pub struct DrillArgs {
     shard: Shard,
     /// Join the --json reports of the shards of --at or --backup: passes if all ran and passed. Sends no request
     #[arg(long, value_name = "FILE", num_args = 1.., help_heading = COMPARISON)]
-    #[arg(conflicts_with_all = ["shard", "json", "junit", "html", "dry_run", "resume"])]
+    #[arg(conflicts_with_all = ["shard", "json", "dry_run", "resume"])]
     pub join: Vec<PathBuf>,
     /// Keep the copy and the exports, which go on costing money, until a sweep names them
     #[arg(long, help_heading = COMPARISON)]
@@ -136,6 +139,17 @@ pub struct DrillArgs {
 }
 
 impl DrillArgs {
+    /// The regions of the source and of a given copy. An ARN names its own, and --region that of a name.
+    pub(super) fn regions(&self) -> [String; 2] {
+        let source = self.backup.as_ref().or(self.table.as_ref());
+        [source, self.copy.as_ref()].map(|name| {
+            let region = name.and_then(|it| it.strip_prefix("arn:")?.split(':').nth(2));
+            // Some emulators put a word of their own there.
+            let region = region.filter(|it| it.contains('-') && self.copy.is_some());
+            region.unwrap_or(&self.connection.region).to_owned()
+        })
+    }
+
     /// Converts to the options of `lookback_drill`. The caller still has to set the S3 endpoint and credentials.
     pub fn options(&self) -> Options {
         Options {
@@ -160,6 +174,7 @@ impl DrillArgs {
             temp_dir: self.temp_dir.clone(),
             copy: self.copy.clone(),
             is_copy_of_instant: self.point_in_time,
+            is_copy_of_backup: self.of_backup,
             export_kms_key: self.export_kms_key.clone(),
             resume: self.resume.clone(),
             is_kept: self.keep,

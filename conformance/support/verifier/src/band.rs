@@ -42,6 +42,16 @@ pub struct RestoreWindow {
     pub samples: Vec<(i64, String)>,
 }
 
+/// What a classification is asked beyond its window.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct Refinements {
+    /// The part of the window that proves a key right. A key that only the rest explains is undecided.
+    pub proving_us: Option<RangeInclusive<i64>>,
+    /// Of how many examples the whole item is read.
+    pub items_max: usize,
+}
+
 /// The differing keys, counted by classification.
 #[derive(Debug, Default)]
 #[non_exhaustive]
@@ -56,6 +66,12 @@ pub struct DifferenceClassification {
     pub unrecorded: u64,
     /// The first violations, or else the first undecided keys.
     pub examples: Vec<Difference>,
+    /// How many of the undecided keys are explained outside [`Refinements::proving_us`].
+    #[doc(hidden)]
+    pub explained_outside: u64,
+    /// The items that [`Refinements::items_max`] asks for, in DynamoDB JSON.
+    #[doc(hidden)]
+    pub items: Vec<serde_json::Value>,
 }
 
 /// The number of differences in one class, and a bounded number of examples.
@@ -70,6 +86,7 @@ struct Tally {
 struct Tallies {
     explained: Tally,
     undecided: Tally,
+    explained_outside: u64,
     violations: Tally,
     /// Keys without a change record whose item should not exist.
     unrecorded_absent: Tally,
@@ -90,6 +107,8 @@ struct Classifier<'j> {
     window: &'j RestoreWindow,
     /// The indexes of the exports whose sample instants are within the allowed window, shortest period first.
     exports_in_window: Vec<u16>,
+    /// Those of them that prove a key right.
+    proving_exports: Vec<u16>,
     examples_max: usize,
     tallies: Tallies,
 }
@@ -101,7 +120,20 @@ impl Verified {
     /// An incremental export cannot be read or verified, is damaged, or is of another period.
     pub fn classify_differences(
         self,
+        window: RestoreWindow,
+        options: &Options,
+        extras: &Extras,
+        runtime: &Handle,
+    ) -> Result<DifferenceClassification, CommandError> {
+        self.classify_refined(window, Refinements::default(), options, extras, runtime)
+    }
+
+    /// As [`Self::classify_differences`], with refinements.
+    #[doc(hidden)]
+    pub fn classify_refined(
+        self,
         mut window: RestoreWindow,
+        refinements: Refinements,
         options: &Options,
         extras: &Extras,
         runtime: &Handle,
@@ -159,13 +191,17 @@ impl Verified {
         if remarks.is_incomplete {
             return Err(CommandError(Vec::from_iter(remarks.notes).join("; ")));
         }
-        let exports_in_window = (FIRST_INCREMENTAL..)
-            .zip(&window.samples)
-            .filter(|(_, (sample_us, _))| window.instants_us.contains(sample_us));
+        let exports_in = |instants_us: &RangeInclusive<i64>| {
+            let numbered = (FIRST_INCREMENTAL..).zip(&window.samples);
+            let within = numbered.filter(|(_, (sample_us, _))| instants_us.contains(sample_us));
+            within.map(|(number, _)| number).collect()
+        };
+        let proving_us = refinements.proving_us.as_ref();
         let mut classifier = Classifier {
             window: &window,
-            exports_in_window: exports_in_window.map(|(number, _)| number).collect(),
-            examples_max: options.differences_max,
+            exports_in_window: exports_in(&window.instants_us),
+            proving_exports: exports_in(proving_us.unwrap_or(&window.instants_us)),
+            examples_max: options.differences_max.max(refinements.items_max),
             tallies: Tallies::default(),
         };
         differing.for_each_key(&mut |records| {
@@ -173,11 +209,14 @@ impl Verified {
             Ok(())
         })?;
         let (mut classification, examples) = classifier.tallies.finish();
-        classification.examples = lookup::describe(
-            &self.inputs,
-            key,
-            &examples.into_iter().take(options.differences_max).collect(),
-        )?;
+        let describe = |key, count| {
+            let first = examples.iter().copied().take(count).collect();
+            lookup::describe(&self.inputs, key, &first)
+        };
+        classification.examples = describe(key, options.differences_max)?;
+        // Without the names of the key, the whole item stands for it.
+        let whole = describe(None, refinements.items_max)?;
+        classification.items = whole.into_iter().map(|it| it.key).collect();
         Ok(classification)
     }
 }
@@ -207,14 +246,15 @@ impl Classifier<'_> {
         let base_state = first_record.map_or(exported.and_then(|it| it.new), |change| {
             self.base_and_sample_states(change).0
         });
-        let window_states: BTreeSet<_> = self
-            .exports_in_window
-            .iter()
-            .map(|input_index| {
+        let states_in = |exports: &[u16]| {
+            BTreeSet::from_iter(exports.iter().map(|input_index| {
                 record(*input_index)
                     .map_or(base_state, |change| self.base_and_sample_states(change).1)
-            })
-            .collect();
+            }))
+        };
+        let window_states = states_in(&self.exports_in_window);
+        let restored_state = restored.and_then(|it| it.new);
+        let is_proved = states_in(&self.proving_exports).contains(&restored_state);
         // With `Scan::stores_write_times`, `line` holds the time of the write instead of a line number.
         let mut last_writes_us = self
             .exports_in_window
@@ -238,8 +278,11 @@ impl Classifier<'_> {
             (None, Some(digests)) => (DifferenceKind::Unexpected, digests.key),
             (Some(digests), Some(_)) => (DifferenceKind::Differs, digests.key),
         };
-        let tally = if window_states.contains(&restored.and_then(|it| it.new)) {
+        let tally = if is_proved {
             &mut tallies.explained
+        } else if window_states.contains(&restored_state) {
+            tallies.explained_outside += 1;
+            &mut tallies.undecided
         } else if is_written_in_window {
             &mut tallies.undecided
         } else if self
@@ -291,7 +334,8 @@ impl Tallies {
             undecided: self.undecided.count,
             violations: self.violations.count,
             unrecorded: self.violations.count - recorded_violations,
-            examples: Vec::new(),
+            explained_outside: self.explained_outside,
+            ..DifferenceClassification::default()
         };
         (
             classification,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_formats::laws::KeyNames;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::value::{AttributeValue, Item, differing_names};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::compare::{DifferenceKind, ImagePosition, KeyDifference, Side};
@@ -20,7 +20,7 @@ use lookback_command::CommandError;
 pub use crate::compat::tell;
 
 /// A difference, with the details for a report.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Difference {
     /// How the key differs.
     pub kind: DifferenceKind,
@@ -33,12 +33,12 @@ pub struct Difference {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub found_at: Option<Location>,
     /// The attributes that differ.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attributes: Vec<AttributeDifference>,
 }
 
 /// A line of a data file.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Location {
     /// The data file.
     pub object: String,
@@ -47,7 +47,7 @@ pub struct Location {
 }
 
 /// An attribute that differs.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct AttributeDifference {
     /// Its name.
     pub name: String,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use lookback_conformance::target::{Identities, Target, reference};
+use lookback_conformance::target::{Caller, Identities, Request, Target, reference};
 use lookback_reference::Settings;
 use serde_json::json;
 
@@ -78,21 +78,56 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
             json!(["orders"])
         );
     }
-    // A drill that cannot start must remove the report of an earlier run.
+    // A drill that does not start must remove the report of an earlier run.
     let stale_report = tempfile::NamedTempFile::new().unwrap();
     let path = stale_report.path().to_str().unwrap();
     let arguments = [
         "drill",
         "--endpoint",
         &url,
-        "--table",
-        "absent",
+        "--dry-run",
         "--json",
         path,
+        "--table",
     ];
-    let output = tokio::task::block_in_place(|| lookback(&arguments));
-    assert_eq!(
-        (output.status, stale_report.path().exists()),
-        (Some(2), false)
-    );
+    for (table, status) in [("absent", 2), ("orders", 0)] {
+        std::fs::write(path, "old").unwrap();
+        let output = tokio::task::block_in_place(|| lookback(&[&arguments[..], &[table]].concat()));
+        assert_eq!(
+            (output.status, stale_report.path().exists()),
+            (Some(status), false)
+        );
+    }
+
+    // A namesake in another region is a copy, not the source.
+    let at_s = orders.target.now().await.unwrap() as u64 - 1_800;
+    let arn = |region| format!("arn:aws:dynamodb:{region}:111122223333:table/orders");
+    let (source, copy) = (arn("us-east-1"), arn("us-west-2"));
+    let restore = json!({ "SourceTableArn": source, "TargetTableName": "orders", "RestoreDateTime": at_s, "SSESpecificationOverride": { "Enabled": false } });
+    let restore = Request {
+        caller: Caller::OtherRegion,
+        ..Request::of("RestoreTableToPointInTime", &restore)
+    };
+    assert_eq!(orders.target.call(&restore).await.unwrap().status, 200);
+    for (options, status, expected) in [
+        (
+            format!("orders --copy {copy} --bucket drills"),
+            0,
+            "passed: orders restores",
+        ),
+        (
+            format!("{source} --copy orders --region us-west-2"),
+            3,
+            "1 counted as drift",
+        ),
+        (format!("orders --copy {source}"), 2, "is the source table"),
+    ] {
+        let line = format!("drill --endpoint {url} --at {at_s} --table {options}");
+        let output = tokio::task::block_in_place(|| lookback(&Vec::from_iter(line.split(' '))));
+        let text = Vec::from_iter((output.out + &output.err).split_whitespace()).join(" ");
+        assert!(
+            output.status == Some(status) && text.contains(expected),
+            "{options}: {text}"
+        );
+    }
 }

@@ -95,10 +95,10 @@ async fn the_backup_of_a_deleted_table_cannot_be_verified_without_an_export() {
 async fn the_verdict_of_a_sharded_drill_names_its_shard() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
     let mut options = service.options(service.restore_point_now().await);
-    options.shard = "7/1000".parse().unwrap();
+    options.shard = "1/2".parse().unwrap();
     service.advance_s(400.0).await;
     let text = service.drill(options).await.text();
-    assert!(text.contains("passed: shard 7/1000"), "{text}");
+    assert!(text.contains("passed: shard 1/2"), "{text}");
 }
 
 #[tokio::test]
@@ -113,7 +113,7 @@ async fn a_sharded_drill_says_how_many_items_it_compared() {
     let report = service.drill(options("7/1000000")).await;
     let text = report.text();
     assert!(
-        text.contains("passed: shard 7/1000000 of orders holds no key"),
+        text.contains("UNPROVED: shard 7/1000000 of orders holds no key"),
         "{text}"
     );
     let unwrapped = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -137,7 +137,7 @@ async fn a_sharded_drill_says_how_many_items_it_compared() {
             data.drifted > 0
         );
         // The items outside the shard do not count as agreeing.
-        assert_eq!(report.verdict() == Status::Unproved, data.drifted > 0);
+        assert_eq!(report.verdict(), Status::Unproved);
         total += data.drifted;
     }
     assert_eq!(total, 10);

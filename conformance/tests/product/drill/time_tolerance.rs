@@ -14,6 +14,9 @@ use super::service::{HookAction, TestService, shift_time, write_request};
 /// can cover the time before it.
 const RECOVERY_WINDOW_AGES_S: [f64; 2] = [100.0, 3_600.0];
 
+/// How many of the 200 drills on a correct service have to pass. Exports do not show every version of a busy key.
+const PASSED_MIN: u32 = 170;
+
 /// Runs a drill on a service that restores `error_s` seconds away from the requested time. An update, a deletion and an
 /// insertion happen halfway between the two times. `age_s` is how long point-in-time recovery has been enabled.
 async fn drill_with_restore_time_error(error_s: f64, age_s: f64) -> Report {
@@ -162,4 +165,5 @@ async fn worst_legal_behaviour_fails_no_drill_in_a_hundred_seeds() {
     println!(
         "{passed} of 200 drills passed, the others are unproved; {within_band} keys within the band, {undecided} undecided"
     );
+    assert!(passed >= PASSED_MIN && within_band > 0);
 }

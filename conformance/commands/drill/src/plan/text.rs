@@ -4,16 +4,23 @@ use lookback_client::prices::{self, Dollars};
 use lookback_command::counted;
 use lookback_formats::manifest::ManifestTime;
 
-use super::{ComparedWith, Plan};
-use crate::capacity::{self, LIMITS, ON_DEMAND};
+use super::capacity::{self, LIMITS, ON_DEMAND};
+use super::{ComparedWith, Ending, Plan, cost, disk};
 use crate::json::JsonPointerExt;
+use crate::layout::{duration, row};
 use crate::options::Bucket;
-use crate::report::{duration, row};
-use crate::{cost, preflight};
 
 impl Plan {
     /// The plan as text for the terminal.
     pub fn text(&self) -> String {
+        if let Some(ending) = &self.ending {
+            let state = match ending {
+                Ending::Judged => "has its verdict",
+                Ending::Obstructed(_) => "cannot go on",
+            };
+            let resume = format!("{} {state}, and only cleans up", self.name());
+            return row("table", &self.table) + &row("resume", &resume);
+        }
         let source = &self.source_description;
         let table = format!(
             "{}: {}, {:.3} GB, by statistics that may be six hours old",
@@ -67,7 +74,7 @@ impl Plan {
         let reading = format!(
             "takes about {}; {}",
             duration(capacity::read_time_s(self)),
-            preflight::disk_space(self).0
+            disk::disk_space(self).0
         );
         rows.extend([("compare", reference), ("reading", reading)]);
         rows.extend(

@@ -3,8 +3,9 @@
 use lookback_page::document;
 use maud::{Markup, html};
 
-use super::text::{COMMANDS_HINT, duration, setting_value};
+use super::text::{COMMANDS_HINT, setting_value};
 use super::{Report, SettingState, Status};
+use crate::layout::duration;
 
 fn css_class(status: Status) -> &'static str {
     match status {
@@ -47,8 +48,8 @@ impl Report {
                         li { b.(css_class(check.status)) { (check.status.label()) } b { (check.name) } span { (check.detail) } }
                     }
                 }
-                @if let Some([from, to]) = self.data.as_ref().and_then(|data| data.band) {
-                    p.quiet { "The band: the restore may read an item at any instant from " (from) " to " (to) "." }
+                @if let Some(band) = self.band_text() {
+                    p.quiet { "The band in which the restore may read an item is " (band) "." }
                 }
                 @if let Some((classification, lines)) = self.examples() {
                     @if let Some((count_line, differences)) = lines.split_last() {

@@ -2,56 +2,22 @@
 
 use lookback_client::shortened;
 use lookback_command::counted;
-use lookback_verifier::compare::DifferenceKind;
 use lookback_verifier::lookup::Difference;
 use serde_json::Value;
 
-use super::{Data, Report, SettingState, Status};
+use crate::layout::{duration, row};
+use crate::record::{Authority, Band, Check, Data, Report, SettingState, Status, kind_label};
 
-const WIDTH: usize = 110;
-const LABEL_WIDTH: usize = 13;
 const VALUE_CHARACTERS_MAX: usize = 120;
 
 pub(super) const COMMANDS_HINT: &str =
     "After a real restore, set TABLE and TABLE_ARN to the new table and run:";
-
-/// A label with wrapped text beside it.
-pub fn row(label: &str, text: &str) -> String {
-    let (first, rest) = (format!("{label:<LABEL_WIDTH$}"), " ".repeat(LABEL_WIDTH));
-    let options = textwrap::Options::new(WIDTH)
-        .initial_indent(&first)
-        .subsequent_indent(&rest)
-        .break_words(false)
-        .word_separator(textwrap::WordSeparator::AsciiSpace)
-        .word_splitter(textwrap::WordSplitter::NoHyphenation);
-    textwrap::fill(text, options) + "\n"
-}
-
-/// Formats a duration: to a tenth of a second below a minute, otherwise to whole seconds.
-pub fn duration(seconds: f64) -> String {
-    match seconds {
-        ..60.0 => format!("{seconds:.1}s"),
-        _ => format!(
-            "{:#}",
-            jiff::SignedDuration::from_secs(seconds.round() as i64)
-        ),
-    }
-}
 
 pub(super) fn setting_value(value: &Value) -> String {
     match value {
         Value::Null => "none".to_owned(),
         Value::String(text) => text.clone(),
         other => shortened(&other.to_string(), VALUE_CHARACTERS_MAX),
-    }
-}
-
-fn kind_label(kind: DifferenceKind) -> &'static str {
-    match kind {
-        DifferenceKind::Missing => "missing",
-        DifferenceKind::Unexpected => "extra",
-        DifferenceKind::Differs => "changed",
-        DifferenceKind::OldImage => "inconsistent in the export",
     }
 }
 
@@ -80,15 +46,11 @@ fn format_difference(difference: &Difference) -> String {
     )
 }
 
-impl Data {
-    /// The number of differences of each kind, such as "2 missing, 1 changed".
-    pub(crate) fn counts_text(&self) -> String {
-        self.difference_counts
-            .iter()
-            .map(|(difference_kind, count)| format!("{count} {}", kind_label(*difference_kind)))
-            .collect::<Vec<_>>()
-            .join(", ")
-    }
+fn check_row(check: &Check) -> String {
+    row(
+        check.status.label(),
+        &format!("{}: {}", check.name, check.detail),
+    )
 }
 
 impl Report {
@@ -101,30 +63,22 @@ impl Report {
     /// The verdict with a one-line summary.
     pub(super) fn headline(&self) -> String {
         let verdict = self.verdict();
+        if let Some(summary) = &self.joined {
+            return format!("{}: {summary}", verdict.label());
+        }
         let names = self
             .checks
             .iter()
             .filter(|check| check.status == verdict)
             .map(|check| check.name.as_str());
         // Differing keys that the exports cannot classify (`undecided`), or that later writes may explain (`drifted`).
-        let unproved = self
-            .data
-            .as_ref()
-            .map_or(0, |data| data.undecided + data.drifted);
+        let unproved = self.data.as_ref().map_or(0, Data::unproved);
         let mut summary = match verdict {
             Status::Passed if let Some(shard) = &self.shard => {
-                let keys = self.data.as_ref().map_or(0, |data| {
-                    let missing = data.difference_counts.get(&DifferenceKind::Missing);
-                    data.items_in_shard.unwrap_or(0) + missing.unwrap_or(&0)
-                });
                 format!(
                     "shard {shard} of {} holds {}; the table restores only if every shard passes (--join)",
                     self.table,
-                    if keys == 0 {
-                        "no key".to_owned()
-                    } else {
-                        counted(keys, "key")
-                    }
+                    counted(self.data.as_ref().map_or(0, Data::keys), "key")
                 )
             }
             Status::Passed if unproved > 0 => format!(
@@ -148,6 +102,19 @@ impl Report {
                 )
             }
             Status::Passed => format!("{} restores", self.table),
+            Status::Unproved if names.clone().any(|it| matches!(it, "age" | "resume")) => format!(
+                "the drill was resumed too late to prove that {} restores; run it again",
+                self.table
+            ),
+            Status::Unproved
+                if let Some(shard) = &self.shard
+                    && self.data.as_ref().is_some_and(Data::is_of_empty_shard) =>
+            {
+                format!(
+                    "shard {shard} of {} holds no key; only --join with the other shards can pass",
+                    self.table
+                )
+            }
             Status::Unproved if names.clone().eq(["time"]) => {
                 format!(
                     "{} restores, but is not proved to do so in time",
@@ -181,7 +148,7 @@ impl Report {
             && self
                 .data
                 .as_ref()
-                .is_some_and(|data| data.is_live_comparison)
+                .is_some_and(|data| data.is_live_comparison())
         {
             summary += " (compared with its present items; only --bucket proves the instant)";
         }
@@ -251,13 +218,53 @@ impl Report {
         (!same.is_empty()).then(|| same.join(", "))
     }
 
+    /// The band, why it is that one, and its ends if differences were judged by it.
+    pub(super) fn band_text(&self) -> Option<String> {
+        let (width, kind, authority) = match self.band? {
+            Band::PointInTime(authority) => ("a second", "a point in time", Some(authority)),
+            Band::Backup(authority) => ("a minute", "a backup", Some(authority)),
+            Band::Unknown => ("a second or a minute", "", None),
+        };
+        let reason = match authority {
+            Some(Authority::Drill) => format!("the drill restored {kind}"),
+            Some(Authority::User) => format!("the options say that the copy is of {kind}"),
+            Some(Authority::Service) => format!("the service says that the copy is of {kind}"),
+            None => "nothing says how the copy was made".to_owned(),
+        };
+        let ends = self.data.as_ref().and_then(|data| data.band);
+        let ends = ends.map(|[from, to]| format!(": {from} to {to}"));
+        Some(format!(
+            "{width} around the instant, because {reason}{}",
+            ends.unwrap_or_default()
+        ))
+    }
+
     /// The report for the terminal.
     pub fn text(&self) -> String {
-        let mut checks: String = self
-            .checks
-            .iter()
-            .map(|it| row(it.status.label(), &format!("{}: {}", it.name, it.detail)))
-            .collect();
+        self.findings_text() + &self.conclusion_text()
+    }
+
+    /// The end of [`Self::text`]: the clean-up and the verdict.
+    #[doc(hidden)]
+    pub fn conclusion_text(&self) -> String {
+        let clean_up = self.check("clean-up").map(check_row).into_iter();
+        let left = self.left.iter().map(|it| row("left", it));
+        format!(
+            "{}{}\n",
+            String::from_iter(clean_up.chain(left)),
+            self.headline()
+        )
+    }
+
+    /// The beginning of [`Self::text`], which is known before the clean-up.
+    #[doc(hidden)]
+    pub fn findings_text(&self) -> String {
+        let checks = self.checks.iter().filter(|it| it.name != "clean-up");
+        let mut checks: String = checks.map(check_row).collect();
+        if self.joined.is_some() {
+            let subject = format!("{} as of {}; {}", self.table, self.instant, self.location());
+            return row("table", &subject) + &checks;
+        }
         let newest_age_text = self
             .times
             .latest_restorable_age_s
@@ -272,12 +279,7 @@ impl Report {
                 duration(self.times.restored_age_s)
             ),
         );
-        checks.extend(
-            self.data
-                .iter()
-                .filter_map(|data| data.band)
-                .map(|[from, to]| row("band", &format!("{from} to {to}"))),
-        );
+        checks.extend(self.band_text().map(|band| row("band", &band)));
         let examples = self
             .examples()
             .map(|(class, lines)| row(class, &lines.join("\n")))
@@ -308,20 +310,12 @@ impl Report {
             .not_proved
             .iter()
             .map(|it| row("not proved", it))
-            .chain(self.left.iter().map(|it| row("left", it)))
             .collect();
-        let sections = [
-            checks,
-            examples,
-            settings,
-            commands,
-            caveats,
-            self.headline() + "\n",
-        ];
+        let sections = [checks, examples, settings, commands, caveats];
         sections
             .into_iter()
             .filter(|section| !section.is_empty())
-            .collect::<Vec<_>>()
-            .join("\n")
+            .map(|section| section + "\n")
+            .collect()
     }
 }

@@ -3,7 +3,7 @@
 use lookback_command::counted;
 use serde_json::{Value, json};
 
-use crate::capacity::{READ_UNITS, WRITE_UNITS, table_and_indexes};
+use super::capacity::{READ_UNITS, WRITE_UNITS, table_and_indexes};
 use crate::json::{JsonPointerExt, with_member};
 use crate::service::Service;
 

@@ -3,20 +3,18 @@
 use lookback_command::CommandError;
 use serde_json::{Value, json};
 
-use crate::drill::Drill;
+use super::work::{EXPORT, Work};
 use crate::json::{JsonPointerExt, seconds, with_member};
 use crate::options::Bucket;
 use crate::plan::{Plan, RecoveryWindow};
 use crate::service::{Service, require_success, unless_over_quota};
 
-pub const OPERATION: &str = "ExportTableToPointInTime";
-
 /// Waits until an instant can be exported, and returns the point-in-time recovery window as it then is.
 pub async fn wait_until_exportable(
-    drill: &Drill,
+    work: &Work,
     instant_us: i64,
 ) -> Result<RecoveryWindow, CommandError> {
-    let (service, table) = (&drill.plan.service, &drill.plan.table);
+    let (service, table) = (&work.plan.service, &work.plan.table);
     service
         .poll("the latest restorable time to advance", async || {
             let window = RecoveryWindow::of(service, table).await?.ok_or_else(|| {
@@ -28,20 +26,20 @@ pub async fn wait_until_exportable(
 }
 
 /// Starts a full export as of the restored instant, and returns its ARN.
-pub async fn start_full(drill: &Drill, bucket: &Bucket) -> Result<String, CommandError> {
-    wait_until_exportable(drill, drill.plan.instant_us).await?;
+pub async fn start_full(work: &Work, bucket: &Bucket) -> Result<String, CommandError> {
+    wait_until_exportable(work, work.plan.instant_us).await?;
     start(
-        drill,
+        work,
         bucket,
         0,
-        json!({ "ExportTime": seconds(drill.plan.instant_us) }),
+        json!({ "ExportTime": seconds(work.plan.instant_us) }),
     )
     .await
 }
 
 /// Starts an incremental export of the period between two instants, either of which may be the earlier. Returns its ARN.
 pub async fn start_incremental(
-    drill: &Drill,
+    work: &Work,
     bucket: &Bucket,
     base_us: i64,
     sample_us: i64,
@@ -52,7 +50,7 @@ pub async fn start_incremental(
         "ExportViewType": "NEW_AND_OLD_IMAGES",
     });
     start(
-        drill,
+        work,
         bucket,
         sample_us,
         json!({ "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period }),
@@ -63,12 +61,12 @@ pub async fn start_incremental(
 /// Starts an export and returns its ARN. `token_suffix` makes its ClientToken unique within the drill; `time_members` are the
 /// request members that select its time or period.
 async fn start(
-    drill: &Drill,
+    work: &Work,
     bucket: &Bucket,
     token_suffix: i64,
     time_members: Value,
 ) -> Result<String, CommandError> {
-    let (plan, state) = (&drill.plan, drill.plan.checkpoint.get());
+    let (plan, state) = (&work.plan, work.plan.checkpoint.get());
     // A retry must not start a second export, which the clean-up would not wait for.
     let token = format!("{}-{}-{token_suffix}", plan.name(), state.round);
     if let Some(arn) = state.exports.get(&token) {
@@ -94,8 +92,7 @@ async fn start(
             with_member(request, member, value)
         });
     let attempt = async || {
-        drill
-            .request_export(bucket, request.clone())
+        work.request_export(bucket, request.clone())
             .await
             .map(unless_over_quota)
     };
@@ -103,7 +100,7 @@ async fn start(
         .service
         .poll("the account's quota to allow an export", attempt)
         .await?;
-    let arn = require_success(OPERATION, answer)?
+    let arn = require_success(EXPORT, answer)?
         .text("/ExportDescription/ExportArn")
         .to_owned();
     plan.checkpoint

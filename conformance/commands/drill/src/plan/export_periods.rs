@@ -9,6 +9,8 @@ use std::ops::RangeInclusive;
 use lookback_checker::Contract;
 use lookback_protocol::time::{MINUTE_US, SECOND_US};
 
+use crate::record::Band;
+
 /// The shortest period of an incremental export (EXPORT-INCR-006).
 const PERIOD_US_MIN: i64 = 15 * MINUTE_US;
 /// The number of sampling intervals per tolerance window. Fewer are used if they would be shorter than a second.
@@ -19,6 +21,8 @@ const INTERVALS_PER_WINDOW: i64 = 24;
 pub struct ExportPeriods {
     /// The time window in which the restore may read each item.
     pub tolerance_window_us: RangeInclusive<i64>,
+    /// The part of it that proves a key right.
+    pub proving_window_us: RangeInclusive<i64>,
     /// The boundary that all periods share: their start if the point-in-time recovery window reaches back far enough, else
     /// their end.
     pub base_us: i64,
@@ -36,8 +40,8 @@ fn floor_to_second(instant_us: i64) -> i64 {
 impl ExportPeriods {
     /// Chooses the periods for a restore of `instant_us`. `None` if the point-in-time recovery window, which starts at
     /// `earliest_us`, does not reach back far enough.
-    pub fn new(instant_us: i64, is_backup: bool, earliest_us: i64) -> Option<Self> {
-        let contract = Contract::dynamodb();
+    pub fn new(instant_us: i64, band: Band, earliest_us: i64) -> Option<Self> {
+        let (contract, is_backup) = (Contract::dynamodb(), !matches!(band, Band::PointInTime(_)));
         // A sample excludes the writes at its own instant, so the last one is taken after the window's end.
         let tolerance_window = |kind: &str| {
             // The documented margins before and after the requested time, for this kind of backup, restore or export.
@@ -52,6 +56,10 @@ impl ExportPeriods {
         } else {
             "point-in-time-restore"
         })?;
+        let (proving_start_us, proving_end_us) = match band {
+            Band::Unknown => tolerance_window("point-in-time-restore")?,
+            _ => (start_us, end_us),
+        };
         let (export_start_us, export_end_us) = tolerance_window("export-at")?;
         // Unlike a backup, a point-in-time restore cannot hold a state from before the recovery window.
         let recovery_start_us = floor_to_second(earliest_us + SECOND_US - 1);
@@ -66,8 +74,9 @@ impl ExportPeriods {
                 .step_by(step(from_us, to_us) as usize)
                 .chain([to_us])
         };
-        let sample_times_us =
-            spread(start_us, end_us).chain(spread(export_start_us, export_end_us));
+        let sample_times_us = spread(start_us, end_us)
+            .chain(spread(proving_start_us, proving_end_us))
+            .chain(spread(export_start_us, export_end_us));
         let step_us = step(export_start_us, export_end_us);
         let sample_times_us: BTreeSet<i64> = sample_times_us
             .map(|sample_us| sample_us.max(recovery_start_us))
@@ -82,6 +91,7 @@ impl ExportPeriods {
         };
         Some(Self {
             tolerance_window_us: start_us.max(recovery_start_us)..=end_us,
+            proving_window_us: proving_start_us.max(recovery_start_us)..=proving_end_us,
             base_us,
             sample_times_us,
             step_us,

@@ -14,7 +14,7 @@ use lookback_verifier::table::TableScan;
 use serde_json::{Value, json};
 
 use crate::json::JsonPointerExt;
-use crate::report::{Check, Status};
+use crate::record::{Check, Status};
 use crate::service::Service;
 
 const SAMPLE_ITEMS: usize = 50;

@@ -9,8 +9,8 @@ use lookback_account::names::now_ms;
 use lookback_command::{CommandError, print_diagnostic};
 use serde_json::{Value, json};
 
-use crate::cleanup::Folder;
-use crate::drill::Drill;
+use super::Work;
+use crate::folder::Folder;
 use crate::json::JsonPointerExt;
 use crate::service::Service;
 
@@ -23,14 +23,14 @@ const FILE: &str = "heartbeat";
 const STALE_MS: u64 = 31 * 60 * 1_000;
 
 /// Updates the heartbeat periodically, forever. Only the first failure prints a warning.
-pub async fn send_periodically(drill: &Drill, copy: &Value) -> Infallible {
-    let (options, mut has_warned) = (&drill.plan.options, false);
+pub async fn send_periodically(work: &Work, copy: &Value) -> Infallible {
+    let (options, mut has_warned) = (&work.plan.options, false);
     loop {
         let now = now_ms().to_string();
         let problem = match (&options.copy, &options.bucket) {
             (None, _) => {
                 let request = json!({ "ResourceArn": copy.at("/TableArn"), "Tags": [{ "Key": TAG, "Value": now }] });
-                let answer = drill
+                let answer = work
                     .plan
                     .service
                     .impatient()
@@ -41,7 +41,7 @@ pub async fn send_periodically(drill: &Drill, copy: &Value) -> Infallible {
                     |it| (!it.is_ok()).then(|| it.outline()),
                 )
             }
-            (Some(_), Some(bucket)) => drill
+            (Some(_), Some(bucket)) => work
                 .write_file(bucket, FILE, now)
                 .await
                 .err()

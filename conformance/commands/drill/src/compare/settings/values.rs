@@ -7,8 +7,8 @@ use lookback_command::CommandError;
 use serde_json::{Map, Value, json};
 
 use super::SettingKind;
-use crate::heartbeat;
 use crate::json::{JsonPointerExt, with_member};
+use crate::restore::heartbeat;
 use crate::service::Service;
 
 /// Stands for the table's own ARN in a policy.
@@ -208,14 +208,7 @@ async fn insights(service: &Service, request: Value) -> Result<Value, CommandErr
 
 /// A table's resource policy, with the table's own ARN replaced by [`TABLE_ARN_PLACEHOLDER`]. Null if it has none.
 async fn policy(service: &Service, arn: &str) -> Result<Value, CommandError> {
-    let Some(found) = service
-        .find(
-            "GetResourcePolicy",
-            json!({ "ResourceArn": arn }),
-            "PolicyNotFoundException",
-        )
-        .await?
-    else {
+    let Some(found) = service.policy(arn).await? else {
         return Ok(Value::Null);
     };
     let parse = |text: &str| {

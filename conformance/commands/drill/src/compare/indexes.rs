@@ -13,10 +13,10 @@ use lookback_protocol::key::KeyType;
 use lookback_verifier::table::TableScan;
 use serde_json::{Map, Value, json};
 
-use crate::drill::Drill;
+use crate::description::{FEATURES_UNKNOWN, indexes, vectors};
 use crate::json::JsonPointerExt;
-use crate::plan::FEATURES_UNKNOWN;
-use crate::report::{Check, Status};
+use crate::record::{Check, Status};
+use crate::restore::Work;
 use crate::service::Service;
 
 /// The pause before each attempt to verify an index. A mismatch is retried, because indexes are eventually consistent
@@ -24,19 +24,6 @@ use crate::service::Service;
 const PAUSES_S: [u64; 3] = [0, 15, 60];
 const HASH_KEY_BYTES_MAX: usize = 2048;
 const RANGE_KEY_BYTES_MAX: usize = 1024;
-
-/// The global and local indexes of a table's description.
-pub fn descriptions(table: &Value) -> impl Iterator<Item = &Value> {
-    table
-        .list("/GlobalSecondaryIndexes")
-        .iter()
-        .chain(table.list("/LocalSecondaryIndexes"))
-}
-
-/// The vector indexes of a table's description. The drill compares their definitions, but cannot read them.
-pub fn vectors(table: &Value) -> &[Value] {
-    table.list("/VectorIndexes")
-}
 
 /// What defines a vector index beyond its name and projection.
 fn vector_definition(index: &Value) -> impl PartialEq {
@@ -74,11 +61,11 @@ pub fn check_schema(source: &Value, copy: &Value, is_source_later: bool) -> Chec
     let mut problems =
         Vec::from_iter((!is_same(source, copy)).then(|| "the key differs".to_owned()));
     let mut doubts = Vec::new();
-    for index in descriptions(source)
+    for index in indexes(source)
         .chain(vectors(source))
         .filter(|index| !matches!(index.text("/IndexStatus"), "CREATING" | "DELETING"))
     {
-        if !descriptions(copy)
+        if !indexes(copy)
             .chain(vectors(copy))
             .any(|restored| is_same(index, restored))
         {
@@ -209,7 +196,7 @@ impl ExpectedIndexes {
                 sample_key: OnceLock::new(),
             }
         };
-        Self(descriptions(table).map(index).collect())
+        Self(indexes(table).map(index).collect())
     }
 
     /// Adds an item of the table to the expected checksum of each index that should contain it.
@@ -241,7 +228,7 @@ impl ExpectedIndexes {
     /// been added.
     pub async fn check(
         &self,
-        drill: &Drill,
+        work: &Work,
         table: &TableScan,
         checks: &mut Vec<Check>,
     ) -> Result<(), CommandError> {
@@ -250,18 +237,16 @@ impl ExpectedIndexes {
             let (mut found, mut is_queryable) = ((0, 0), false);
             for pause_s in PAUSES_S {
                 if pause_s > 0 {
-                    drill.progress.set(&format!(
+                    work.progress.set(&format!(
                         "the index {name} differs; waiting {pause_s} s for it to catch up"
                     ));
                 }
-                drill
-                    .plan
-                    .service
-                    .wait(Duration::from_secs(pause_s))
-                    .await?;
-                found = scan_checksum(drill, table.clone(), name).await?;
+                work.plan.service.wait(Duration::from_secs(pause_s)).await?;
+                found = scan_checksum(work, table.clone(), name).await?;
                 is_queryable = found == expected
-                    && index.is_queryable(&drill.plan.service, &table.name).await?;
+                    && index
+                        .is_queryable(&work.plan.copy_service, &table.name)
+                        .await?;
                 if is_queryable {
                     break;
                 }
@@ -295,20 +280,18 @@ impl ExpectedIndexes {
 
 /// Scans an index and returns its item count and the sum of its items' digests.
 async fn scan_checksum(
-    drill: &Drill,
+    work: &Work,
     mut scan: TableScan,
     index: &str,
 ) -> Result<(u64, u128), CommandError> {
     let checksum = Arc::new(Checksum::default());
-    let (shared, cancel) = (Arc::clone(&checksum), drill.cancel.clone());
+    let (shared, cancel) = (Arc::clone(&checksum), work.cancel.clone());
     scan.index = Some(index.to_owned());
     scan.items_read = Arc::default();
     scan.observer = Some(Arc::new(move |item| shared.add(item.digest())));
-    drill
-        .progress
+    work.progress
         .set_with_counter(&format!("reading the index {index}"), &scan.items_read);
-    drill
-        .run_blocking(move |runtime| scan.observe(runtime, &cancel))
+    work.run_blocking(move |runtime| scan.observe(runtime, &cancel))
         .await?;
     Ok(checksum.get())
 }

@@ -3,9 +3,9 @@
 use lookback_client::prices::READ_UNIT_BYTES;
 use serde_json::{Value, json};
 
-use crate::indexes;
+use super::{ComparedWith, Plan};
+use crate::description;
 use crate::json::JsonPointerExt;
-use crate::plan::{ComparedWith, Plan};
 
 /// The member of a restore request that makes the copy an on-demand table.
 pub const ON_DEMAND: &str = "BillingModeOverride";
@@ -28,7 +28,7 @@ const SEGMENT_READ_UNITS: u64 = 1_000;
 
 /// A table's description, followed by those of the indexes that the drill reads.
 pub fn table_and_indexes(table: &Value) -> impl Iterator<Item = &Value> {
-    std::iter::once(table).chain(indexes::descriptions(table))
+    std::iter::once(table).chain(description::indexes(table))
 }
 
 /// The size of a table or of one of its indexes. An index without a size, as in a backup, counts as large as the table.

@@ -3,9 +3,6 @@
 //! A restore may read each item at any time within a tolerance window around the restored instant. Reports call that window
 //! the *band*.
 
-mod verdict;
-
-use std::num::NonZero;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
@@ -15,7 +12,7 @@ use lookback_command::{CommandError, Shard, counted};
 use lookback_formats::manifest::ManifestTime;
 use lookback_formats::verify::JsonItem;
 use lookback_protocol::time::SECOND_US;
-use lookback_verifier::band::RestoreWindow;
+use lookback_verifier::band::{Refinements, RestoreWindow};
 use lookback_verifier::compare::DifferenceKind;
 use lookback_verifier::lookup::Difference;
 use lookback_verifier::scan::is_in_shard;
@@ -23,69 +20,36 @@ use lookback_verifier::table::TableScan;
 use lookback_verifier::{self as verify, Extras, Verified};
 use serde_json::{Value, json};
 
-use crate::drill::{Drill, run_blocking};
-use crate::export_periods::ExportPeriods;
-use crate::exports;
 use crate::json::{JsonPointerExt, seconds};
-use crate::options::{Bucket, Options, Origin};
+use crate::options::{Bucket, Origin};
+use crate::plan::export_periods::ExportPeriods;
 use crate::plan::{ComparedWith, Plan};
-use crate::report::{Check, Data, Report, Status};
-use verdict::{limitations, verdict};
+use crate::record::{Check, Data, Report, Status};
+use crate::restore::{Work, exports};
+use crate::verifier::{VerifierInputs, verifier_inputs};
 
-/// The arguments of the export verifier, which performs the comparison.
-type VerifierInputs = (verify::Options, Extras);
-
-fn verifier_inputs(options: &Options, location: &str) -> VerifierInputs {
-    // `against` is the location to compare the export with. Findings are defects of the inputs, not differences.
-    let verification = verify::Options {
-        export: location.to_owned(),
-        incrementals: Vec::new(),
-        against: None,
-        key: None,
-        differences_max: options.differences_max,
-        findings_max: 1,
-        threads: std::thread::available_parallelism().unwrap_or(NonZero::<usize>::MIN),
-        temp_dir: options.temp_dir.clone(),
-        s3: options.s3.clone(),
-    };
-    (
-        verification,
-        Extras {
-            credentials: options.s3_credentials.clone(),
-            shard: options.shard,
-            is_patient: true,
-            ..Extras::default()
-        },
-    )
-}
-
-/// Checks that there is an export at a location.
-pub async fn check_location(options: &Options, location: &str) -> Result<(), CommandError> {
-    let (options, mut extras) = verifier_inputs(options, location);
-    // Nothing is at stake yet, and the endpoint may be wrong.
-    extras.is_patient = false;
-    run_blocking(move |runtime| verify::check_manifests(&options, &extras, runtime)).await
-}
+/// How many missing items are examined for one that cannot have expired.
+const EXPIRY_SAMPLE_ITEMS: usize = 1_000;
 
 /// Scans the whole copy once, compares it with the plan's reference (an export or the live table), and adds the result to
 /// `report`. `export_arn` identifies the full export, if that has already been started. Without a reference, the
 /// copy is only scanned, and the result is [`Status::Unproved`].
 pub async fn compare(
-    drill: &Drill,
+    work: &Work,
     mut copy: TableScan,
     export_arn: Option<String>,
     report: &mut Report,
 ) -> Result<(), CommandError> {
-    let (plan, service) = (&drill.plan, &drill.plan.service);
+    let (plan, service) = (&work.plan, &work.plan.service);
     let shard = plan.options.shard;
     let items_in_shard = (shard != Shard::default()).then(|| count_in_shard(&mut copy, shard));
     let mut tables = vec![copy.clone()];
     let (location, reference) = match &plan.compared_with {
         ComparedWith::NewExport(bucket) => {
-            drill.progress.set("waiting for the export");
+            work.progress.set("waiting for the export");
             let arn = match export_arn {
                 Some(arn) => arn,
-                None => exports::start_full(drill, bucket).await?,
+                None => exports::start_full(work, bucket).await?,
             };
             (
                 exports::wait_for_location(plan, bucket, &arn).await?,
@@ -106,11 +70,11 @@ pub async fn compare(
             )?;
             live.units_per_s = Some(*rate);
             tables.push(live.clone());
-            (live.location(), "the live table")
+            (live.location(), Data::LIVE)
         }
-        ComparedWith::Nothing => return scan_without_comparing(drill, copy, report).await,
+        ComparedWith::Nothing => return scan_without_comparing(work, copy, report).await,
     };
-    drill.progress.set_with_counter(
+    work.progress.set_with_counter(
         &format!("comparing the copy with {reference}"),
         &tables.last().unwrap_or(&copy).items_read,
     );
@@ -120,13 +84,13 @@ pub async fn compare(
         options,
         Extras {
             tables,
-            cancel: drill.cancel.clone(),
+            cancel: work.cancel.clone(),
             keeps_differences: plan.options.bucket.is_some(),
             ..extras
         },
     );
     let (started, (options, extras)) = (Instant::now(), inputs.clone());
-    let verified = drill
+    let verified = work
         .run_blocking(move |runtime| {
             verify::verify_with(&options, &extras, runtime, &ProgressBar::hidden())
         })
@@ -151,17 +115,16 @@ pub async fn compare(
         copy.items_read.load(Ordering::Relaxed),
     )?;
     data.items_in_shard = items_in_shard.map(|count| count.load(Ordering::Relaxed));
-    let doubt = doubt_about_given_export(plan, &verified);
+    data.doubt = doubt_about_given_export(plan, &verified);
     let mut classification_result = Ok(());
     match &plan.compared_with {
         ComparedWith::Live(_) => {
-            data.is_live_comparison = true;
             // Later writes may explain any difference from the live table, so all count as drift.
             data.drifted = std::mem::take(&mut data.undecided);
         }
         ComparedWith::NewExport(bucket) if data.undecided > 0 => {
             classification_result = classify_differences(
-                drill,
+                work,
                 bucket,
                 verified,
                 inputs,
@@ -175,20 +138,7 @@ pub async fn compare(
     if !plan.options.shows_values {
         data.examples.iter_mut().for_each(hide_values);
     }
-    if data.violations > 0 && may_have_expired(plan, &data).await {
-        data.undecided += std::mem::take(&mut data.violations);
-        report.not_proved.push("That the missing items were never restored: the copy's time to live is on, and may have deleted them.".to_owned());
-    }
-    let mut check = verdict(&data, &plan.options);
-    if let Some(doubt) = doubt.filter(|_| check.status == Status::Passed) {
-        check = Check::new(
-            "data",
-            Status::Unproved,
-            format!("{}, but {doubt}", check.detail),
-        );
-    }
-    report.checks.push(check);
-    report.not_proved.extend(limitations(&data, drill));
+    report.not_proved.extend(limitations(&data, plan));
     report.data = Some(data);
     classification_result
 }
@@ -214,18 +164,19 @@ fn doubt_about_given_export(plan: &Plan, verified: &Verified) -> Option<String> 
     })
 }
 
-/// Whether a given copy only lacks items, and deletes expired ones.
-async fn may_have_expired(plan: &Plan, data: &Data) -> bool {
-    let only_lacks_items = data.difference_counts.keys().eq([&DifferenceKind::Missing]);
-    let Some(copy) = plan.options.copy.as_ref().filter(|_| only_lacks_items) else {
-        return false;
-    };
-    let answer = plan
-        .service
-        .impatient()
-        .call("DescribeTimeToLive", json!({ "TableName": copy }))
-        .await;
-    answer.is_ok_and(|it| it.text("/TimeToLiveDescription/TimeToLiveStatus") == "ENABLED")
+/// The attribute by which a given copy deletes expired items, if the copy only lacks items.
+async fn expiry_attribute(plan: &Plan, data: &Data) -> Option<String> {
+    if plan.options.copy.is_none() || data.difference_counts.keys().ne([&DifferenceKind::Missing]) {
+        return None;
+    }
+    let (service, request) = (
+        plan.copy_service.impatient(),
+        json!({ "TableName": plan.copy_name() }),
+    );
+    let answer = service.call("DescribeTimeToLive", request).await.ok()?;
+    let setting = answer.at("/TimeToLiveDescription");
+    (setting.text("/TimeToLiveStatus") == "ENABLED")
+        .then(|| setting.text("/AttributeName").to_owned())
 }
 
 /// Makes a Scan count its items whose keys lie in the shard. The verifier reads all items, but compares only those.
@@ -247,14 +198,13 @@ fn count_in_shard(scan: &mut TableScan, shard: Shard) -> Arc<AtomicU64> {
 }
 
 async fn scan_without_comparing(
-    drill: &Drill,
+    work: &Work,
     copy: TableScan,
     report: &mut Report,
 ) -> Result<(), CommandError> {
-    let (items, cancel) = (Arc::clone(&copy.items_read), drill.cancel.clone());
-    drill.progress.set_with_counter("reading the copy", &items);
-    drill
-        .run_blocking(move |runtime| copy.observe(runtime, &cancel))
+    let (items, cancel) = (Arc::clone(&copy.items_read), work.cancel.clone());
+    work.progress.set_with_counter("reading the copy", &items);
+    work.run_blocking(move |runtime| copy.observe(runtime, &cancel))
         .await?;
     let detail = format!(
         "the copy has {}, but the table no longer exists; --export names an export to compare with",
@@ -301,35 +251,33 @@ fn unclassified_result(
 /// Classifies the differences with incremental exports around the restored instant. A write within the restore's tolerance
 /// window can explain a difference.
 async fn classify_differences(
-    drill: &Drill,
+    work: &Work,
     bucket: &Bucket,
     verified: Verified,
     (options, extras): VerifierInputs,
     data: &mut Data,
     not_proved: &mut Vec<String>,
 ) -> Result<(), CommandError> {
-    let plan = &drill.plan;
-    let recovery_window = exports::wait_until_exportable(drill, plan.instant_us).await?;
-    let Some(periods) = ExportPeriods::new(
-        plan.instant_us,
-        plan.has_band_of_backup(),
-        recovery_window.earliest_us,
-    ) else {
+    let plan = &work.plan;
+    let recovery_window = exports::wait_until_exportable(work, plan.instant_us).await?;
+    let Some(periods) =
+        ExportPeriods::new(plan.instant_us, plan.band(), recovery_window.earliest_us)
+    else {
         not_proved.push("Which keys were written around the instant: the recovery window starts too late to show it.".to_owned());
         return Ok(());
     };
-    drill.progress.set(&format!(
+    work.progress.set(&format!(
         "judging {} by {}",
         counted(data.undecided, "difference"),
         counted(periods.sample_times_us.len(), "incremental export")
     ));
-    exports::wait_until_exportable(drill, periods.end_us()).await?;
+    exports::wait_until_exportable(work, periods.end_us()).await?;
     // Each export covers the period between `base_us`, which all of them share, and one sample time.
     let mut started_exports = Vec::new();
     for sample_us in periods.sample_times_us {
         started_exports.push((
             sample_us,
-            exports::start_incremental(drill, bucket, periods.base_us, sample_us).await?,
+            exports::start_incremental(work, bucket, periods.base_us, sample_us).await?,
         ));
     }
     data.band = Some(
@@ -350,9 +298,14 @@ async fn classify_differences(
             exports::wait_for_location(plan, bucket, &arn).await?,
         ));
     }
-    let classified = drill
+    let expiry_attribute = expiry_attribute(plan, data).await;
+    let refinements = Refinements {
+        proving_us: Some(periods.proving_window_us),
+        items_max: expiry_attribute.as_ref().map_or(0, |_| EXPIRY_SAMPLE_ITEMS),
+    };
+    let classified = work
         .run_blocking(move |runtime| {
-            verified.classify_differences(restore_window, &options, &extras, runtime)
+            verified.classify_refined(restore_window, refinements, &options, &extras, runtime)
         })
         .await?;
     if classified.unrecorded > 0 {
@@ -367,7 +320,19 @@ async fn classify_differences(
         classified.undecided,
         classified.violations,
     );
+    data.right_in_a_backup = classified.explained_outside;
     data.examples = classified.examples;
+    if let Some(attribute) = expiry_attribute.filter(|_| data.violations > 0) {
+        let now_s = plan.service.now().await?;
+        let has_expired = |item: &Value| {
+            let expiry = item.get(&attribute).map(|it| it.text("/N").parse::<f64>());
+            expiry.is_some_and(|it| it.is_ok_and(|expiry_s| expiry_s <= now_s))
+        };
+        if classified.items.iter().all(has_expired) {
+            data.undecided += std::mem::take(&mut data.violations);
+            not_proved.push("That the missing items were never restored: the copy's time to live is on, and may have deleted them.".to_owned());
+        }
+    }
     Ok(())
 }
 
@@ -376,4 +341,30 @@ fn hide_values(difference: &mut Difference) {
     for attribute in &mut difference.attributes {
         (attribute.expected, attribute.found) = (None, None);
     }
+}
+
+/// What this comparison cannot prove, as sentences for the "not proved" section of the report.
+fn limitations(data: &Data, plan: &Plan) -> Vec<String> {
+    let shard = plan.options.shard;
+    let general = match plan.compared_with {
+        ComparedWith::NewExport(_) => {
+            "That the service kept every acknowledged write: one that both the restore and the export lack does not show."
+        }
+        ComparedWith::Live(_) => {
+            "That the copy is the table as of the instant: later writes and a faulty restore look alike. --bucket tells them apart."
+        }
+        _ => {
+            "That the given export is of the same instant: writes between the two and a faulty restore look alike."
+        }
+    };
+    let undecided = (data.undecided > data.right_in_a_backup && data.band.is_some()).then(|| {
+        format!("The state of {}. The table was written within the band, and exports do not keep every version.", counted(data.undecided, "undecided key"))
+    });
+    let outside_shard = (shard != Shard::default())
+        .then(|| format!("Anything about the keys outside shard {shard}."));
+    undecided
+        .into_iter()
+        .chain(outside_shard)
+        .chain([general.to_owned()])
+        .collect()
 }

@@ -2,22 +2,29 @@
 
 use lookback_client::prices::{self, gigabytes};
 
-use crate::capacity::{self, ON_DEMAND, READ_UNITS, WRITE_UNITS};
+use super::capacity::{self, ON_DEMAND, READ_UNITS, WRITE_UNITS};
+use super::{ComparedWith, Plan, export_periods};
+use crate::description;
 use crate::json::JsonPointerExt;
-use crate::plan::{ComparedWith, Plan};
-use crate::{export_periods, indexes};
 
 /// How long the restore, the exports and the clean-up are assumed to take.
 const WAITING_HOURS: f64 = 2.0;
 
 /// The line items of the bill, in dollars.
 pub fn line_items(plan: &Plan) -> Vec<(String, f64)> {
+    if plan.ending.is_some() {
+        return Vec::new();
+    }
     let source = &plan.source_description;
     let size_gb = |part| gigabytes(capacity::bytes(source, part));
     let table_gb = size_gb(source);
-    let indexes_gb: f64 = indexes::descriptions(source).map(size_gb).sum();
-    let restored_gb =
-        table_gb + indexes_gb + indexes::vectors(source).iter().map(size_gb).sum::<f64>();
+    let indexes_gb: f64 = description::indexes(source).map(size_gb).sum();
+    let restored_gb = table_gb
+        + indexes_gb
+        + description::vectors(source)
+            .iter()
+            .map(size_gb)
+            .sum::<f64>();
     let hours = WAITING_HOURS + capacity::read_time_s(plan) / 3_600.0;
     let mut line_items = Vec::new();
     if plan.options.copy.is_none() {
@@ -44,7 +51,7 @@ pub fn line_items(plan: &Plan) -> Vec<(String, f64)> {
     if matches!(plan.compared_with, ComparedWith::NewExport(_)) {
         // The start of the recovery window is given as 0, so that it does not limit the number of exports.
         let incremental_export_count =
-            export_periods::ExportPeriods::new(plan.instant_us, plan.has_band_of_backup(), 0)
+            export_periods::ExportPeriods::new(plan.instant_us, plan.band(), 0)
                 .map_or(0, |periods| periods.sample_times_us.len());
         let incremental_cost = incremental_export_count as f64
             * gigabytes(prices::INCREMENTAL_EXPORT_BYTES_MIN)

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::indexes;
+use crate::description::{self, FEATURES_UNKNOWN};
 use crate::json::JsonPointerExt;
-use crate::plan::{FEATURES_UNKNOWN, Plan};
-use crate::report::{Setting, SettingState};
+use crate::plan::Plan;
+use crate::record::{Setting, SettingState};
 
 /// The members of the description of a table, or of a backup's source, that are compared or that are no setting.
 const TABLE_MEMBERS: &str = "AttributeDefinitions BillingMode BillingModeSummary CreationDateTime DeletionProtectionEnabled \
@@ -35,7 +35,7 @@ pub fn not_proved(plan: &Plan, copy: &Value, settings: &[Setting]) -> Vec<String
         .chain(&plan.live_description)
     {
         members.extend(other_members(table, TABLE_MEMBERS).cloned());
-        for index in indexes::descriptions(table).chain(indexes::vectors(table)) {
+        for index in description::indexes(table).chain(description::vectors(table)) {
             members.extend(
                 other_members(index, INDEX_MEMBERS).map(|name| format!("{name} of an index")),
             );
@@ -44,7 +44,7 @@ pub fn not_proved(plan: &Plan, copy: &Value, settings: &[Setting]) -> Vec<String
     let unread = settings
         .iter()
         .filter(|it| matches!(it.state, SettingState::NotCompared { .. }));
-    let vectors = indexes::vectors(copy)
+    let vectors = description::vectors(copy)
         .iter()
         .map(|it| it.text("/IndexName").to_owned());
     let unrecorded = (!plan.knows_features()).then(|| "the backup does not record them".to_owned());

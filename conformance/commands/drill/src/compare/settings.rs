@@ -7,11 +7,10 @@ mod values;
 use lookback_client::Target;
 use serde_json::Value;
 
-use crate::capacity::{LIMITS, ON_DEMAND};
 use crate::json::JsonPointerExt;
 use crate::plan::Plan;
-use crate::report::{Setting, SettingState};
-use crate::service::Service;
+use crate::plan::capacity::{LIMITS, ON_DEMAND};
+use crate::record::{Setting, SettingState};
 
 pub use unknown::not_proved;
 
@@ -73,7 +72,7 @@ pub async fn compare(plan: &Plan, copy: &Value) -> Vec<Setting> {
         for _ in 1..ATTEMPTS {
             // If the service was down, it is back once it describes the copy.
             if !state.as_ref().is_err_and(|reason| may_be_an_outage(reason))
-                || plan.service.table(plan.copy_name()).await.is_err()
+                || plan.copy_service.table(plan.copy_name()).await.is_err()
             {
                 break;
             }
@@ -86,12 +85,6 @@ pub async fn compare(plan: &Plan, copy: &Value) -> Vec<Setting> {
         });
     }
     settings
-}
-
-/// Whether the table with this description has a resource policy. `None` if that cannot be read.
-pub async fn has_policy(service: &Service, table: &Value) -> Option<bool> {
-    let policy = values::read(service, SettingKind::ResourcePolicy, table).await;
-    Some(!policy.ok()?.is_null())
 }
 
 /// Compares one setting. The error is the reason why it could not be compared.
@@ -122,7 +115,7 @@ async fn compare_setting(
             })
             .ok_or("the table no longer exists, and its backup does not record this")?,
     };
-    let copy = values::read(&service, kind, copy_table)
+    let copy = values::read(&plan.copy_service.impatient(), kind, copy_table)
         .await
         .map_err(|error| error.0)?;
     // Warm throughput cannot be lowered, so a higher value on the copy counts as the same.
@@ -134,7 +127,7 @@ async fn compare_setting(
         return Ok(SettingState::Same);
     }
     let difference = commands::SettingDifference {
-        region: &plan.service.target.describe().identities.region,
+        region: &plan.copy_service.target.describe().identities.region,
         source_table: plan
             .live_description
             .as_ref()

@@ -1,0 +1,63 @@
+//! Compares the copy's settings, items and indexes with what they should be, and enters the findings into the record.
+
+mod data;
+mod indexes;
+mod lookups;
+mod settings;
+
+use std::sync::Arc;
+
+use lookback_command::CommandError;
+use lookback_verifier::table::TableScan;
+
+use crate::record::Report;
+use crate::restore::{Restored, Work};
+use indexes::ExpectedIndexes;
+use lookups::ItemSample;
+
+/// A copy whose items have been read, with what they imply for its indexes and lookups.
+pub struct Scanned {
+    scan: TableScan,
+    observers: Arc<(ExpectedIndexes, ItemSample)>,
+}
+
+/// Compares the schema, the settings and the items.
+pub async fn content(
+    work: &Work,
+    Restored { copy, export_arn }: Restored,
+    report: &mut Report,
+) -> Result<Scanned, CommandError> {
+    let (plan, copy) = (&work.plan, &copy);
+    work.progress.set("comparing the settings");
+    let is_source_later = plan.options.copy.is_some() && plan.backup_arn().is_none();
+    let schema = indexes::check_schema(&plan.source_description, copy, is_source_later);
+    report.checks.push(schema);
+    report.settings = settings::compare(plan, copy).await;
+    let limitations = settings::not_proved(plan, copy, &report.settings);
+    report.not_proved.extend(limitations);
+    let target = plan.copy_service.target.clone();
+    let scan = TableScan::of(target, plan.copy_name(), copy, plan.options.segments)?;
+    // The Scan that compares the data also computes the expected index contents and samples keys to look up.
+    let observers = Arc::new((
+        ExpectedIndexes::of(copy, &scan.key),
+        ItemSample::new(&scan.key),
+    ));
+    let (mut observed_scan, shared_observers) = (scan.clone(), Arc::clone(&observers));
+    observed_scan.observer = Some(Arc::new(move |item| {
+        shared_observers.0.add(item);
+        shared_observers.1.add(item);
+    }));
+    data::compare(work, observed_scan, export_arn.transpose()?, report).await?;
+    Ok(Scanned { scan, observers })
+}
+
+/// Checks that the indexes, GetItem and Query agree with the Scan. That completes the record.
+pub async fn reads(work: &Work, scanned: Scanned, report: &mut Report) -> Result<(), CommandError> {
+    let ((indexes, sample), scan) = (&*scanned.observers, &scanned.scan);
+    indexes.check(work, scan, &mut report.checks).await?;
+    work.progress.set("looking up a sample of keys");
+    let lookups = sample.check(&work.plan.copy_service, scan).await?;
+    report.checks.extend(lookups);
+    report.is_complete = true;
+    Ok(())
+}

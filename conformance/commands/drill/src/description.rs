@@ -1,0 +1,36 @@
+//! Reads the description of a table.
+
+use serde_json::Value;
+
+use crate::json::JsonPointerExt;
+
+/// Marks the description of a backup that does not record its table's features, as a SYSTEM backup (SYSTEM-BACKUP-011).
+pub const FEATURES_UNKNOWN: &str = "lookback:features-unknown";
+
+/// The global and local indexes of a table's description.
+pub fn indexes(table: &Value) -> impl Iterator<Item = &Value> {
+    table
+        .list("/GlobalSecondaryIndexes")
+        .iter()
+        .chain(table.list("/LocalSecondaryIndexes"))
+}
+
+/// The vector indexes of a table's description. The drill compares their definitions, but cannot read them.
+pub fn vectors(table: &Value) -> &[Value] {
+    table.list("/VectorIndexes")
+}
+
+fn is_index_building(index: &Value) -> bool {
+    index.text("/IndexStatus") == "CREATING" || index.at("/Backfilling") == true
+}
+
+/// Whether the drill can read a table and its indexes. It does not read vector indexes.
+pub fn is_readable(table: &Value) -> bool {
+    table.text("/TableStatus") == "ACTIVE" && !indexes(table).any(is_index_building)
+}
+
+/// Whether a table or one of its indexes is still being built.
+pub fn is_building(table: &Value) -> bool {
+    matches!(table.text("/TableStatus"), "CREATING" | "UPDATING")
+        || indexes(table).chain(vectors(table)).any(is_index_building)
+}

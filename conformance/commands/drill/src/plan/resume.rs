@@ -1,0 +1,129 @@
+//! Decides how a drill goes on from the file of `--resume`: with its copy, from the start, or only with its clean-up.
+
+use lookback_client::Target;
+use serde_json::{Value, json};
+
+use super::{Obstacle, Plan};
+use crate::json::JsonPointerExt;
+use crate::options::Origin;
+use crate::record::{STALE_AFTER_S, Status};
+
+/// Why a resumed drill only cleans up.
+pub(crate) enum Ending {
+    /// An earlier invocation has reached the verdict.
+    Judged,
+    /// The drill cannot go on, for this reason.
+    Obstructed(String),
+}
+
+impl Plan {
+    /// Fills the plan in for a drill that an earlier invocation has begun.
+    pub(super) async fn resume(&mut self) -> Result<(), Obstacle> {
+        self.check_subject()?;
+        self.planned_at_s = self.service.now().await?;
+        let state = self.checkpoint.get();
+        let is_stale = self.resumed_after_s() > Some(STALE_AFTER_S);
+        let is_given = self.options.copy.is_some();
+        let has_copy = !is_given && {
+            let copy = self.service.table_or_soon(self.name()).await?;
+            copy.is_some_and(|it| it.text("/TableStatus") != "DELETING")
+        };
+        // A failure is final. Only a slow restore leaves something to compare, and its times are kept.
+        let is_judged = state.record.as_ref().is_some_and(|record| {
+            let mut failures = record
+                .checks
+                .iter()
+                .filter(|it| it.status == Status::Failed);
+            record.is_complete || failures.any(|it| it.name != "time" || !has_copy)
+        });
+        // Without its copy, the drill starts again under its name, so that its clean-up covers the earlier files.
+        self.checkpoint.is_resumed = is_judged || is_given || has_copy;
+        let read = match is_judged {
+            true => self.read_source().await.and_then(|_| self.check_subject()),
+            false => self.read().await,
+        };
+        // Where neither the source nor the copy is found, the account may be wrong, and a clean-up would miss the copy.
+        let is_right_account = has_copy || !self.source_description.is_null();
+        self.ending = match read {
+            Err(mismatch @ Obstacle::Mismatch(_)) => return Err(mismatch),
+            Err(obstacle) if !is_stale && !is_right_account => return Err(obstacle),
+            _ if is_judged => Some(Ending::Judged),
+            Ok(()) => None,
+            Err(obstacle @ Obstacle::Passing(_)) if !is_stale => return Err(obstacle),
+            Err(Obstacle::Lasting(why) | Obstacle::Passing(why)) => {
+                // The advice after the reason is for a new drill.
+                let reason = why.split("; ").next().unwrap_or_default();
+                Some(Ending::Obstructed(reason.to_owned()))
+            }
+        };
+        if self.ending.is_some() {
+            self.checkpoint.is_resumed = true;
+            table_name(state.subject.text("/table")).clone_into(&mut self.table);
+        }
+        Ok(())
+    }
+
+    /// The time from the drill's start to that of this invocation, unless they are the same.
+    pub(super) fn resumed_after_s(&self) -> Option<f64> {
+        let state = self.checkpoint.get();
+        let requested_s = Some(state.timing.requested_s).filter(|it| *it > 0.0);
+        let began_s = state.began_s.or(requested_s);
+        let began_s = began_s.filter(|_| self.checkpoint.is_resumed)?;
+        Some((self.planned_at_s - began_s).max(0.0))
+    }
+
+    /// The table's ARN and the options that decide what is created.
+    pub(super) fn subject(&self) -> Value {
+        let options = &self.options;
+        json!({
+            "table": self.source_description.at("/TableArn"),
+            "origin": match &options.origin {
+                Origin::Latest => Value::Null,
+                Origin::At(at_us) => json!(at_us),
+                Origin::Backup(arn) => json!(arn),
+            },
+            "copy": options.copy,
+            "point_in_time": options.is_copy_of_instant.then_some(true),
+            "of_backup": options.is_copy_of_backup.then_some(true),
+            "bucket": options.bucket.as_ref().map(|it| format!("{}/{}", it.name, it.prefix)),
+            "export_kms_key": options.export_kms_key,
+        })
+    }
+
+    /// Fails if the file of `--resume` is of another drill, as far as the options and the source that has been read show.
+    pub(super) fn check_subject(&self) -> Result<(), Obstacle> {
+        let (state, subject) = (self.checkpoint.get(), self.subject());
+        let members = subject.as_object().into_iter().flatten();
+        let members = members.filter(|(name, value)| *name != "table" || !value.is_null());
+        let mut pairs = Vec::from_iter(members.map(|(name, value)| {
+            let earlier = state.subject.get(name).cloned().unwrap_or_default();
+            (name.as_str(), earlier, value.clone())
+        }));
+        let earlier_table = table_name(state.subject.text("/table"));
+        if let Some(table) = self
+            .options
+            .table
+            .as_ref()
+            .filter(|_| !earlier_table.is_empty())
+        {
+            pairs.push(("table", json!(earlier_table), json!(table_name(table))));
+        }
+        if let Some(record) = &state.record {
+            let region = &self.service.target.describe().identities.region;
+            let shard = record.shard.as_deref().unwrap_or("0/1");
+            pairs.push(("region", json!(record.region), json!(region)));
+            pairs.push(("shard", json!(shard), json!(self.options.shard.to_string())));
+        }
+        match pairs.iter().find(|(_, earlier, now)| earlier != now) {
+            Some((name, earlier, now)) if self.has_predecessor => Err(Obstacle::Mismatch(format!(
+                "the file of --resume is of another drill: its {name} is {earlier} instead of {now}; run that one to its end, or \
+                 sweep and delete the file"
+            ))),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn table_name(name_or_arn: &str) -> &str {
+    name_or_arn.rsplit('/').next().unwrap_or_default()
+}

@@ -1,0 +1,115 @@
+//! Says what a comparison of the copy's items proves.
+
+use lookback_command::counted;
+
+use super::Limits;
+use crate::record::{Check, Data, Report, Status};
+
+/// The `data` check: passed, failed or unproved, with an explanation.
+pub fn judge(record: &Report, data: &Data, limits: &Limits) -> Check {
+    let check = judge_differences(record, data, limits);
+    match &data.doubt {
+        Some(doubt) if check.status == Status::Passed => Check::new(
+            "data",
+            Status::Unproved,
+            format!("{}, but {doubt}", check.detail),
+        ),
+        _ => check,
+    }
+}
+
+fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> Check {
+    let shard = record.shard.as_deref();
+    let scope = shard.map_or(String::new(), |shard| format!(" in shard {shard}"));
+    let (items, reference) = (counted(data.items, "item"), &data.compared_with);
+    let copy = match data.items_in_shard {
+        Some(compared) => format!("the copy ({compared} of {items} compared)"),
+        None => format!("the copy ({items})"),
+    };
+    if data.items == 0 && data.difference_counts.is_empty() && !scope.is_empty() {
+        return Check::new(
+            "data",
+            Status::Unproved,
+            format!("the copy is empty, and no key lies{scope}; run the drill without --shard"),
+        );
+    }
+    // A restore that ignores the requested time returns exactly the live table.
+    let is_instant_unproved = data.is_live_comparison() && record.is_instant_requested;
+    if let Some(shard) = shard.filter(|_| data.is_of_empty_shard()) {
+        let status = match limits.has_other_keys {
+            true => Status::Passed,
+            false => Status::Unproved,
+        };
+        let detail = format!(
+            "shard {shard} holds no key of the copy ({items}) or of {reference}, so nothing was compared"
+        );
+        return Check::new("data", status, detail);
+    }
+    if is_instant_unproved && data.difference_counts.is_empty() {
+        return Check::new(
+            "data",
+            Status::Unproved,
+            format!(
+                "{copy} equals {reference}{scope}, which does not show its state at --at; give --bucket to prove that"
+            ),
+        );
+    }
+    if data.difference_counts.is_empty() {
+        return Check::new(
+            "data",
+            Status::Passed,
+            format!("{copy} equals {reference}{scope}"),
+        );
+    }
+    let classes = [
+        (
+            data.violations,
+            "wrong, with no write in the band that could explain it",
+        ),
+        (data.within_band, "correct for another instant of the band"),
+        (data.undecided, "undecided"),
+        (data.drifted, "counted as drift"),
+    ];
+    let classes: Vec<String> = classes
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, class)| format!("{count} {class}"))
+        .collect();
+    let (status, tolerance) = match data.unproved() {
+        _ if data.violations > 0 => (Status::Failed, String::new()),
+        0 => (Status::Passed, String::new()),
+        _ if data.right_in_a_backup > 0 => (
+            Status::Unproved,
+            format!(
+                "; {} would be right only if the copy is of a backup. Say how it was made, by --of-backup or --point-in-time",
+                counted(data.right_in_a_backup, "key")
+            ),
+        ),
+        _ if data.confirmed_items() == 0 => (Status::Unproved, ", and no item agrees".to_owned()),
+        unproved if unproved <= limits.tolerated && unproved >= data.confirmed_items() => (
+            Status::Unproved,
+            format!(
+                ", and only {} right; --tolerate needs most keys to agree",
+                data.confirmed_items()
+            ),
+        ),
+        _ if is_instant_unproved => (
+            Status::Unproved,
+            "; give --bucket to prove its state at --at".to_owned(),
+        ),
+        unproved if unproved <= limits.tolerated => (
+            Status::Passed,
+            format!(", within --tolerate {}", limits.tolerated),
+        ),
+        _ => (Status::Unproved, String::new()),
+    };
+    Check::new(
+        "data",
+        status,
+        format!(
+            "{copy} differs from {reference}{scope} ({}): {}{tolerance}",
+            data.counts_text(),
+            classes.join("; ")
+        ),
+    )
+}
