@@ -19,6 +19,8 @@ use text::{Piece, pieces};
 /// The longest text that `${repeat:x:n}` makes, in bytes: above DynamoDB's request limit of 16 MB.
 const REPEAT_BYTES_MAX: usize = 40 << 20;
 
+const UNIQUE: &str = "unique:";
+
 /// Why a substitution or a computation failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BindError {
@@ -52,8 +54,21 @@ impl Bindings {
         self.values.remove(name)
     }
 
-    /// The value of a name. Two forms need no binding: `repeat:TEXT:COUNT` repeats the text, and `base64:TEXT` encodes it.
+    /// Makes `${unique:NAME}` begin with this prefix.
+    pub(crate) fn make_names_unique(&mut self, prefix: &str) {
+        self.set(UNIQUE, prefix);
+    }
+
+    /// The value of a name. Three forms need no binding: `repeat:TEXT:COUNT` repeats the text, `base64:TEXT` encodes it, and
+    /// `unique:NAME` or `unique:NAME:NUMBER` is a name that no other case uses.
     pub fn get(&self, name: &str) -> Option<Value> {
+        if let Some(unique) = name.strip_prefix(UNIQUE) {
+            // Recordings and suspended cases of releases without this form hold the bare name.
+            return Some(match self.values.get(UNIQUE).and_then(Value::as_str) {
+                Some(prefix) => format!("{prefix}-{}", unique.replace(':', "-")).into(),
+                None => unique.split(':').next().into(),
+            });
+        }
         if let Some((text, count)) = name
             .strip_prefix("repeat:")
             .and_then(|rest| rest.rsplit_once(':'))
@@ -135,6 +150,16 @@ impl Bindings {
     }
 }
 
+/// A text with the bare name in place of each `${unique:NAME}`.
+pub(crate) fn without_unique_names(text: &str) -> String {
+    let mut parts = text.split("${unique:");
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |bare, part| {
+        let (unique, rest) = part.split_once('}').unwrap_or((part, ""));
+        bare + unique.split(':').next().unwrap_or_default() + rest
+    })
+}
+
 /// Whether a value mentions `${name}`.
 pub fn mentions(value: &Value, name: &str) -> bool {
     let in_text = |text: &str| pieces(text).contains(&Piece::Name(name));
@@ -168,6 +193,15 @@ mod tests {
             bindings().text("${created}").unwrap(),
             json!(1_700_000_000.5)
         );
+    }
+
+    #[test]
+    fn a_unique_name_has_the_prefix_of_its_case_or_else_is_bare() {
+        let (text, mut bindings) = ("${unique:a} ${unique:a:2}", bindings());
+        assert_eq!(bindings.text(text).unwrap(), "a a");
+        assert_eq!(super::without_unique_names(text), "a a");
+        bindings.make_names_unique("lb-1");
+        assert_eq!(bindings.text(text).unwrap(), "lb-1-a lb-1-a-2");
     }
 
     #[test]

@@ -194,6 +194,10 @@ fn resolve(piece: Piece<'_>) -> Part {
     if let Some(text) = name.strip_prefix("base64:") {
         return Part::Literal(STANDARD.encode(text));
     }
+    // A script runs alone, so its names only have to differ from each other.
+    if let Some(unique) = name.strip_prefix("unique:") {
+        return Part::Literal(unique.replace([':', '\0'], "-"));
+    }
     match parse_repeat(name) {
         Some((text, count)) if text.len().saturating_mul(count) <= INLINE_BYTES_MAX => {
             Part::Literal(text.repeat(count))

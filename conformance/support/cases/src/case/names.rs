@@ -111,7 +111,9 @@ impl BindingChecker {
     fn visit_text(&mut self, pointer: &str, text: &str) {
         for piece in pieces(text) {
             let Piece::Name(name) = piece else { continue };
-            let computed = name.starts_with("repeat:") || name.starts_with("base64:");
+            let computed = ["repeat:", "base64:", "unique:"]
+                .iter()
+                .any(|form| name.starts_with(form));
             if computed || self.bound.contains(name) {
                 continue;
             }

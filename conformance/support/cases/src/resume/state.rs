@@ -137,7 +137,9 @@ pub fn is_unchanged(case: &Case, saved: &str) -> bool {
 }
 
 fn checksum(value: &Value) -> String {
-    format!("{:08x}", crc32fast::hash(value.to_string().as_bytes()))
+    // A case that was suspended with bare names goes on with them.
+    let text = crate::bind::without_unique_names(&value.to_string());
+    format!("{:08x}", crc32fast::hash(text.as_bytes()))
 }
 
 #[cfg(test)]

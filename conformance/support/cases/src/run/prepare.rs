@@ -22,6 +22,9 @@ impl Session<'_> {
         if let Some(why) = self.options.shared.lacks.reason_to_skip(self.case) {
             return Err(Stop::Unsupported(why));
         }
+        if self.attempt.tape.flag("unique_names", true) {
+            self.bindings.make_names_unique(&self.prefix);
+        }
         self.prepare_buckets().await?;
         let mut first_arn = None;
         for (name, spec) in &self.case.tables {

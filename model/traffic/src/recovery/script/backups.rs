@@ -46,7 +46,7 @@ impl Writer<'_> {
         self.set_recovery_origin("backup", "BACKUP-CREATE-008");
         let call = json!({
             "call": "CreateBackup",
-            "in": { "TableName": self.name_of_table(table)?, "BackupName": "nightly" },
+            "in": { "TableName": self.name_of_table(table)?, "BackupName": format!("${{unique:nightly:{backup}}}") },
             "bind": { format!("backup{backup}"): "/BackupDetails/BackupArn" },
         });
         self.push(with_retries(call, &NOT_READY_ERRORS, CHANGE_S_MAX));
@@ -167,7 +167,14 @@ impl Writer<'_> {
     /// Sends more calls than the rate limit allows. The runner retries throttled calls, so each must finally succeed.
     pub(super) fn burst(&mut self, table: Id, burst: Burst) -> Option<()> {
         let (operation, clause, backup_name) = match burst {
-            Burst::CreateBackup => ("CreateBackup", "RATE-001", Some("burst-${n}")),
+            Burst::CreateBackup => (
+                "CreateBackup",
+                "RATE-001",
+                Some(format!(
+                    "${{unique:burst:{}}}-${{n}}",
+                    self.script.steps.len()
+                )),
+            ),
             Burst::ListBackups => ("ListBackups", "RATE-004", None),
             Burst::DescribeContinuousBackups => ("DescribeContinuousBackups", "RATE-006", None),
         };
