@@ -12,7 +12,9 @@
     any(target_arch = "x86_64", target_arch = "aarch64")
 ))]
 
-use core::ffi::{CStr, c_char, c_int, c_long, c_void};
+mod syscall;
+
+use core::ffi::{CStr, c_char, c_int, c_void};
 use core::mem::transmute;
 use core::ptr::null_mut;
 use core::sync::atomic::{AtomicI64, AtomicPtr, AtomicU8, Ordering};
@@ -23,11 +25,6 @@ const WALL_CLOCKS: [c_int; 4] = [0, 5, 8, 11];
 /// A later deadline is on the wall clock. Monotonic clocks count from the boot, and relative times are shorter than 31 years.
 /// The value has to decide, because a condition variable or a timer does not tell which clock it uses.
 const WALL_CLOCK_S_MIN: i64 = 1_000_000_000;
-const SYS_CLOCK_GETTIME: c_long = if cfg!(target_arch = "x86_64") {
-    228
-} else {
-    113
-};
 const RTLD_NEXT: Pointer = usize::MAX as Pointer;
 const O_RDONLY_CLOEXEC: c_int = 0o2_000_000;
 const PROT_READ: c_int = 1;
@@ -76,7 +73,6 @@ unsafe extern "C" {
         from: i64,
     ) -> Pointer;
     fn close(file: c_int) -> c_int;
-    fn syscall(number: c_long, ...) -> c_long;
 }
 
 /// Runs when the library is loaded. The first reading must not do this work: `dlsym` may allocate, and allocators read the clock.
@@ -114,10 +110,14 @@ fn next(name: &CStr) -> Pointer {
     type Dlvsym = unsafe extern "C" fn(Pointer, *const c_char, *const c_char) -> Pointer;
     // SAFETY: the texts end in NUL, and `Dlvsym` is the signature of `dlvsym`, which musl does not have.
     unsafe {
-        // Older versions of glibc would return the condition variables of before 2.3.2, which have another layout.
+        // Older versions of glibc would return the condition variables of before 2.3.2 and the timers of before 2.3.3, which have
+        // another layout.
         let dlvsym = transmute::<Pointer, Option<Dlvsym>>(dlsym(null_mut(), c"dlvsym".as_ptr()));
-        let versioned = dlvsym.map(|it| it(RTLD_NEXT, name.as_ptr(), c"GLIBC_2.3.2".as_ptr()));
-        let versioned = versioned.filter(|it| !it.is_null());
+        let in_version = |version: &CStr| {
+            let function = dlvsym?(RTLD_NEXT, name.as_ptr(), version.as_ptr());
+            (!function.is_null()).then_some(function)
+        };
+        let versioned = in_version(c"GLIBC_2.3.3").or_else(|| in_version(c"GLIBC_2.3.2"));
         // A tail call would make `dlsym` search after the caller's library instead of this one.
         core::hint::black_box(versioned.unwrap_or_else(|| dlsym(RTLD_NEXT, name.as_ptr())))
     }
@@ -169,7 +169,7 @@ unsafe extern "C" fn clock_gettime(clock: c_int, time: *mut Time) -> c_int {
         let status =
             match transmute::<Pointer, Option<Next>>(NEXT_CLOCK_GETTIME.load(Ordering::Acquire)) {
                 Some(next) => next(clock, time),
-                None => syscall(SYS_CLOCK_GETTIME, c_long::from(clock), time) as c_int,
+                None => syscall::real_clock_gettime(clock, time),
             };
         if status == 0 && WALL_CLOCKS.contains(&clock) {
             *time = (*time).plus(offset_ns());
@@ -239,6 +239,7 @@ with_real_deadline! {
     clock_nanosleep(clock: c_int, flags: c_int; Time; left: Pointer);
     cnd_timedwait(condition: Pointer, mutex: Pointer; Time;);
     mtx_timedlock(mutex: Pointer; Time;);
+    pthread_clockjoin_np(thread: Pointer, result: Pointer, clock: c_int; Time;);
     pthread_cond_clockwait(condition: Pointer, mutex: Pointer, clock: c_int; Time;);
     pthread_cond_timedwait(condition: Pointer, mutex: Pointer; Time;);
     pthread_mutex_clocklock(mutex: Pointer, clock: c_int; Time;);
@@ -250,7 +251,14 @@ with_real_deadline! {
     pthread_timedjoin_np(thread: Pointer, result: Pointer; Time;);
     sem_clockwait(semaphore: Pointer, clock: c_int; Time;);
     sem_timedwait(semaphore: Pointer; Time;);
+    timer_settime(timer: Pointer, flags: c_int; Timer; old: Pointer);
     timerfd_settime(timer: c_int, flags: c_int; Timer; old: Pointer);
+}
+
+/// AddressSanitizer refuses to start behind another library, which might hide its allocator. This one does not.
+#[unsafe(no_mangle)]
+extern "C" fn __asan_default_options() -> *const c_char {
+    c"verify_asan_link_order=0".as_ptr()
 }
 
 /// Never called: nothing here can panic.
