@@ -10,19 +10,23 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 from packaging.tags import platform_tags
 
+PROGRAMS = ["lookback.exe"] if os.name == "nt" else ["lookback", "lookback-simulate"]
 
-def build(checkout: Path, program: str) -> Path:
-    """Build a program and return its path."""
+
+def build(checkout: Path) -> Path:
+    """Build the programs and return their folder."""
     if shutil.which("cargo") is None:
         raise RuntimeError("cargo is not on the PATH: install Rust to build Lookback from a checkout")
-    command = ["cargo", "build", "--release", "--locked", "--message-format=json-render-diagnostics", "--bin", program]
+    command = ["cargo", "build", "--release", "--locked", "--message-format=json-render-diagnostics"]
+    command += ["--package", "lookback-conformance"]
     environment = dict(os.environ)
-    if program == "lookback-simulate":
-        command += ["--package", program, "--target-dir", "target/simulate"]
+    if "lookback-simulate" in PROGRAMS:
+        # The simulation needs this flag and `lookback` ignores it, so what they share is compiled once.
+        command += ["--package", "lookback-simulate", "--target-dir", "target/simulate"]
         environment["RUSTFLAGS"] = "--cfg madsim"
         environment.pop("CARGO_ENCODED_RUSTFLAGS", None)
     messages = map(json.loads, subprocess.check_output(command, cwd=checkout, env=environment).splitlines())
-    return next(Path(message["executable"]) for message in messages if message.get("executable"))
+    return next(Path(message["executable"]).parent for message in messages if message.get("executable"))
 
 
 class Programs(BuildHookInterface[Any]):
@@ -31,8 +35,8 @@ class Programs(BuildHookInterface[Any]):
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         """Add the programs, and mark the wheel as one for this platform and any Python."""
         ready = os.environ.get("LOOKBACK_PROGRAMS")
-        for name in ["lookback.exe"] if os.name == "nt" else ["lookback", "lookback-simulate"]:
-            path = Path(ready, name) if ready else build(Path(self.root).parents[2], Path(name).stem)
-            build_data["shared_scripts"][str(path.resolve(strict=True))] = name
+        folder = Path(ready) if ready else build(Path(self.root).parents[2])
+        for name in PROGRAMS:
+            build_data["shared_scripts"][str((folder / name).resolve(strict=True))] = name
         platform = next(tag for tag in platform_tags() if not tag.startswith(("manylinux", "musllinux")))
         build_data.update(pure_python=False, tag=f"py3-none-{platform}")
