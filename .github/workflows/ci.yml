@@ -29,3 +29,15 @@ jobs:
         with:
           name: reports
           path: target/ci/
+  # This job has not run yet: the project is developed without a container engine.
+  container:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with: { python-version: "3.11" }
+      - uses: actions/setup-go@v5
+        with: { go-version: stable, cache: false }
+      - run: conformance/packages/test container

@@ -153,6 +153,14 @@ impl Session<'_> {
             }
         };
         let (status, completion) = supervise(&owned, supervisor_signals, work).await;
+        if let Some(instance) = &target.instance
+            && let Err(why) = instance.prove_clock_again().await
+        {
+            lookback_command::print_diagnostic(&format!(
+                "not judged, whatever the report says: {why}"
+            ));
+            return Ok(completion.status(crate::report::outcome::NOT_JUDGED));
+        }
         Ok(completion.status(status.unwrap_or(Ok(INTERRUPTED))?))
     }
 

@@ -261,6 +261,15 @@ impl LoadSettings {
                 instance.output_tail()
             ));
         }
+        if let Some(instance) = &soak_target.instance
+            && let Err(why) = instance.prove_clock_again().await
+        {
+            print_diagnostic(&format!("not judged: {why}"));
+            return Ok(RunOutcome {
+                status: crate::report::outcome::NOT_JUDGED,
+                interrupted: false,
+            });
+        }
         let mut report = Report::judge(recorded?, contract, args.search_steps);
         let owned = soak_target.owned.as_ref();
         let location = owned.and_then(|it| it.location.as_ref());

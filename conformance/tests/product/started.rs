@@ -1,6 +1,9 @@
 //! `--start-cmd`: the clock, the instances, and fairness to a service with threads and timers.
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod go;
 mod service;
+mod tls;
 
 use crate::program::{CommandOutput, lookback};
 
@@ -11,10 +14,14 @@ fn run(command: &str, start_cmd: &str, options: &str) -> CommandOutput {
     lookback(&Vec::from_iter(words.chain(options.split_whitespace())))
 }
 
-/// Checks that exactly these cases run, and pass.
 fn assert_pass(traits: &str, cases: &[&str]) {
+    assert_pass_on(&service::command(traits), cases);
+}
+
+/// Checks that exactly these cases run, and pass.
+fn assert_pass_on(command: &str, cases: &[&str]) -> CommandOutput {
     let options: String = cases.iter().map(|id| format!(" --case {id}")).collect();
-    let ran = run("check", &service::command(traits), &options);
+    let ran = run("check", command, &options);
     let coverage = format!("{0} attempted of {0} specified", cases.len());
     assert!(
         ran.out.contains(&coverage) && ran.out.contains(" 0 fail of "),
@@ -33,6 +40,7 @@ fn assert_pass(traits: &str, cases: &[&str]) {
         "{}",
         ran.err
     );
+    ran
 }
 
 #[test]
@@ -42,8 +50,102 @@ fn days_pass_on_a_preloaded_clock_and_on_the_services_own() {
 }
 
 #[test]
-fn a_service_that_ignores_the_library_runs_on_the_real_clock_and_the_output_says_so() {
-    let command = format!("unset LD_PRELOAD; {}", service::command(""));
+#[cfg(target_arch = "x86_64")]
+fn a_service_that_loses_the_library_is_traced() {
+    let ran = assert_pass_on(
+        &format!("env -i {}", service::command("signatures")),
+        &[LONG_WAIT],
+    );
+    assert!(ran.err.contains("moved by a tracer"), "{}", ran.err);
+}
+
+#[test]
+fn a_service_with_tls_signatures_and_a_port_for_s3_keeps_its_clock() {
+    let command = format!("S3_PORT={{s3-port}} {}", service::command("tls signatures"));
+    let ran = assert_pass_on(&command, &[LONG_WAIT, "export-incr/insert"]);
+    assert!(
+        ran.err.contains("moved by a preloaded library"),
+        "{}",
+        ran.err
+    );
+}
+
+#[test]
+fn a_clock_that_stops_working_judges_nothing() {
+    let ran = run(
+        "check",
+        &service::command("loses-clock"),
+        &format!("--case {LONG_WAIT}"),
+    );
+    assert_eq!(ran.status, Some(3), "{}{}", ran.out, ran.err);
+    assert!(
+        ran.err.contains("has stopped following the moved clock"),
+        "{}",
+        ran.err
+    );
+}
+
+#[test]
+fn cases_do_not_share_the_names_of_backups() {
+    let cases = [
+        "restore/all-items",
+        "restore/two-backups-at-a-time",
+        "consistency/several-backups-in-a-row",
+    ];
+    assert_pass("unique-names", &cases);
+    let ran = run(
+        "check",
+        &service::command("unique-names"),
+        "--case backup-create/same-name-makes-another-backup",
+    );
+    assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
+}
+
+#[test]
+fn a_request_that_breaks_a_fresh_instance_too_fails_its_case() {
+    for clock in ["", "--lacks movable-clock"] {
+        let options = format!(
+            "{clock} --case ttl/enabling-is-echoed-and-described --case wire/checksum-is-right"
+        );
+        let ran = run(
+            "check",
+            &service::command("panics-on=UpdateTimeToLive;"),
+            &options,
+        );
+        assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
+        let words = Vec::from_iter(ran.out.split_whitespace()).join(" ");
+        for shown in [
+            "1 fail of 2 specified",
+            "request UpdateTimeToLive {",
+            "no idea of UpdateTimeToLive",
+        ] {
+            assert!(words.contains(shown), "{shown}: {}", ran.out);
+        }
+    }
+}
+
+#[test]
+fn a_request_that_breaks_one_instance_only_fails_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    let (first, later) = (
+        service::command("dies-of=UpdateTimeToLive"),
+        service::command(""),
+    );
+    let command = format!(
+        "if mkdir {}/used; then {first}; else {later}; fi",
+        folder.path().display()
+    );
+    let ran = run(
+        "check",
+        &command,
+        "--case ttl/enabling-is-echoed-and-described",
+    );
+    assert_eq!(ran.status, Some(0), "{}{}", ran.out, ran.err);
+}
+
+#[test]
+fn a_service_that_follows_no_clock_runs_on_the_real_one_and_the_output_says_why() {
+    let command = service::command("no-clock");
     let ran = run(
         "check",
         &command,
@@ -80,7 +182,7 @@ fn a_command_that_fails_is_reported_with_its_output() {
 }
 
 #[test]
-fn an_instance_that_dies_is_replaced_and_its_case_is_named() {
+fn an_instance_that_dies_is_replaced_and_its_case_fails() {
     let options = format!(
         "--jobs 1 --case backup-delete/refuses-a-missing-arn --case {LONG_WAIT} --case ttl/only-past-numbers-expire"
     );
@@ -90,10 +192,9 @@ fn an_instance_that_dies_is_replaced_and_its_case_is_named() {
         &options,
     );
     assert!(
-        ran.err
-            .contains("broken since ttl/only-past-numbers-expire"),
+        ran.out.contains("FAIL  ttl/only-past-numbers-expire"),
         "{}",
-        ran.err
+        ran.out
     );
     assert!(
         ran.err.contains("cannot bear UpdateTimeToLive"),
@@ -101,7 +202,7 @@ fn an_instance_that_dies_is_replaced_and_its_case_is_named() {
         ran.err
     );
     assert!(
-        ran.out.contains("2 attempted of 3 specified"),
+        ran.out.contains("1 fail of 3 specified") && ran.out.contains("3 attempted of 3 specified"),
         "{}",
         ran.out
     );

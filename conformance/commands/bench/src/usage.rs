@@ -32,14 +32,12 @@ mod linux {
         children.collect()
     }
 
-    /// A service's CPU time and resident bytes, without the two shells that supervise it: see [`crate::process`].
-    pub fn service_usage(shell: u32) -> Option<(CpuMs, u64)> {
-        let shell = Process::new(shell.cast_signed()).ok()?;
+    /// A service's CPU time and resident bytes, without its supervisor.
+    pub fn service_usage(supervisor: u32) -> Option<(CpuMs, u64)> {
+        let supervisor = Process::new(supervisor.cast_signed()).ok()?;
         let mut sum = (0, 0);
-        for subshell in children(&shell) {
-            for service in children(&subshell) {
-                add_process_tree(&service, &mut sum);
-            }
+        for service in children(&supervisor) {
+            add_process_tree(&service, &mut sum);
         }
         (sum.1 > 0).then_some(sum)
     }
@@ -76,12 +74,12 @@ mod linux {
     }
 }
 
-/// Processor time of a service and its processes. `pid` is that of the shell that supervises it.
+/// Processor time of a service and its processes. `pid` is that of its supervisor.
 pub fn cpu_ms(pid: u32) -> Option<CpuMs> {
     linux::service_usage(pid).map(|(cpu_ms, _)| cpu_ms)
 }
 
-/// Resident memory of a service and its processes. `pid` is that of the shell that supervises it.
+/// Resident memory of a service and its processes. `pid` is that of its supervisor.
 pub fn memory_bytes(pid: u32) -> Option<u64> {
     linux::service_usage(pid).map(|(_, bytes)| bytes)
 }

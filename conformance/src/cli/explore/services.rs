@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use lookback_launch::started::Launcher;
+use lookback_launch::started::{Instance, Launcher};
 use lookback_reference::Settings;
 
 use super::Session;
@@ -37,6 +37,8 @@ pub struct Service {
     pub prefix: String,
     /// Set if the service outlives the run.
     pub owned: Option<OwnedRun>,
+    /// Set if Lookback has started the service.
+    pub instance: Option<Arc<Instance>>,
     /// Keeps the reference server alive.
     _embedded_server: Option<Running>,
 }
@@ -50,6 +52,7 @@ impl Service {
             has_movable_clock: false,
             prefix: Options::new().prefix,
             owned: None,
+            instance: None,
             _embedded_server: None,
         }
     }
@@ -86,6 +89,7 @@ impl Service {
         let description = instance.describe().clone();
         Ok(Self {
             has_movable_clock: description.movable_clock,
+            instance: Some(instance.clone()),
             ..Self::with_real_clock(Arc::new(move || instance.clone()), &description.name)
         })
     }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use lookback_client::ConnectOptions;
 use lookback_launch::started::{Instance, Launcher};
 
 use super::LoadSettings;
@@ -55,7 +56,7 @@ impl SoakTarget {
                 _embedded_server: None,
             });
         }
-        let mut options = args.at.connect_options();
+        let options = args.at.connect_options();
         let mut instance = None;
         let lacks = UnsupportedCapabilities::declare(&args.lacks, &[]).map_err(CommandError)?;
         if let Some(command) = &args.start_cmd {
@@ -79,10 +80,23 @@ impl SoakTarget {
             }
         };
         let url = url.trim_end_matches('/').to_owned();
-        let endpoint = options.connect(&url, &name).await?;
+        let connect = async |url: &str, clock_url: Option<String>| match &instance {
+            Some(instance) => instance.connect_through(url, clock_url).await,
+            None => Ok(ConnectOptions {
+                clock_url,
+                ..options.clone()
+            }
+            .connect(url, &name)
+            .await?),
+        };
+        let endpoint = connect(&url, options.clock_url.clone()).await?;
         if server.is_none() {
             let lacks = lacks.needs().chain([Need::TwoAccounts, Need::TwoRegions]);
-            let probed = Arc::new(options.connect(&url, &name).await?.without(lacks));
+            let probed = Arc::new(
+                connect(&url, options.clock_url.clone())
+                    .await?
+                    .without(lacks),
+            );
             check_clock(probed, &args.at).await?;
         }
         let fault_proxy = if load.faults {
@@ -94,12 +108,12 @@ impl SoakTarget {
             let proxy = Proxy::start(&url, load.seed).await;
             let proxy = proxy.map_err(|error| CommandError(format!("--faults: {error}")))?;
             // Clock requests bypass the proxy, because their outcome must be certain.
-            if endpoint.describe().movable_clock {
-                options
-                    .clock_url
-                    .get_or_insert_with(|| format!("{url}{}", clock::PATH));
-            }
-            let proxied = options.connect(&proxy.url(), &name).await?;
+            let own_clock_url = endpoint
+                .describe()
+                .movable_clock
+                .then(|| format!("{url}{}", clock::PATH));
+            let proxied =
+                connect(&proxy.url(), options.clock_url.clone().or(own_clock_url)).await?;
             let proxied: Arc<dyn Target> = Arc::new(proxied);
             Some((proxied, proxy))
         } else {

@@ -26,10 +26,12 @@ pub struct MovableClock {
 impl MovableClock {
     /// The clock at this URL, if there is one.
     pub async fn probe(url: &str) -> Option<Self> {
-        let clock = Self {
-            url: url.to_owned(),
-            http: HttpClient::default(),
-        };
+        Self::probe_with(HttpClient::default(), url).await
+    }
+
+    pub(crate) async fn probe_with(http: HttpClient, url: &str) -> Option<Self> {
+        let url = url.to_owned();
+        let clock = Self { url, http };
         clock.now().await.ok().map(|_| clock)
     }
 

@@ -8,8 +8,10 @@ use lookback_command::CommandError;
 use serde_json::json;
 
 use crate::endpoint::Endpoint;
+use crate::http::HttpClient;
 use crate::{
-    Answer, Caller, Identities, Need, RateLimitedTarget, Request, Target, Unreachable, retry,
+    Answer, Caller, ChildLink, Identities, Need, RateLimitedTarget, Request, Target, Unreachable,
+    retry,
 };
 
 /// The number of connection attempts: the service may still be starting.
@@ -66,7 +68,19 @@ impl ConnectOptions {
     /// # Errors
     /// No DynamoDB responds there, or an option is invalid.
     pub async fn connect(&self, url: &str, name: &str) -> Result<Endpoint, ConnectError> {
-        let endpoint = Endpoint::connect(
+        self.connect_over(None, url, name).await
+    }
+
+    /// Like [`Self::connect`], also for a service that Lookback has started.
+    #[doc(hidden)]
+    pub async fn connect_over(
+        &self,
+        child: Option<&Arc<ChildLink>>,
+        url: &str,
+        name: &str,
+    ) -> Result<Endpoint, ConnectError> {
+        let endpoint = Endpoint::connect_with(
+            HttpClient::over(child),
             url,
             name,
             self.identities.clone(),

@@ -43,9 +43,20 @@ impl Endpoint {
         identities: Identities,
         clock_url: Option<&str>,
     ) -> Result<Self, Unreachable> {
+        Self::connect_with(HttpClient::default(), url, name, identities, clock_url).await
+    }
+
+    pub(crate) async fn connect_with(
+        http: HttpClient,
+        url: &str,
+        name: &str,
+        identities: Identities,
+        clock_url: Option<&str>,
+    ) -> Result<Self, Unreachable> {
         let url = url.trim_end_matches('/').to_owned();
         let default_clock_url = format!("{url}{}", clock::PATH);
-        let clock = MovableClock::probe(clock_url.unwrap_or(&default_clock_url)).await;
+        let clock =
+            MovableClock::probe_with(http.sibling(), clock_url.unwrap_or(&default_clock_url)).await;
         if let (Some(given_url), None) = (clock_url, &clock) {
             return Err(Unreachable::Broken(format!(
                 "{given_url} does not answer GET with {{\"now\": seconds}}"
@@ -70,8 +81,8 @@ impl Endpoint {
         let buckets = S3Client::new(&url, &description.identities).ok();
         Ok(Self {
             description,
-            buckets,
-            http: HttpClient::default(),
+            buckets: buckets.map(|it| it.with_http(http.sibling())),
+            http,
             url: Some(url),
             credentials: None,
             clock,
@@ -113,7 +124,7 @@ impl Endpoint {
         let identities = &self.description.identities;
         self.buckets = Some(match &self.credentials {
             Some(credentials) => S3Client::aws(url, &identities.region, credentials.clone())?,
-            None => S3Client::new(url, identities)?,
+            None => S3Client::new(url, identities)?.with_http(self.http.sibling()),
         });
         Ok(self)
     }
@@ -167,7 +178,7 @@ impl Endpoint {
             method,
             url,
             mut headers,
-        } = SignedRequest::new(request, &url, signer)?;
+        } = SignedRequest::new(request, &url, signer, self.http.signing_time())?;
         if self.clock.is_some() {
             // This client waits by advancing the clock, so the server must respond to status polls immediately.
             headers.push((clock::AT_ONCE.to_owned(), "true".to_owned()));

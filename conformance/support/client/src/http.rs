@@ -1,23 +1,62 @@
 //! Buffered HTTP requests to a target.
 
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, SystemTime};
 
 use hyper::header::{HeaderName, HeaderValue};
 
-use crate::Unreachable;
 use crate::retry::Backoff;
 use crate::transport::{Transport, TransportError};
+use crate::{ChildLink, Unreachable};
 
 /// An HTTP client for one server.
 #[derive(Debug, Default)]
 pub struct HttpClient {
-    transport: Transport,
+    /// The connections, and the offset of the child's clock when they were opened.
+    transport: Mutex<(Arc<Transport>, Duration)>,
+    child: Option<Arc<ChildLink>>,
     /// Set once a connection without TLS has broken: some emulators close a connection after its first response without
     /// announcing it. TLS connections are always reused, because a handshake costs more than a request.
     keep_alive_disabled: AtomicBool,
 }
 
 impl HttpClient {
+    /// A client for a child process, or else for any server.
+    pub(crate) fn over(child: Option<&Arc<ChildLink>>) -> Self {
+        let transport = child.map(|_| Arc::new(Transport::to_child()));
+        Self {
+            transport: Mutex::new((transport.unwrap_or_default(), Duration::ZERO)),
+            child: child.cloned(),
+            ..Self::default()
+        }
+    }
+
+    /// Another client for the same kind of server.
+    pub(crate) fn sibling(&self) -> Self {
+        Self::over(self.child.as_ref())
+    }
+
+    /// The time to sign a request with.
+    pub(crate) fn signing_time(&self) -> SystemTime {
+        self.child
+            .as_ref()
+            .map_or_else(SystemTime::now, |it| it.now())
+    }
+
+    /// No connection is used again after the child's clock has moved: the next request would race with its idle time-out.
+    fn transport(&self) -> Arc<Transport> {
+        let mut current = self
+            .transport
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let offset = self.child.as_ref().map(|it| it.clock_offset());
+        if let Some(offset) = offset.filter(|it| *it != current.1) {
+            *current = (Arc::new(Transport::to_child()), offset);
+        }
+        current.0.clone()
+    }
+
     /// Sends a GET, or a POST if there is a JSON body. Returns the status and the response body.
     ///
     /// # Errors
@@ -49,9 +88,8 @@ impl HttpClient {
         let length = body
             .as_ref()
             .map(|body| ("content-length".to_owned(), body.len().to_string()));
-        let close = self
-            .keep_alive_disabled
-            .load(Ordering::Relaxed)
+        let avoids_keep_alive = self.child.as_ref().is_some_and(|it| it.avoids_keep_alive());
+        let close = (avoids_keep_alive || self.keep_alive_disabled.load(Ordering::Relaxed))
             .then(|| ("connection".to_owned(), "close".to_owned()));
         let build = || -> hyper::http::Result<_> {
             let mut request = hyper::Request::builder()
@@ -67,7 +105,7 @@ impl HttpClient {
             Ok(request)
         };
         let request = build().map_err(|error| Unreachable::Broken(error.to_string()))?;
-        let response = self.transport.fetch(request).await;
+        let response = self.transport().fetch(request).await;
         if matches!(response, Err(TransportError::Interrupted(_))) && !url.starts_with("https:") {
             self.keep_alive_disabled.store(true, Ordering::Relaxed);
         }

@@ -24,6 +24,7 @@ pub mod in_flight;
 #[doc(hidden)]
 pub mod ledger;
 pub mod limits;
+mod link;
 #[doc(hidden)]
 pub mod listing;
 pub mod pace;
@@ -49,5 +50,7 @@ pub mod wrapper;
 pub use answer::adapt_headers;
 pub use answer::{Answer, shortened};
 pub use connect::{ConnectError, ConnectOptions};
+#[doc(hidden)]
+pub use link::ChildLink;
 pub use rate_limited::RateLimitedTarget;
 pub use target::{Caller, Description, Identities, Need, RawAnswer, Request, Target, Unreachable};

@@ -38,12 +38,25 @@ impl Signer<'_> {
         headers: &[(String, String)],
         body: &[u8],
     ) -> Result<Headers, Unreachable> {
-        self.try_sign(method, url, headers, body)
+        self.headers_at(SystemTime::now(), method, url, headers, body)
+    }
+
+    /// Like [`Self::headers`], for a service whose clock shows `time`.
+    pub(crate) fn headers_at(
+        &self,
+        time: SystemTime,
+        method: &str,
+        url: &str,
+        headers: &[(String, String)],
+        body: &[u8],
+    ) -> Result<Headers, Unreachable> {
+        self.try_sign(time, method, url, headers, body)
             .map_err(|error| Unreachable::Broken(format!("the request cannot be signed: {error}")))
     }
 
     fn try_sign(
         &self,
+        time: SystemTime,
         method: &str,
         url: &str,
         headers: &[(String, String)],
@@ -61,7 +74,7 @@ impl Signer<'_> {
             .identity(&identity)
             .region(self.region)
             .name(self.service)
-            .time(SystemTime::now())
+            .time(time)
             .settings(settings)
             .build()?;
         let given = headers.iter();

@@ -61,6 +61,7 @@ pub struct Transport {
     tunnelled: OnceLock<Pool<Tunnel<HttpsConnector<HttpConnector>>>>,
     /// How long a server may send nothing, before or within a response.
     stall_max: Duration,
+    is_to_child: bool,
 }
 
 impl Default for Transport {
@@ -76,6 +77,15 @@ impl Transport {
             https: OnceLock::new(),
             tunnelled: OnceLock::new(),
             stall_max,
+            is_to_child: false,
+        }
+    }
+
+    /// Connections over a [`ChildLink`](crate::ChildLink).
+    pub(crate) fn to_child() -> Self {
+        Self {
+            is_to_child: true,
+            ..Self::default()
         }
     }
 
@@ -139,6 +149,10 @@ impl Transport {
                 .get_or_init(|| tunnel(proxy))
                 .request(request),
             (Some(proxy), _) => return forward(proxy, request).await,
+            (None, Some("https")) if self.is_to_child => self
+                .https
+                .get_or_init(|| pool(with_tls(tcp(), crate::link::tls_config())))
+                .request(request),
             (None, Some("https")) => self
                 .https
                 .get_or_init(|| pool(tls(tcp(), trust::roots())))
@@ -224,6 +238,10 @@ fn tls<C>(connector: C, roots: RootCertStore) -> HttpsConnector<C> {
     let config = ClientConfig::builder()
         .with_root_certificates(roots)
         .with_no_client_auth();
+    with_tls(connector, config)
+}
+
+fn with_tls<C>(connector: C, config: ClientConfig) -> HttpsConnector<C> {
     let builder = HttpsConnectorBuilder::new().with_tls_config(config);
     builder
         .https_or_http()

@@ -1,5 +1,7 @@
 //! Turns a [`Request`] into signed HTTP, applying its overrides of method, path and headers.
 
+use std::time::SystemTime;
+
 use crate::http::origin;
 use crate::sign::{Headers, Signer};
 use crate::{Request, Unreachable};
@@ -14,7 +16,12 @@ pub(super) struct SignedRequest {
 
 impl SignedRequest {
     /// Builds and signs the HTTP request for the endpoint at `url`. Fails if the URL or a header is invalid.
-    pub fn new(request: &Request, url: &str, signer: Signer<'_>) -> Result<Self, Unreachable> {
+    pub fn new(
+        request: &Request,
+        url: &str,
+        signer: Signer<'_>,
+        time: SystemTime,
+    ) -> Result<Self, Unreachable> {
         let mut signed = Self {
             method: request.method.clone().unwrap_or_else(|| "POST".to_owned()),
             url: match &request.path {
@@ -33,8 +40,13 @@ impl SignedRequest {
             signed.set_header("x-amz-target", Some(target));
         }
         signed.apply_header_overrides(request);
-        let signature =
-            signer.headers(&signed.method, &signed.url, &signed.headers, &request.body)?;
+        let signature = signer.headers_at(
+            time,
+            &signed.method,
+            &signed.url,
+            &signed.headers,
+            &request.body,
+        )?;
         signed.headers.extend(signature);
         // Apply the overrides again: they may replace or remove Authorization and X-Amz-Date.
         signed.apply_header_overrides(request);
@@ -70,7 +82,13 @@ mod tests {
             region: "us-east-1",
             credentials: &Credentials::new("key", "secret", Some("token".to_owned()), None, "test"),
         };
-        SignedRequest::new(&request, "http://127.0.0.1:8000/", signer).unwrap()
+        SignedRequest::new(
+            &request,
+            "http://127.0.0.1:8000/",
+            signer,
+            SystemTime::now(),
+        )
+        .unwrap()
     }
 
     fn header<'a>(signed: &'a SignedRequest, name: &str) -> Option<&'a str> {

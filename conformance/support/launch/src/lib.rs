@@ -3,6 +3,7 @@
 //! [`one_clock`] proves from the timestamps of a service that it follows a moved clock.
 
 mod clock;
+mod memory_file;
 pub mod one_clock;
 mod process;
 #[doc(hidden)]

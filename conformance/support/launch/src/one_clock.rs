@@ -14,10 +14,8 @@ use lookback_client::{Caller, Need, Request, Target, Unreachable, retry};
 
 /// How far the clock is advanced between the two tables, in seconds.
 const ADVANCE_S: u64 = 60;
-/// How far the clock is advanced to prove that a preloaded library reaches the service, in seconds.
-const PROOF_ADVANCE_S: u64 = 3600;
 /// How much of the advance may be lost by rounding of the creation times, in seconds.
-const TOLERANCE_S: f64 = 2.0;
+pub(crate) const TOLERANCE_S: f64 = 2.0;
 /// How long the deletion of the tables may take in real time, in seconds.
 const DELETION_S_MAX: f64 = 60.0;
 
@@ -27,31 +25,14 @@ const DELETION_S_MAX: f64 = 60.0;
 /// # Errors
 /// The clock cannot be advanced, or time stands still for some caller. The error message names that caller.
 pub async fn check(target: &dyn Target, prefix: &str) -> Result<(), Unreachable> {
-    let check = |elapsed: &[(Caller, f64)]| check_elapsed(target, elapsed);
-    measure_and_check(target, prefix, callers(target), ADVANCE_S, check).await
-}
-
-/// Measures how much time passes for each caller, checks that, and deletes the tables.
-async fn measure_and_check(
-    target: &dyn Target,
-    prefix: &str,
-    callers: Vec<Caller>,
-    advance_s: u64,
-    check: impl Fn(&[(Caller, f64)]) -> Result<(), Unreachable>,
-) -> Result<(), Unreachable> {
     let mut ledger = Ledger::new(prefix);
-    let measured = measure(target, prefix, callers, advance_s, &mut ledger).await;
-    let checked = measured.and_then(|elapsed| check(&elapsed));
+    let measured = measure(target, prefix, &mut ledger).await;
+    let checked = measured.and_then(|elapsed| check_elapsed(target, &elapsed));
     // Where time stands still, a table stays CREATING for ever.
     let wait_s_max = if checked.is_ok() { DELETION_S_MAX } else { 0.0 };
     let (mut wait, backoff) = (Wait::of_seconds(wait_s_max), Backoff::default());
     let cleanup = ledger.clean_up(target, &mut wait, &backoff, |_| {}).await;
-    // A service that fails the proof is stopped, with all its tables.
-    for line in cleanup
-        .leftovers()
-        .into_iter()
-        .filter(|_| advance_s != PROOF_ADVANCE_S)
-    {
+    for line in cleanup.leftovers() {
         tracing::warn!("left: {line}");
     }
     checked
@@ -61,11 +42,9 @@ async fn measure_and_check(
 async fn measure(
     target: &dyn Target,
     prefix: &str,
-    callers: Vec<Caller>,
-    advance_s: u64,
     ledger: &mut Ledger,
 ) -> Result<Vec<(Caller, f64)>, Unreachable> {
-    let mut before = Vec::new();
+    let (callers, mut before) = (callers(target), Vec::new());
     for caller in &callers {
         before.push(
             creation_s(
@@ -74,47 +53,22 @@ async fn measure(
                 &table_name(prefix, *caller, "before"),
                 ledger,
             )
-            .await,
+            .await
+            .ok(),
         );
     }
-    target.wait(Duration::from_secs(advance_s)).await?;
+    target.wait(Duration::from_secs(ADVANCE_S)).await?;
     let mut elapsed_by_caller = Vec::new();
     for (caller, before_s) in callers.into_iter().zip(before) {
         let after_s =
             creation_s(target, caller, &table_name(prefix, caller, "after"), ledger).await;
         elapsed_by_caller.extend(
             before_s
-                .zip(after_s)
+                .zip(after_s.ok())
                 .map(|(before_s, after_s)| (caller, after_s - before_s)),
         );
     }
     Ok(elapsed_by_caller)
-}
-
-fn fresh_prefix() -> String {
-    format!("{}-0", lookback_account::names::new_prefix())
-}
-
-/// Proves by the service's own timestamps that it follows the clock. The advance is longer than the 15 minutes for which a
-/// signature is valid, so a service that then rejects requests fails too. The error says what was seen.
-pub(super) async fn prove(target: &dyn Target) -> Result<(), Unreachable> {
-    let check = |elapsed: &[(Caller, f64)]| match elapsed {
-        [(_, passed_s)] if *passed_s >= PROOF_ADVANCE_S as f64 - TOLERANCE_S => Ok(()),
-        [(_, passed_s)] => Err(Unreachable::Clock(format!(
-            "an advance of {PROOF_ADVANCE_S} s moved CreationDateTime by {passed_s:.0} s"
-        ))),
-        _ => Err(Unreachable::Clock(
-            "CreateTable returned no CreationDateTime before or after an advance".to_owned(),
-        )),
-    };
-    measure_and_check(
-        target,
-        &fresh_prefix(),
-        vec![Caller::Own],
-        PROOF_ADVANCE_S,
-        check,
-    )
-    .await
 }
 
 /// The run's own caller, plus a second account and a second region if the target offers them.
@@ -183,13 +137,25 @@ fn check_elapsed(
     )))
 }
 
+/// Why a new table has no CreationDateTime.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NoTimestamp {
+    /// By a server error, a throttle or a failed request.
+    #[error("CreateTable failed ({0})")]
+    Unanswered(String),
+    #[error("CreateTable was rejected ({0})")]
+    Rejected(String),
+    #[error("CreateTable returns no CreationDateTime")]
+    Missing,
+}
+
 /// Creates a table and returns its CreationDateTime.
-async fn creation_s(
+pub(crate) async fn creation_s(
     target: &dyn Target,
     caller: Caller,
     name: &str,
     ledger: &mut Ledger,
-) -> Option<f64> {
+) -> Result<f64, NoTimestamp> {
     let table = json!({
         "TableName": name,
         "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "S" }],
@@ -202,8 +168,19 @@ async fn creation_s(
     };
     // An attempt that is retried may have created the table.
     ledger.note(&request, None);
-    let answer = retry::call(target, &request).await.ok()?;
-    answer.at("/TableDescription/CreationDateTime")?.as_f64()
+    match retry::call(target, &request).await {
+        Ok(answer) if answer.is_ok() => {
+            let created = answer.at("/TableDescription/CreationDateTime");
+            created
+                .and_then(|it| it.as_f64())
+                .ok_or(NoTimestamp::Missing)
+        }
+        Ok(answer) if answer.raw.status < 500 && !answer.is_throttle() => {
+            Err(NoTimestamp::Rejected(answer.outline()))
+        }
+        Ok(answer) => Err(NoTimestamp::Unanswered(answer.outline())),
+        Err(error) => Err(NoTimestamp::Unanswered(error.to_string())),
+    }
 }
 
 #[cfg(test)]

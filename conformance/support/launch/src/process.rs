@@ -1,62 +1,30 @@
 //! Starts services as child processes that never outlive this program.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod spec;
+mod supervisor;
+
+use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{Read as _, Seek as _, SeekFrom};
+use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::net::TcpListener;
-use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, Once, PoisonError};
 
-use lookback_command::{GroupSignal, ProcessGroup};
-use serde::Deserialize;
+use lookback_command::ProcessGroup;
 
-/// Runs the service, and ends its process group when standard input closes, which happens however this program exits: first by
-/// SIGTERM, and after 5 s by SIGKILL. If the service exits by itself, the group is killed at once.
-const SUPERVISOR_SCRIPT: &str = r#"{ trap : TERM; "$@" </dev/null; echo "(exit status $?)"; kill -KILL 0; } &
-cat >/dev/null; trap "" TERM; kill -TERM 0; sleep 5; kill -KILL 0"#;
+use crate::memory_file::MemoryFile;
+pub use spec::LaunchSpec;
+
 /// How much of the end of a service's output is read.
 const OUTPUT_BYTES_MAX: u64 = 4096;
 /// How many lines of a service's output an error shows.
 const OUTPUT_LINES_MAX: usize = 10;
 
-/// How a service is started; `{port}` stands for the port that it is to listen on.
-#[derive(Clone, Debug, Deserialize)]
-pub struct LaunchSpec {
-    /// The service's name in reports.
-    pub name: String,
-    /// The program and its arguments.
-    pub command: Vec<String>,
-    /// Additional environment variables.
-    #[serde(default)]
-    pub environment: BTreeMap<String, String>,
-    /// The working directory.
-    #[serde(default)]
-    pub folder: Option<PathBuf>,
-}
-
-impl LaunchSpec {
-    /// Runs a command line through the shell. The service is named after its program.
-    #[doc(hidden)]
-    pub fn of_shell_command(command: &str) -> Self {
-        let last_command = command.rsplit("&&").next().unwrap_or(command);
-        let mut words = last_command.split_whitespace();
-        let program = words.find(|word| !word.contains('=') && !["env", "exec"].contains(word));
-        let program = program.unwrap_or("sh").trim_matches(['"', '\'']);
-        Self {
-            name: program.rsplit('/').next().unwrap_or(program).to_owned(),
-            command: ["sh", "-c", command].map(str::to_owned).to_vec(),
-            environment: BTreeMap::new(),
-            folder: None,
-        }
-    }
-}
-
 /// A free loopback port that no earlier call has returned: a service that is still starting has not bound its port yet.
 ///
 /// # Errors
 /// No port is free.
-pub fn free_port() -> std::io::Result<u16> {
+pub fn free_port() -> io::Result<u16> {
     static TAKEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
     let mut taken = TAKEN.lock().unwrap_or_else(PoisonError::into_inner);
     // Rejected ports stay bound, so that the next one differs.
@@ -74,7 +42,8 @@ pub fn free_port() -> std::io::Result<u16> {
 /// A running service, stopped on drop.
 #[derive(Debug)]
 pub struct Process {
-    child: Child,
+    supervisor: Child,
+    name: String,
     output: File,
 }
 
@@ -83,53 +52,73 @@ impl Process {
     ///
     /// # Errors
     /// The process cannot be spawned.
-    pub fn start(spec: &LaunchSpec, port: u16) -> std::io::Result<Self> {
-        let substitute_port = |text: &String| text.replace("{port}", &port.to_string());
-        let output = tempfile::tempfile()?;
-        let mut command = Command::new("sh");
-        command
-            .args(["-c", SUPERVISOR_SCRIPT, "sh"])
-            .args(spec.command.iter().map(substitute_port))
-            .envs(
-                spec.environment
-                    .iter()
-                    .map(|(name, value)| (name, substitute_port(value))),
-            )
+    pub fn start(spec: &LaunchSpec, port: u16) -> io::Result<Self> {
+        Self::start_under(supervisor::plain(), spec, port)
+    }
+
+    /// Like [`Self::start`], on the clock of this offset file.
+    pub(crate) fn start_traced(
+        spec: &LaunchSpec,
+        port: u16,
+        offset_path: &str,
+    ) -> io::Result<Self> {
+        Self::start_under(supervisor::tracing(offset_path)?, spec, port)
+    }
+
+    fn start_under(mut supervisor: Command, spec: &LaunchSpec, port: u16) -> io::Result<Self> {
+        let spec = spec.clone().with_port("{port}", port);
+        // An image may have no temporary folder.
+        let output = tempfile::tempfile()
+            .or_else(|error| MemoryFile::new(b"").map(|it| it.file).or(Err(error)))?;
+        supervisor
+            .args(spec.command)
+            .envs(spec.environment)
             .stdin(Stdio::piped())
-            .stdout(output.try_clone()?)
-            .stderr(output.try_clone()?);
+            .stdout(output.try_clone()?);
         if let Some(folder) = &spec.folder {
-            command.current_dir(folder);
+            supervisor.current_dir(folder);
         }
-        ProcessGroup::separate(&mut command);
+        ProcessGroup::separate(&mut supervisor);
         Ok(Self {
-            child: command.spawn()?,
+            supervisor: supervisor.spawn()?,
+            name: spec.name,
             output,
         })
     }
 
-    /// The process id of the supervising shell.
+    /// The process id of the service's supervisor.
     pub fn id(&self) -> u32 {
-        self.child.id()
+        self.supervisor.id()
     }
 
     /// Whether the process has exited.
     pub fn has_ended(&mut self) -> bool {
-        !matches!(self.child.try_wait(), Ok(None))
+        !matches!(self.supervisor.try_wait(), Ok(None))
     }
 
     /// The last lines of the service's standard output and standard error.
     pub fn output_tail(&mut self) -> String {
-        let mut text = Vec::new();
-        let length = self.output.metadata().map_or(0, |it| it.len());
-        let _ = self
-            .output
-            .seek(SeekFrom::Start(length.saturating_sub(OUTPUT_BYTES_MAX)));
-        let _ = self.output.read_to_end(&mut text);
-        let text = String::from_utf8_lossy(&text);
+        let text = self.output_end(0, OUTPUT_BYTES_MAX);
         let lines: Vec<&str> = text.lines().collect();
         let from = lines.len().saturating_sub(OUTPUT_LINES_MAX);
         lines.get(from..).unwrap_or_default().join("\n")
+    }
+
+    /// How many bytes the service has printed.
+    pub(crate) fn output_bytes(&self) -> u64 {
+        self.output.metadata().map_or(0, |it| it.len())
+    }
+
+    /// What the service has printed after its first `skipped_bytes`, or the last `bytes_max` of that.
+    pub(crate) fn output_end(&mut self, skipped_bytes: u64, bytes_max: u64) -> String {
+        let mut text = Vec::new();
+        let from = self
+            .output_bytes()
+            .saturating_sub(bytes_max)
+            .max(skipped_bytes);
+        let _ = self.output.seek(SeekFrom::Start(from));
+        let _ = self.output.read_to_end(&mut text);
+        String::from_utf8_lossy(&text).into_owned()
     }
 
     /// The earlier name of [`Self::output_tail`].
@@ -141,72 +130,127 @@ impl Process {
     /// Ends the service at once, as a crash does.
     #[doc(hidden)]
     pub fn kill(&mut self) {
-        // After the shell has ended, its id may belong to another process.
-        let leader = (!self.has_ended()).then(|| self.child.id());
-        drop(ProcessGroup::new(leader, GroupSignal::Kill));
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        let _ = self
+            .supervisor
+            .stdin
+            .take()
+            .map(|mut input| input.write_all(b"kill\n"));
+        let _ = self.supervisor.wait();
     }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // This closes the shell's input first, which makes it end the group.
-        let _ = self.child.wait();
+        // This closes the supervisor's input first, which makes it stop the service.
+        let status = self.supervisor.wait().ok().and_then(|it| it.code());
+        if status == Some(supervisor::KILLED_AFTER_GRACE) {
+            static WARNING: Once = Once::new();
+            WARNING.call_once(|| {
+                tracing::warn!(
+                    "{} did not stop within 5 s of SIGTERM, and was killed",
+                    self.name
+                )
+            });
+        }
     }
 }
 
-#[cfg(all(test, unix))]
+#[cfg(test)]
+#[cfg(unix)]
 mod tests {
+    use std::path::Path;
     use std::time::Duration;
 
     use super::*;
 
-    fn launch_spec(script: &str) -> LaunchSpec {
-        LaunchSpec {
-            name: "test".to_owned(),
-            command: ["sh", "-c", script].map(str::to_owned).to_vec(),
-            environment: [("PORT".to_owned(), "{port}".to_owned())].into(),
-            folder: None,
+    /// Starts a script in a folder under each kind of supervisor.
+    fn with_each_supervisor(script: &str, test: impl Fn(Process, &Path)) {
+        for supervisor in [supervisor::plain(), supervisor::script()] {
+            with_supervisor(supervisor, script, &test);
         }
     }
+
+    fn with_supervisor(supervisor: Command, script: &str, test: impl Fn(Process, &Path)) {
+        let folder = tempfile::tempdir().unwrap();
+        let spec = LaunchSpec {
+            environment: [("PORT".to_owned(), "{port}".to_owned())].into(),
+            folder: Some(folder.path().to_owned()),
+            ..LaunchSpec::of_shell_command(script)
+        };
+        test(
+            Process::start_under(supervisor, &spec, 7).unwrap(),
+            folder.path(),
+        );
+    }
+
+    fn wait_until(mut holds: impl FnMut() -> bool) {
+        while !holds() {
+            std::thread::sleep(Duration::from_millis(5));
+        }
+    }
+
+    /// Checks that the process, which writes to the file `alive` for as long as it lives, is ended by `end`.
+    fn assert_ended_by(end: impl Fn(Process)) -> impl Fn(Process, &Path) {
+        move |process, folder| {
+            let length = || {
+                std::fs::metadata(folder.join("alive"))
+                    .map(|it| it.len())
+                    .ok()
+            };
+            wait_until(|| length().is_some());
+            end(process);
+            std::thread::sleep(Duration::from_millis(50));
+            let before = length();
+            std::thread::sleep(Duration::from_millis(100));
+            assert_eq!(length(), before);
+        }
+    }
+
+    const STUBBORN: &str = "trap \"\" TERM; while :; do date >> alive; sleep 0.01; done";
 
     #[test]
     fn a_service_gets_its_port_and_its_output_is_captured() {
-        let mut process = Process::start(&launch_spec("echo on $PORT {port}; exit 3"), 7).unwrap();
-        while !process.has_ended() {
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        assert_eq!(process.output_tail(), "on 7 7\n(exit status 3)");
-    }
-
-    #[test]
-    fn a_shell_command_is_named_after_its_program() {
-        for command in [
-            "moto -p {port}",
-            "PORT={port} bin/moto",
-            "cd a && exec './moto' {port}",
-        ] {
-            assert_eq!(LaunchSpec::of_shell_command(command).name, "moto");
-        }
+        with_each_supervisor(
+            "echo on $PORT; echo {port} >&2; exit 3",
+            |mut process, _| {
+                wait_until(|| process.has_ended());
+                assert_eq!(process.output_tail(), "on 7\n7\n(exit status 3)");
+            },
+        );
     }
 
     #[test]
     fn dropping_a_process_stops_its_descendants() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("alive");
-        // A grandchild process that ignores SIGTERM, and writes for as long as it lives.
-        let script = format!(
-            "(trap '' TERM; while :; do date >> '{}'; sleep 0.01; done) & wait",
-            file.display()
+        with_each_supervisor(&format!("({STUBBORN}) & wait"), assert_ended_by(drop));
+    }
+
+    #[test]
+    fn a_kill_leaves_no_descendant() {
+        with_each_supervisor(
+            &format!("({STUBBORN}) & wait"),
+            assert_ended_by(|mut process| process.kill()),
         );
-        let process = Process::start(&launch_spec(&script), 0).unwrap();
-        while !file.exists() {
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        drop(process);
-        let length = std::fs::metadata(&file).unwrap().len();
-        std::thread::sleep(Duration::from_millis(100));
-        assert_eq!(std::fs::metadata(&file).unwrap().len(), length);
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_daemon_is_part_of_the_service() {
+        let end = |mut process: Process| {
+            wait_until(|| process.output_tail() == "(exit status 0)");
+            assert!(!process.has_ended());
+        };
+        let script = format!("(env -i setsid /bin/sh -c '{STUBBORN}' &)");
+        with_supervisor(supervisor::plain(), &script, assert_ended_by(end));
+    }
+
+    /// The outer shell dies of SIGTERM at once.
+    #[test]
+    fn a_service_behind_a_shell_gets_time_to_stop() {
+        let script = "sh -c 'trap \"sleep 0.3; : > stopped; exit\" TERM; : > ready; while :; do sleep 0.01; done'; true";
+        with_each_supervisor(script, |process, folder| {
+            wait_until(|| folder.join("ready").exists());
+            drop(process);
+            assert!(folder.join("stopped").exists());
+        });
     }
 }

@@ -13,6 +13,7 @@ use jiff::Timestamp;
 use lookback_client::transport::Transport;
 use lookback_conformance::server::{Config, Server};
 use serde_json::{Value, json};
+use tokio::net::TcpListener;
 
 /// How long an export or an import takes, and how often expired items are deleted.
 const WORK: Duration = Duration::from_millis(1500);
@@ -56,11 +57,25 @@ async fn serve() {
         copies: Mutex::default(),
     };
     let address = format!("127.0.0.1:{}", std::env::var("PORT").unwrap());
-    let listener = tokio::net::TcpListener::bind(address).await.unwrap();
+    let mut listener = TcpListener::bind(address).await.unwrap();
+    if front.traits.contains("tls") {
+        let plain = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = plain.local_addr().unwrap();
+        tokio::spawn(super::tls::forward(
+            std::mem::replace(&mut listener, plain),
+            address,
+        ));
+    }
     println!("process {}", std::process::id());
     let router = axum::Router::new()
         .fallback(answer)
         .with_state(Arc::new(front));
+    if let Ok(port) = std::env::var("S3_PORT") {
+        let s3 = TcpListener::bind(format!("127.0.0.1:{port}"))
+            .await
+            .unwrap();
+        tokio::spawn(axum::serve(s3, router.clone()).into_future());
+    }
     let listener = listener.tap_io(|stream| stream.set_nodelay(true).unwrap());
     axum::serve(listener, router).await.unwrap();
 }
@@ -88,8 +103,12 @@ async fn answer(State(front): State<Arc<Front>>, request: Request) -> Response<B
         std::process::exit(7);
     }
     let mut input: Value = serde_json::from_slice(&body).unwrap_or_default();
-    if front.is_too_early(&operation, &input) {
-        let error = json!({ "__type": "ContinuousBackupsUnavailableException", "message": "Please retry later" });
+    assert!(
+        !front.traits.contains(&format!("panics-on={operation};")),
+        "no idea of {operation}"
+    );
+    if let Some(error) = front.rejection(&head, &operation, &input) {
+        let error = json!({ "__type": error, "message": "Please retry later" });
         let response = Response::builder().status(400);
         return response.body(error.to_string().into()).unwrap();
     }
@@ -100,7 +119,9 @@ async fn answer(State(front): State<Arc<Front>>, request: Request) -> Response<B
     let request = head;
     let (mut head, mut body) = front.forward(&request, body).await.into_parts();
     if let Ok(mut output) = serde_json::from_slice(&body)
-        && (front.hold_back_job(&mut output) || front.hold_back_backup(request, input, &mut output))
+        && (front.hold_back_job(&mut output)
+            || front.lose_clock(&mut output)
+            || front.hold_back_backup(request, input, &mut output))
     {
         body = output.to_string().into();
         head.headers.remove("content-length");
@@ -127,6 +148,54 @@ impl Front {
         head.headers.insert("x-amz-target", target.parse().unwrap());
         let response = self.forward(&head, input.to_string().into()).await;
         serde_json::from_slice(response.body()).unwrap()
+    }
+
+    /// The type of the error with which a trait rejects this request.
+    fn rejection(&self, head: &Parts, operation: &str, input: &Value) -> Option<&'static str> {
+        let header = |name| head.headers.get(name).map(|it| it.to_str().unwrap());
+        let is_stale = |date: &str| {
+            Timestamp::now()
+                .duration_since(date.parse().unwrap())
+                .abs()
+                .as_mins()
+                > 15
+        };
+        let is_on_s3_port =
+            || std::env::var("S3_PORT").map(|port| header("host").unwrap().ends_with(&port));
+        let is_name_taken = || {
+            let name = format!("backup {}", input["BackupName"]);
+            self.jobs
+                .lock()
+                .unwrap()
+                .insert(name, Instant::now())
+                .is_some()
+        };
+        if self.traits.contains("signatures") && header("x-amz-date").is_some_and(is_stale) {
+            Some("InvalidSignatureException")
+        } else if is_on_s3_port().is_ok_and(|is_s3| is_s3 != operation.is_empty()) {
+            Some("UnknownOperationException")
+        } else if self.traits.contains("unique-names")
+            && operation == "CreateBackup"
+            && is_name_taken()
+        {
+            Some("BackupInUseException")
+        } else {
+            self.is_too_early(operation, input)
+                .then_some("ContinuousBackupsUnavailableException")
+        }
+    }
+
+    /// New tables get the real time with `no-clock`, and with `loses-clock` once a day has passed. Returns whether this one did.
+    fn lose_clock(&self, output: &mut Value) -> bool {
+        let real_s = (self.started.0 + self.started.1.elapsed()).as_second();
+        let has_day_passed = Timestamp::now().as_second() > real_s + 86_400;
+        let is_lost = self.traits.contains("no-clock")
+            || (self.traits.contains("loses-clock") && has_day_passed);
+        let created = output.pointer_mut("/TableDescription/CreationDateTime");
+        created
+            .filter(|_| is_lost)
+            .map(|it| *it = json!(real_s))
+            .is_some()
     }
 
     /// With `unavailable`, a new table cannot be backed up for some real time.

@@ -1,7 +1,7 @@
 //! Notices that a case has broken the target, so that the cases after it are not blamed.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError};
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -38,6 +38,12 @@ pub(super) fn may_break_target(steps: &[Step]) -> bool {
         Step::Each(each) => may_break_target(&each.steps),
         _ => false,
     })
+}
+
+/// Whether a case has no verdict because the target was broken.
+pub(super) fn met_broken_target(run: &CaseRun) -> bool {
+    let is_broken = |why: &String| why.starts_with(BROKEN_REASON_PREFIX);
+    run.verdict == Verdict::Indeterminate && run.reason.as_ref().is_some_and(is_broken)
 }
 
 fn indeterminate(case: &Case, reason: String) -> CaseRun {
@@ -135,6 +141,11 @@ impl Health {
         self.broken.get().is_some()
     }
 
+    /// Marks the target as broken for a reason that no probe shows.
+    pub fn condemn(&self, why: &str) {
+        self.broken.get_or_init(|| why.to_owned());
+    }
+
     /// Registers a case that is about to start, or returns its result if the target is broken.
     pub fn register_start(&self, case: &Case) -> Option<CaseRun> {
         self.suspects().running.insert(case.id.clone());
@@ -230,10 +241,16 @@ impl Health {
             return 0;
         }
         match &self.instance {
-            Some(instance) => tracing::warn!(
-                "{why}. A new instance replaces it. Its output ends with:\n{}",
-                instance.output_tail()
-            ),
+            // Each crash is reported with its case.
+            Some(instance) => {
+                static WARNING: Once = Once::new();
+                let output = instance.output_tail();
+                WARNING.call_once(|| {
+                    tracing::warn!(
+                        "{why}. Each such instance is replaced. Its output ends with:\n{output}"
+                    )
+                });
+            }
             None => tracing::warn!(
                 "{why}. No further case is started. Restart the service, and {advice}"
             ),

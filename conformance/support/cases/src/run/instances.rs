@@ -3,16 +3,19 @@
 //! A movable clock belongs to one process, so each case then has an instance to itself. Only as many cases work at once as the
 //! machine has cores, and a further instance is started only when a case finds none idle: because others wait in real time.
 
+mod crash;
+
 use std::cell::RefCell;
-use std::sync::Arc;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Once};
 
 use futures::future::try_join_all;
 use tokio::sync::Semaphore;
 
 use super::health::{Health, may_break_target};
 use super::many::{run_concurrently, run_in_slot};
-use super::slots::Slots;
-use super::{CaseRun, Options, TargetLost, rerun};
+use super::slots::{Slot, Slots};
+use super::{CaseRun, Options, TargetLost, Verdict, rerun};
 use crate::case::Case;
 use crate::target::Target;
 use lookback_launch::started::{Instance, Launcher};
@@ -41,11 +44,14 @@ pub async fn run_on_instances(
         options,
         idle: RefCell::new(vec![(first.clone(), Health::of_instance(&first).await)]),
         results: RefCell::new((Vec::new(), on_result)),
+        has_movable_clock: first.describe().movable_clock,
+        broken_operations: RefCell::default(),
     };
+    drop(first);
     let numbered = cases.iter().copied().enumerate();
     let (risky, mut safe): (Numbered<'_>, Numbered<'_>) =
         numbered.partition(|(_, case)| may_break_target(&case.steps));
-    if first.describe().movable_clock {
+    if pool.has_movable_clock {
         safe.sort_by_cached_key(|(_, case)| (case.has_generated_data(), case.has_bulk_data()));
         if let Some(later) = safe.get_mut(FIRST_CASES..) {
             later.sort_by_cached_key(|(_, case)| !case.waits_for_expiry());
@@ -59,7 +65,7 @@ pub async fn run_on_instances(
         }
     }
     let mut runs = std::mem::take(&mut pool.results.borrow_mut().0);
-    runs.sort_by(|a, b| a.id.cmp(&b.id));
+    let crashes = pool.judge_crashes(cases, &mut runs).await?;
     if options.is_interrupted() {
         runs.iter_mut()
             .for_each(|run| options.withdraw_throttled_pass(run));
@@ -67,8 +73,19 @@ pub async fn run_on_instances(
         let (instance, health) = pool.take().await?;
         pool.idle.borrow_mut().clear();
         let target = || -> Arc<dyn Target> { instance.clone() };
-        rerun::rerun_suspects(&target, cases, &mut runs, options, &health).await?;
+        let mut reruns = runs.clone();
+        rerun::rerun_suspects(&target, cases, &mut reruns, options, &health).await?;
+        match instance.prove_clock_again().await {
+            Ok(()) => runs = reruns,
+            Err(why) => {
+                tracing::warn!("{why}. The second runs of cases are discarded");
+                runs.iter_mut()
+                    .for_each(|run| options.withdraw_throttled_pass(run));
+            }
+        }
     }
+    runs.extend(crashes);
+    runs.sort_by(|a, b| a.id.cmp(&b.id));
     Ok(runs)
 }
 
@@ -78,6 +95,9 @@ struct Pool<'a, F> {
     idle: RefCell<Vec<(Arc<Instance>, Health)>>,
     /// The results so far, and who is told of each.
     results: RefCell<(Vec<CaseRun>, F)>,
+    has_movable_clock: bool,
+    /// The operations of which a request got its connection closed.
+    broken_operations: RefCell<BTreeSet<String>>,
 }
 
 impl<F: FnMut(&CaseRun)> Pool<'_, F> {
@@ -90,20 +110,45 @@ impl<F: FnMut(&CaseRun)> Pool<'_, F> {
             let slot = slots.acquire_new().await;
             let (instance, health) = self.take().await?;
             self.record(
-                &run_in_slot(
-                    instance.as_ref(),
-                    case,
-                    number,
-                    self.options,
-                    &slot,
-                    &health,
-                )
-                .await?,
+                &self
+                    .run_alone(&instance, &health, case, number, &slot)
+                    .await?,
             );
-            self.put_back(instance, health);
+            self.put_back(instance, health).await;
             Ok(())
         });
         try_join_all(runs).await.map(drop)
+    }
+
+    /// Runs a case that has the instance to itself. Its result counts only if the service still follows the clock afterwards.
+    async fn run_alone(
+        &self,
+        instance: &Instance,
+        health: &Health,
+        case: &Case,
+        number: usize,
+        slot: &Slot,
+    ) -> Result<CaseRun, TargetLost> {
+        let run = run_in_slot(instance, case, number, self.options, slot, health).await?;
+        if health.is_broken() || self.options.is_interrupted() {
+            return Ok(run);
+        }
+        let Err(why) = instance.prove_clock_again().await else {
+            return Ok(run);
+        };
+        static WARNING: Once = Once::new();
+        WARNING.call_once(|| {
+            tracing::warn!(
+                "{why}. No case is judged by such a clock, and a new instance takes over"
+            )
+        });
+        health.condemn(&why);
+        Ok(CaseRun {
+            verdict: Verdict::Indeterminate,
+            reason: Some(why),
+            failure: None,
+            ..run
+        })
     }
 
     /// Runs the cases on one instance. If it breaks, those that have not started run on the next.
@@ -118,7 +163,7 @@ impl<F: FnMut(&CaseRun)> Pool<'_, F> {
             };
             run_concurrently(&target, cases.clone(), jobs, self.options, &health, record).await?;
             cases.retain(|(_, case)| health.has_skipped(&case.id));
-            self.put_back(instance, health);
+            self.put_back(instance, health).await;
         }
         Ok(())
     }
@@ -135,9 +180,13 @@ impl<F: FnMut(&CaseRun)> Pool<'_, F> {
         Ok((instance.clone(), Health::of_instance(&instance).await))
     }
 
-    fn put_back(&self, instance: Arc<Instance>, health: Health) {
+    async fn put_back(&self, instance: Arc<Instance>, health: Health) {
+        let broken = instance.take_broken_requests().into_iter();
+        self.broken_operations
+            .borrow_mut()
+            .extend(broken.map(|it| it.request.operation));
         match health.is_broken() || instance.is_too_far_ahead() {
-            true => instance.kill(),
+            true => instance.stop().await,
             false => self.idle.borrow_mut().push((instance, health)),
         }
     }

@@ -59,6 +59,10 @@ impl S3Client {
             .map_err(|error| error.to_string())
     }
 
+    pub(crate) fn with_http(self, http: HttpClient) -> Self {
+        Self { http, ..self }
+    }
+
     /// Amazon S3 in a region, with credentials that are renewed.
     pub(crate) fn aws(
         url: &str,
@@ -135,7 +139,13 @@ impl S3Client {
             credentials,
         };
         let payload = body.as_deref().unwrap_or_default();
-        let signature = signer.headers(method, url.as_str(), headers, payload)?;
+        let signature = signer.headers_at(
+            self.http.signing_time(),
+            method,
+            url.as_str(),
+            headers,
+            payload,
+        )?;
         let headers = [headers.to_vec(), signature].concat();
         self.http
             .request_retried(method, url.as_str(), headers, body)

@@ -1,0 +1,115 @@
+//! What the clients of a service that Lookback has started share.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::{Duration, SystemTime};
+
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::{self, WebPkiSupportedAlgorithms};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{ClientConfig, DigitallySignedStruct, SignatureScheme};
+
+use crate::Unreachable;
+use crate::http::HttpClient;
+
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The way to a child process on the loopback address. Requests are signed with the child's time, and its certificate is not
+/// checked: it is often made at the start, and plain HTTP on that port proves no more.
+#[derive(Debug, Default)]
+pub struct ChildLink {
+    clock_offset_us: AtomicU64,
+    avoids_keep_alive: AtomicBool,
+}
+
+impl ChildLink {
+    /// Notes how far the child's clock is ahead of this machine's.
+    pub fn set_clock_offset(&self, offset: Duration) {
+        self.clock_offset_us
+            .store(offset.as_micros() as u64, Ordering::Relaxed);
+    }
+
+    pub(crate) fn clock_offset(&self) -> Duration {
+        Duration::from_micros(self.clock_offset_us.load(Ordering::Relaxed))
+    }
+
+    pub(crate) fn now(&self) -> SystemTime {
+        SystemTime::now() + self.clock_offset()
+    }
+
+    /// The URL of this port, if a server responds there by HTTPS or HTTP. A port may be open long before that, as with containers.
+    pub async fn find_url(self: &Arc<Self>, port: u16) -> Option<String> {
+        let http = HttpClient::over(Some(self));
+        let url = |scheme| format!("{scheme}://127.0.0.1:{port}");
+        let get = async |scheme| http.send(&(url(scheme) + crate::clock::PATH), None).await;
+        // HTTP comes first, because a server without TLS may wait for the end of a line that a handshake never sends. One with
+        // TLS closes the connection, or says "bad request".
+        let (scheme, status) = match get("http").await {
+            Ok((400, _)) => match tokio::time::timeout(HANDSHAKE_TIMEOUT, get("https")).await {
+                Ok(Ok((status, _))) => ("https", status),
+                _ => ("http", 400),
+            },
+            Ok((status, _)) => ("http", status),
+            Err(Unreachable::Broken(_)) => ("https", get("https").await.ok()?.0),
+            Err(_) => return None,
+        };
+        (!(502..=504).contains(&status)).then(|| url(scheme))
+    }
+
+    /// Gives each further request a connection of its own, so that one which breaks was broken by its request.
+    pub fn avoid_keep_alive(&self) {
+        self.avoids_keep_alive.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn avoids_keep_alive(&self) -> bool {
+        self.avoids_keep_alive.load(Ordering::Relaxed)
+    }
+}
+
+/// TLS that accepts any certificate, for a [`ChildLink`] only.
+pub(crate) fn tls_config() -> ClientConfig {
+    let builder = ClientConfig::builder();
+    let verifier = AnyCertificate(builder.crypto_provider().signature_verification_algorithms);
+    builder
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier))
+        .with_no_client_auth()
+}
+
+#[derive(Debug)]
+struct AnyCertificate(WebPkiSupportedAlgorithms);
+
+impl ServerCertVerifier for AnyCertificate {
+    fn verify_server_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        _: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        crypto::verify_tls12_signature(message, certificate, signature, &self.0)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        crypto::verify_tls13_signature(message, certificate, signature, &self.0)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.0.supported_schemes()
+    }
+}

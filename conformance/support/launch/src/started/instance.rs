@@ -1,0 +1,411 @@
+//! One running process of a started service.
+
+use std::net::TcpStream;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant, UNIX_EPOCH};
+
+use futures::future::BoxFuture;
+use lookback_client::endpoint::Endpoint;
+use lookback_client::{
+    ChildLink, ConnectOptions, Description, Need, RawAnswer, Request, Target, Unreachable,
+};
+use lookback_command::CommandError;
+
+use super::{Launcher, Mover, proof};
+use crate::{LaunchSpec, PreloadedClock, Process, free_port};
+
+const S3_PORT: &str = "{s3-port}";
+/// How long a service may take from its start to its first response.
+const START_TIMEOUT: Duration = Duration::from_secs(180);
+/// After this time, the user is told what the start is waiting for.
+const START_NOTICE_AFTER: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
+/// How long a port may stay open after the last process of the command has ended, as that of a container does.
+const PORT_CLOSING_TIMEOUT: Duration = Duration::from_secs(2);
+/// An instance whose clock is further ahead is not used for another case: a service need not work after 2038.
+const OFFSET_MAX: Duration = Duration::from_secs(5 * 365 * 86_400);
+/// A smaller advance cannot be told from a slow response, so it is proved together with the next.
+const PROVABLE_ADVANCE_MIN: Duration = Duration::from_secs(60);
+/// How much of the output after a broken request is read.
+const CRASH_OUTPUT_BYTES_MAX: u64 = 64 << 10;
+
+/// One running process of a service, which is stopped on drop.
+pub struct Instance {
+    endpoint: Endpoint,
+    description: Description,
+    options: ConnectOptions,
+    recipe: Recipe,
+    /// False if the service has a clock of its own, or runs on the real one.
+    has_moved_clock: bool,
+    /// The clock's offset at its last proof, and the lag of the service's timestamps then.
+    last_proof: Mutex<(Duration, f64)>,
+    running: Mutex<Option<Running>>,
+    broken_requests: Mutex<Vec<BrokenRequest>>,
+}
+
+/// A request whose connection was closed without a response.
+#[derive(Clone, Debug)]
+pub struct BrokenRequest {
+    /// The request.
+    pub request: Request,
+    /// How many bytes the service had printed when it was sent.
+    output_bytes: u64,
+}
+
+/// What stays the same when the process is started again.
+struct Recipe {
+    spec: LaunchSpec,
+    port: u16,
+    s3_port: Option<u16>,
+    clock: Option<(Mover, Mutex<PreloadedClock>)>,
+    link: Arc<ChildLink>,
+}
+
+/// A process, and after it the check that nothing of it is left. Fields are dropped in their order.
+struct Running {
+    process: Process,
+    _port: PortCheck,
+}
+
+struct PortCheck {
+    name: String,
+    port: u16,
+}
+
+impl Drop for PortCheck {
+    fn drop(&mut self) {
+        let (started, Self { name, port }) = (Instant::now(), self);
+        while TcpStream::connect(("127.0.0.1", *port)).is_ok() {
+            if started.elapsed() > PORT_CLOSING_TIMEOUT {
+                return tracing::warn!(
+                    "{name} has ended, but something still listens on its port {port}; stop that yourself. A container needs \
+                     `run --rm --init`, without `-d`"
+                );
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+}
+
+impl Recipe {
+    fn spawn(&self) -> std::io::Result<Running> {
+        let process = match &self.clock {
+            Some((Mover::Tracer, clock)) => {
+                Process::start_traced(&self.spec, self.port, lock(clock).offset_path())?
+            }
+            Some((Mover::Library, clock)) => {
+                let mut spec = self.spec.clone();
+                spec.environment.extend(lock(clock).environment());
+                Process::start(&spec, self.port)?
+            }
+            None => Process::start(&self.spec, self.port)?,
+        };
+        let (name, port) = (self.spec.name.clone(), self.port);
+        Ok(Running {
+            process,
+            _port: PortCheck { name, port },
+        })
+    }
+
+    /// Waits until the service responds on a port, and returns its URL.
+    async fn url(
+        &self,
+        process: &mut Process,
+        port: u16,
+        placeholder: &str,
+    ) -> Result<String, CommandError> {
+        let (name, started, mut has_noticed) = (&self.spec.name, Instant::now(), false);
+        let problem = loop {
+            if let Some(url) = self.link.find_url(port).await {
+                return Ok(url);
+            } else if process.has_ended() {
+                break "ended before it answered".to_owned();
+            } else if started.elapsed() > START_TIMEOUT {
+                break format!("did not answer within {} s", START_TIMEOUT.as_secs());
+            } else if started.elapsed() > START_NOTICE_AFTER
+                && !std::mem::replace(&mut has_noticed, true)
+            {
+                tracing::warn!("still waiting for {name} to answer at 127.0.0.1:{port}");
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        };
+        Err(CommandError(format!(
+            "--start-cmd: {name} {problem}; it has to keep running, and listen on 127.0.0.1:{placeholder}. Its output ends with:\n{}",
+            process.output_tail()
+        )))
+    }
+
+    /// Starts the process. Returns it with the URLs of DynamoDB and of a separate S3, once both respond.
+    async fn start(&self) -> Result<(Running, String, Option<String>), CommandError> {
+        let mut running = self.spawn().map_err(start_error)?;
+        let url = self.url(&mut running.process, self.port, "{port}").await?;
+        let s3_url = match self.s3_port {
+            Some(port) => Some(self.url(&mut running.process, port, S3_PORT).await?),
+            None => None,
+        };
+        Ok((running, url, s3_url))
+    }
+}
+
+fn start_error(error: std::io::Error) -> CommandError {
+    CommandError(format!("--start-cmd: {error}"))
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Instance {
+    pub(super) async fn start(launcher: &Launcher) -> Result<Self, CommandError> {
+        let spec = launcher.spec.clone();
+        let s3_port = spec
+            .mentions(S3_PORT)
+            .then(free_port)
+            .transpose()
+            .map_err(start_error)?;
+        let clock = launcher
+            .mover
+            .map(|mover| PreloadedClock::new().map(|clock| (mover, Mutex::new(clock))));
+        let recipe = Recipe {
+            spec: spec.with_port(S3_PORT, s3_port.unwrap_or_default()),
+            port: free_port().map_err(start_error)?,
+            s3_port,
+            clock: clock.transpose().map_err(start_error)?,
+            link: Arc::default(),
+        };
+        let (running, url, s3_url) = recipe.start().await?;
+        let mut options = launcher.options.clone();
+        options.s3_endpoint = s3_url.or(options.s3_endpoint);
+        let endpoint = options
+            .connect_over(Some(&recipe.link), &url, &recipe.spec.name)
+            .await?;
+        let endpoint = endpoint.without(launcher.lacks.iter().copied());
+        let mut description = endpoint.describe().clone();
+        let has_moved_clock = recipe.clock.is_some() && !description.movable_clock;
+        if has_moved_clock {
+            description.movable_clock = true;
+            description.lacks.remove(&Need::MovableClock);
+        }
+        Ok(Self {
+            endpoint,
+            description,
+            options,
+            recipe,
+            has_moved_clock,
+            last_proof: Mutex::new((Duration::ZERO, launcher.lag_s)),
+            running: Mutex::new(Some(running)),
+            broken_requests: Mutex::default(),
+        })
+    }
+
+    /// Connects to this instance through another address, such as that of a proxy.
+    ///
+    /// # Errors
+    /// No DynamoDB responds there.
+    pub async fn connect_through(
+        &self,
+        url: &str,
+        clock_url: Option<String>,
+    ) -> Result<Endpoint, CommandError> {
+        let options = ConnectOptions {
+            clock_url,
+            ..self.options.clone()
+        };
+        Ok(options
+            .connect_over(Some(&self.recipe.link), url, &self.description.name)
+            .await?)
+    }
+
+    fn moved_clock(&self) -> Option<MutexGuard<'_, PreloadedClock>> {
+        let (_, clock) = self
+            .recipe
+            .clock
+            .as_ref()
+            .filter(|_| self.has_moved_clock)?;
+        Some(lock(clock))
+    }
+
+    /// Whether Lookback moves its clock from outside.
+    pub fn has_moved_clock(&self) -> bool {
+        self.has_moved_clock
+    }
+
+    fn clock_offset(&self) -> Duration {
+        self.moved_clock().map_or(Duration::ZERO, |it| it.offset())
+    }
+
+    pub(super) fn note_proof(&self, lag_s: f64) {
+        *lock(&self.last_proof) = (self.clock_offset(), lag_s);
+    }
+
+    /// Proves that the service has followed the advances since the last proof. It creates a table, so no case may be running.
+    ///
+    /// # Errors
+    /// It has not, so nothing that happened since can be judged. The text says so.
+    pub async fn prove_clock_again(&self) -> Result<(), String> {
+        let (proved_offset, lag_s) = *lock(&self.last_proof);
+        let advanced = self.clock_offset().saturating_sub(proved_offset);
+        if advanced >= PROVABLE_ADVANCE_MIN && !self.has_ended() {
+            let lag_s = proof::prove_again(self, lag_s, advanced).await;
+            self.note_proof(lag_s.map_err(|why| {
+                format!(
+                    "{} has stopped following the moved clock: {why}",
+                    self.description.name
+                )
+            })?);
+        }
+        Ok(())
+    }
+
+    /// Whether its clock has been moved so far that a new instance should take over.
+    pub fn is_too_far_ahead(&self) -> bool {
+        self.clock_offset() > OFFSET_MAX
+    }
+
+    fn with_process<T: Default>(&self, read: impl FnOnce(&mut Process) -> T) -> T {
+        lock(&self.running)
+            .as_mut()
+            .map(|it| read(&mut it.process))
+            .unwrap_or_default()
+    }
+
+    /// Whether the process has ended by itself.
+    pub fn has_ended(&self) -> bool {
+        self.with_process(Process::has_ended)
+    }
+
+    /// The last lines that the process has printed.
+    pub fn output_tail(&self) -> String {
+        self.with_process(Process::output_tail)
+    }
+
+    /// The requests that broke since the last call of this method, in their order.
+    pub fn take_broken_requests(&self) -> Vec<BrokenRequest> {
+        std::mem::take(&mut lock(&self.broken_requests))
+    }
+
+    /// What the process has printed since it got this request.
+    pub fn output_since(&self, broken: &BrokenRequest) -> String {
+        self.with_process(|it| it.output_end(broken.output_bytes, CRASH_OUTPUT_BYTES_MAX))
+    }
+
+    /// See [`ChildLink::avoid_keep_alive`].
+    pub fn avoid_keep_alive(&self) {
+        self.recipe.link.avoid_keep_alive();
+    }
+
+    /// Stops the process, and waits for its end.
+    pub async fn stop(&self) {
+        let running = lock(&self.running).take();
+        let _ = tokio::task::spawn_blocking(move || drop(running)).await;
+    }
+
+    /// From now on, restarts the process whenever it ends by itself.
+    pub fn keep_running(self: &Arc<Self>) {
+        let weak = Arc::downgrade(self);
+        tokio::spawn(async move {
+            while let Some(instance) = weak.upgrade() {
+                if instance.has_ended() {
+                    let (name, output) = (&instance.description.name, instance.output_tail());
+                    tracing::warn!(
+                        "{name} has ended, and is started again. Its output ends with:\n{output}"
+                    );
+                    if let Err(error) = instance.restart().await {
+                        return tracing::warn!("{}", error.0);
+                    }
+                }
+                drop(instance);
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        });
+    }
+
+    /// Kills the process, as a crash does, and starts it again on the same ports and the same moved clock.
+    ///
+    /// # Errors
+    /// The service does not start.
+    pub async fn restart(&self) -> Result<(), CommandError> {
+        let running = lock(&self.running).take();
+        if let Some(mut running) = running {
+            running.process.kill();
+        }
+        let (running, ..) = self.recipe.start().await?;
+        *lock(&self.running) = Some(running);
+        Ok(())
+    }
+}
+
+impl Drop for Instance {
+    fn drop(&mut self) {
+        // A service may take seconds to stop, which must not delay the cases on other instances. The runtime waits for it.
+        let running = lock(&self.running).take();
+        let clock = self.recipe.clock.take();
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            runtime.spawn_blocking(move || drop((running, clock)));
+        }
+    }
+}
+
+impl std::fmt::Debug for Instance {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.description.fmt(formatter)
+    }
+}
+
+impl lookback_client::wrapper::Wrapper for Instance {
+    fn inner(&self) -> &dyn Target {
+        &self.endpoint
+    }
+
+    fn describe(&self) -> &Description {
+        &self.description
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
+        Box::pin(async move {
+            let output_bytes = self.with_process(|it| it.output_bytes());
+            let answer = self.endpoint.call(request).await;
+            if let Err(Unreachable::Broken(_)) = answer {
+                let mut broken = lock(&self.broken_requests);
+                if broken
+                    .iter()
+                    .all(|it| it.request.operation != request.operation)
+                {
+                    broken.push(BrokenRequest {
+                        request: request.clone(),
+                        output_bytes,
+                    });
+                }
+            }
+            answer
+        })
+    }
+
+    fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
+        Box::pin(async move {
+            if let Some(mut clock) = self.moved_clock() {
+                let advanced = clock.advance(time);
+                self.recipe.link.set_clock_offset(clock.offset());
+                return advanced.map_err(|error| {
+                    Unreachable::Clock(format!("the clock cannot be advanced: {error}"))
+                });
+            }
+            self.endpoint.wait(time).await
+        })
+    }
+
+    fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
+        Box::pin(async move {
+            let Some(now) = self.moved_clock().map(|it| it.now()) else {
+                return self.endpoint.now().await;
+            };
+            Ok(now
+                .duration_since(UNIX_EPOCH)
+                .unwrap_or_default()
+                .as_millis() as f64
+                / 1000.0)
+        })
+    }
+}
+
+lookback_client::target_from_wrapper!(Instance);

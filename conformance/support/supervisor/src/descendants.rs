@@ -1,0 +1,84 @@
+//! Ends all descendants of this process.
+
+use std::sync::Once;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::sleep;
+use std::time::Duration;
+
+use crate::sys::{self, Pid};
+
+/// The exit status which tells Lookback that the service did not stop in time.
+const KILLED_AFTER_GRACE: i32 = 3;
+/// A process may fork while the others are killed, so the killing is repeated.
+const KILL_ROUNDS: u32 = 100;
+const KILL_INTERVAL: Duration = Duration::from_millis(50);
+
+static HAS_OUTLASTED_GRACE: AtomicBool = AtomicBool::new(false);
+
+struct Process {
+    pid: Pid,
+    parent: Pid,
+    name: String,
+}
+
+/// Sends SIGTERM, and after `grace` SIGKILL. The main thread exits as soon as no process is left.
+pub(crate) fn stop(grace: Duration) {
+    if !grace.is_zero() {
+        // Many services take a second SIGTERM for an order to skip their clean-up.
+        static TERMINATE: Once = Once::new();
+        TERMINATE.call_once(|| signal_all(sys::SIGTERM));
+        sleep(grace);
+        HAS_OUTLASTED_GRACE.store(true, Ordering::Relaxed);
+    }
+    for _ in 0..KILL_ROUNDS {
+        signal_all(sys::SIGKILL);
+        sleep(KILL_INTERVAL);
+    }
+    // Lookback may be gone, so this goes to its standard error directly.
+    for Process { pid, name, .. } in descendants() {
+        eprintln!(
+            "warning: process {pid} ({name:?}) of the service could not be killed, and still runs"
+        );
+    }
+    exit();
+}
+
+pub(crate) fn exit() -> ! {
+    match HAS_OUTLASTED_GRACE.load(Ordering::Relaxed) {
+        true => std::process::exit(KILLED_AFTER_GRACE),
+        false => std::process::exit(0),
+    }
+}
+
+fn signal_all(signal: i32) {
+    for process in descendants() {
+        sys::signal(process.pid, signal);
+    }
+}
+
+/// Parents come before their children, so that none restarts a child that has just ended.
+fn descendants() -> Vec<Process> {
+    let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
+    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    let mut others: Vec<Process> = pids.filter_map(read_process).collect();
+    let (mut found, mut parents) = (Vec::new(), vec![std::process::id().cast_signed()]);
+    while let Some(parent) = parents.pop() {
+        for child in others.extract_if(.., |it| it.parent == parent) {
+            parents.push(child.pid);
+            found.push(child);
+        }
+    }
+    found
+}
+
+/// Parses `PID (NAME) STATE PARENT ...`, where the name may hold any byte.
+fn read_process(pid: Pid) -> Option<Process> {
+    let stat = std::fs::read(format!("/proc/{pid}/stat")).ok()?;
+    let stat = String::from_utf8_lossy(&stat);
+    let (name, rest) = stat.split_once('(')?.1.rsplit_once(')')?;
+    Some(Process {
+        pid,
+        parent: rest.split_whitespace().nth(1)?.parse().ok()?,
+        name: name.to_owned(),
+    })
+}

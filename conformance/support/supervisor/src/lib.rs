@@ -1,0 +1,95 @@
+//! The parent of a service that Lookback starts on Linux. It adopts the service's orphans, so that it can end every process,
+//! also a daemon.
+//!
+//! ```text
+//! supervisor run PROGRAM ARGUMENT...
+//! supervisor trace OFFSET_FILE PROGRAM ARGUMENT...     also moves the wall clock of all these processes
+//! ```
+//!
+//! The service's output goes to standard output. When standard input closes, which happens however Lookback exits, the service
+//! is [stopped](descendants::stop); a line on it kills the service at once. The service has ended when none of its processes is
+//! left, or when the first one fails.
+
+#![cfg(target_os = "linux")]
+
+mod descendants;
+mod sys;
+#[cfg(target_arch = "x86_64")]
+mod tracer;
+
+use std::ffi::OsString;
+use std::io;
+use std::os::fd::AsFd as _;
+use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
+use std::process::{Command, ExitStatus, Stdio};
+use std::time::Duration;
+
+use sys::Pid;
+
+/// How long a service has between SIGTERM and SIGKILL.
+const GRACE: Duration = Duration::from_secs(5);
+
+/// The entry point of the program.
+#[doc(hidden)]
+pub fn main() {
+    let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
+    let outcome = match arguments.as_slice() {
+        [mode, program, arguments @ ..] if mode == "run" => run(program, arguments),
+        #[cfg(target_arch = "x86_64")]
+        [mode, offset_file, command @ ..] if mode == "trace" => tracer::run(offset_file, command),
+        #[cfg(target_arch = "x86_64")]
+        [mode, offset_file, program, arguments @ ..] if mode == tracer::TRACED => {
+            Err(tracer::become_service(offset_file, program, arguments))
+        }
+        _ => Err(io::Error::other("the supervisor got invalid arguments")),
+    };
+    if let Err(error) = outcome {
+        println!("{error}");
+        std::process::exit(127);
+    }
+    descendants::exit();
+}
+
+fn run(program: &OsString, arguments: &[OsString]) -> io::Result<()> {
+    let first = spawn(Command::new(program).args(arguments).stdin(Stdio::null()))
+        .map_err(|error| cannot_run(program, &error))?;
+    supervise(first.id().cast_signed(), |_, _| None);
+    Ok(())
+}
+
+fn cannot_run(program: &OsString, error: &io::Error) -> io::Error {
+    io::Error::other(format!("cannot run {}: {error}", program.display()))
+}
+
+/// Starts the first process in a group of its own, so that its `kill 0` does not reach this one.
+fn spawn(command: &mut Command) -> io::Result<std::process::Child> {
+    sys::adopt_orphans()?;
+    let output = io::stdout().as_fd().try_clone_to_owned()?;
+    command.stderr(output).process_group(0).spawn()
+}
+
+/// Waits until no process is left. `on_stop` resumes a traced thread, and returns its status if it has ended meanwhile.
+fn supervise(first: Pid, mut on_stop: impl FnMut(Pid, ExitStatus) -> Option<ExitStatus>) {
+    std::thread::spawn(|| {
+        let is_kill = io::stdin().lines().next().is_some();
+        descendants::stop(if is_kill { Duration::ZERO } else { GRACE });
+    });
+    let mut first = Some(first);
+    while let Ok((pid, status)) = sys::wait(sys::ANY_CHILD) {
+        let end = match status.stopped_signal() {
+            Some(_) => on_stop(pid, status),
+            None => Some(status),
+        };
+        if let Some(status) = end
+            && first.take_if(|first| *first == pid).is_some()
+        {
+            match status.code() {
+                Some(code) => println!("(exit status {code})"),
+                None => println!("({status})"),
+            }
+            if !status.success() {
+                std::thread::spawn(|| descendants::stop(GRACE));
+            }
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! The system calls that the standard library lacks. The program is compiled without Cargo, so it cannot use a crate for them.
+
+#![allow(unsafe_code)]
+
+use std::ffi::{c_int, c_long, c_ulong};
+use std::io;
+use std::os::unix::process::ExitStatusExt as _;
+use std::process::ExitStatus;
+
+/// The id of a process or thread.
+pub(crate) type Pid = i32;
+
+pub(crate) const ANY_CHILD: Pid = -1;
+pub(crate) const SIGKILL: c_int = 9;
+pub(crate) const SIGTERM: c_int = 15;
+/// `__WALL`: also wait for threads.
+const WAIT_FOR_ALL: c_int = 0x4000_0000;
+const PR_SET_CHILD_SUBREAPER: c_int = 36;
+/// An argument that a variadic function does not need. The kernel checks all its bits.
+const UNUSED: c_ulong = 0;
+
+unsafe extern "C" {
+    safe fn kill(pid: Pid, signal: c_int) -> c_int;
+    safe fn waitpid(pid: Pid, status: &mut c_int, options: c_int) -> Pid;
+    fn prctl(option: c_int, ...) -> c_int;
+}
+
+fn checked(result: impl Into<c_long>) -> io::Result<()> {
+    match result.into() {
+        -1 => Err(io::Error::last_os_error()),
+        _ => Ok(()),
+    }
+}
+
+/// Sends a signal, if the process still exists and that is allowed.
+pub(crate) fn signal(pid: Pid, signal: c_int) {
+    kill(pid, signal);
+}
+
+/// Waits for a child or a traced thread to end or stop. Fails if there is none.
+pub(crate) fn wait(pid: Pid) -> io::Result<(Pid, ExitStatus)> {
+    loop {
+        let mut status = 0;
+        let pid = waitpid(pid, &mut status, WAIT_FOR_ALL);
+        match checked(pid) {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            result => return result.map(|()| (pid, ExitStatus::from_raw(status))),
+        }
+    }
+}
+
+fn switch_on(option: c_int) -> io::Result<()> {
+    let on: c_ulong = 1;
+    // SAFETY: the options of this file take no pointer.
+    checked(unsafe { prctl(option, on, UNUSED, UNUSED, UNUSED) })
+}
+
+/// Makes this process the parent of each descendant whose own parent ends.
+pub(crate) fn adopt_orphans() -> io::Result<()> {
+    switch_on(PR_SET_CHILD_SUBREAPER)
+}
+
+#[cfg(target_arch = "x86_64")]
+pub(crate) mod trace {
+    use std::ffi::{c_int, c_long, c_ulong};
+    use std::fs::File;
+    use std::io;
+    use std::os::fd::AsRawFd as _;
+
+    use super::{Pid, checked, prctl, switch_on};
+
+    const PR_SET_SECCOMP: c_int = 22;
+    const PR_SET_NO_NEW_PRIVS: c_int = 38;
+    const SECCOMP_MODE_FILTER: c_ulong = 2;
+    const PTRACE_GETREGS: c_int = 12;
+    const PTRACE_SETREGS: c_int = 13;
+    const PTRACE_SEIZE: c_int = 0x4206;
+    const PTRACE_GETSIGMASK: c_int = 0x420a;
+    const PTRACE_SETSIGMASK: c_int = 0x420b;
+    /// Marks system call stops; follows fork, vfork, clone, exec and the filter; kills the traced when the tracer exits.
+    const PTRACE_OPTIONS: usize = 0x1 | 0x2 | 0x4 | 0x8 | 0x10 | 0x80 | 0x10_0000;
+
+    unsafe extern "C" {
+        safe fn dup2(from: c_int, to: c_int) -> c_int;
+        fn ptrace(request: c_int, ...) -> c_long;
+    }
+
+    /// `struct user_regs_struct`.
+    #[derive(Clone, Copy, Default)]
+    #[repr(C)]
+    pub(crate) struct Registers {
+        _r15_to_r11: [u64; 7],
+        pub r10: u64,
+        pub r9: u64,
+        pub r8: u64,
+        pub rax: u64,
+        _rcx: u64,
+        pub rdx: u64,
+        pub rsi: u64,
+        pub rdi: u64,
+        /// The number of the system call.
+        pub orig_rax: u64,
+        pub rip: u64,
+        pub cs: u64,
+        _eflags: u64,
+        pub rsp: u64,
+        _segments: [u64; 7],
+    }
+
+    /// `struct sock_filter`: a step of a filter of system calls.
+    #[derive(Clone, Copy)]
+    #[repr(C)]
+    pub(crate) struct FilterStep {
+        pub code: u16,
+        pub skip_if_true: u8,
+        pub skip_if_false: u8,
+        pub operand: u32,
+    }
+
+    /// How a stopped thread goes on.
+    #[derive(Clone, Copy)]
+    pub(crate) enum Resume {
+        Freely = 7,
+        /// Until it enters or leaves a system call.
+        ToSystemCall = 24,
+        /// Not before SIGCONT.
+        WhenContinued = 0x4208,
+    }
+
+    /// Filters the system calls of this process and all its descendants.
+    pub(crate) fn install_filter(steps: &[FilterStep]) -> io::Result<()> {
+        #[repr(C)]
+        struct Program(u16, *const FilterStep);
+        let program = Program(steps.len() as u16, steps.as_ptr());
+        switch_on(PR_SET_NO_NEW_PRIVS)?;
+        // SAFETY: the kernel reads `program`, a `struct sock_fprog`, and no more steps than there are.
+        checked(unsafe { prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &raw const program) })
+    }
+
+    /// Gives a file a further descriptor, which survives `exec`. This process must not use that number otherwise.
+    pub(crate) fn bequeath(file: &File, descriptor: c_int) -> io::Result<()> {
+        checked(dup2(file.as_raw_fd(), descriptor))
+    }
+
+    pub(crate) fn seize(pid: Pid) -> io::Result<()> {
+        // SAFETY: this request takes no pointer.
+        checked(unsafe { ptrace(PTRACE_SEIZE, pid, 0_usize, PTRACE_OPTIONS) })
+    }
+
+    /// Resumes a thread, and delivers `signal` unless it is 0.
+    pub(crate) fn resume(pid: Pid, how: Resume, signal: c_int) -> io::Result<()> {
+        // SAFETY: these requests take no pointer.
+        checked(unsafe { ptrace(how as c_int, pid, 0_usize, c_long::from(signal)) })
+    }
+
+    pub(crate) fn registers(pid: Pid) -> io::Result<Registers> {
+        let mut registers = Registers::default();
+        // SAFETY: the kernel writes one `Registers`.
+        checked(unsafe { ptrace(PTRACE_GETREGS, pid, 0_usize, &raw mut registers) })?;
+        Ok(registers)
+    }
+
+    pub(crate) fn set_registers(pid: Pid, registers: &Registers) -> io::Result<()> {
+        // SAFETY: the kernel reads one `Registers`.
+        checked(unsafe { ptrace(PTRACE_SETREGS, pid, 0_usize, &raw const *registers) })
+    }
+
+    /// Sets the blocked signals of a thread, and returns the former ones.
+    pub(crate) fn replace_signal_mask(pid: Pid, mask: u64) -> io::Result<u64> {
+        let mut former = 0_u64;
+        // SAFETY: the kernel writes and reads as many bytes as it is told.
+        unsafe {
+            checked(ptrace(
+                PTRACE_GETSIGMASK,
+                pid,
+                size_of::<u64>(),
+                &raw mut former,
+            ))?;
+            checked(ptrace(
+                PTRACE_SETSIGMASK,
+                pid,
+                size_of::<u64>(),
+                &raw const mask,
+            ))?;
+        }
+        Ok(former)
+    }
+}
