@@ -139,7 +139,8 @@ impl Hooks for Meter {
 fn cost(case: &Case) -> usize {
     let (meter, model) = (Arc::new(Meter::default()), Model::new(Settings::default()));
     let target = ModifiedTarget::with_hooks(Arc::new(model), meter.clone());
-    runner::run_on(Arc::new(target), case);
+    let run = runner::run_on(Arc::new(target), case);
+    assert!(run.failure.is_none(), "{run:#?}");
     meter.0.load(Ordering::Relaxed)
 }
 
