@@ -234,7 +234,7 @@ pub struct CheckArgs {
     #[arg(long = "tier", value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub tiers: Vec<Tier>,
     /// What the service does not offer, so that cases that use it are unsupported: a feature such as pitr, an operation, a
-    /// group of cases or one case (docs/ci.md); may be repeated
+    /// group of cases or one case (docs/reports.md); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub lacks: Vec<String>,
     /// The longest real wait of a case, in seconds; a movable clock needs none
@@ -258,7 +258,7 @@ pub struct CheckArgs {
     /// With --update-expectations: the version that was measured, such as "moto 5.1.0"; may be repeated
     #[arg(long, value_name = "TEXT", requires = "update_expectations", help_heading = EXPECTED)]
     pub target_version: Vec<String>,
-    /// Failures on inferred, ambiguous or single-source evidence count, too
+    /// Failures on inferred, ambiguous or single-source evidence count, too, and so do cases that are newer than the expectations
     #[arg(long, help_heading = EXPECTED)]
     pub strict: bool,
     /// Write the report as JUnit XML

@@ -152,7 +152,7 @@ impl<'a> Check<'a> {
         let update_message = self.update_expectations(&runs, &Options::new())?;
         let report = self.report_of(&runs, None, 0.0);
         let outcome = self.output.outcome(&report);
-        self.output.print(&report, &outcome);
+        self.output.print(&report, &outcome, self.corpus);
         print(&update_message);
         self.output.write(&report, &outcome, self.corpus)?;
         Ok(Some(outcome.status))
@@ -218,6 +218,7 @@ impl<'a> Check<'a> {
         };
         let recorder = args.record.as_deref().map(create).transpose()?;
         let shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
+        let shared = shared.with_started_service(setup.started.is_some());
         options.shared = Arc::new(shared.with_recorder(recorder.clone()));
 
         let started = Instant::now();
@@ -281,7 +282,7 @@ impl<'a> Check<'a> {
             results.options.shared.throttles() + throttles_on_aws,
         );
 
-        self.output.print(&report, &outcome);
+        self.output.print(&report, &outcome, self.corpus);
         self.print_hints(&report, &results);
         print(&update_message);
         self.output.write(&report, &outcome, self.corpus)?;

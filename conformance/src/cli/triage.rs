@@ -46,11 +46,11 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
         is_complete,
         ..
     } = ReportFile::read(&args.report)?;
-    let mut expectations =
-        Expectations::read(&args.expectations)?.unwrap_or_else(|| Expectations {
-            target: report.target.name.clone(),
-            ..Expectations::default()
-        });
+    // Without `--target`, a report is named after its kind of connection, which is no name for the file.
+    let is_named = |case: &CaseReport| case.repeat.contains(" --target ");
+    let name = Some(report.target.name.as_str()).filter(|_| report.cases.iter().any(is_named));
+    let mut expectations = Expectations::read(&args.expectations)?
+        .unwrap_or_else(|| Expectations::empty(&args.expectations, name));
     // Failure details are compared and saved only if the report is known to have all of them (`is_complete`).
     let unexpected: Vec<&CaseReport> = report
         .cases

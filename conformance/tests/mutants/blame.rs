@@ -50,6 +50,82 @@ fn finding(layer: &Layer, id: &str) -> (String, String, String) {
     )
 }
 
+/// A model that ignores a member of some requests.
+fn ignores(member: &'static str, is_hit: fn(&Call) -> bool) -> Layer {
+    Layer::Model(Arc::new(move |model, call| match is_hit(&call) {
+        true => model.forward(&call.without(member)),
+        false => model.forward(&call),
+    }))
+}
+
+/// A model whose descriptions of exports do not name their bucket.
+fn hides_the_bucket() -> Layer {
+    Layer::Model(Arc::new(|model, call| {
+        let mut reply = model.forward(&call);
+        reply.body.remove_at("/ExportDescription/S3Bucket");
+        reply
+    }))
+}
+
+/// Defects of one call, in cases that are about something else.
+fn trials_of_other_calls() -> Vec<Trial> {
+    let token_case = "data-backup/situation-token";
+    let rows = [
+        (
+            "token",
+            // The case first asks, by a transaction with a condition, whether tokens are offered at all.
+            ignores("ClientRequestToken", |call| {
+                !call.body.to_string().contains("ConditionExpression")
+            }),
+            token_case,
+            "ITEM-019",
+            "TransactWriteItems ignores its ClientRequestToken",
+        ),
+        (
+            "condition",
+            ignores("ConditionExpression", |call| call.is("PutItem")),
+            token_case,
+            "ITEM-014",
+            "PutItem succeeds, but has to fail its condition",
+        ),
+        (
+            "earlier-restore",
+            Layer::Model(Arc::new(|model, call| match call.is(RESTORE_TO_TIME) {
+                true => model.forward(
+                    &call
+                        .without("RestoreDateTime")
+                        .with("UseLatestRestorableTime", true),
+                ),
+                false => model.forward(&call),
+            })),
+            "pitr-restore/backup-of-a-restored-table",
+            "PITR-RESTORE-011",
+            "point in time: wrong items",
+        ),
+        (
+            "bucket",
+            hides_the_bucket(),
+            "data-export/json-numbers",
+            "EXPORT-API-008",
+            "DescribeExport lacks /ExportDescription/S3Bucket",
+        ),
+    ];
+    Vec::from_iter(rows.map(|(name, layer, id, clause, cause)| {
+        trial(format!("blame-{name}"), move || {
+            let (found_clause, found_cause, text) = finding(&layer, id);
+            assert_eq!((&*found_clause, &*found_cause), (clause, cause), "{text}");
+            let operation = match cause.contains(':') {
+                true => "Scan",
+                false => cause.split(' ').next().unwrap(),
+            };
+            assert!(
+                text.contains(&format!("request   {operation} {{")),
+                "{text}"
+            );
+        })
+    }))
+}
+
 pub fn trials() -> Vec<Trial> {
     let (live, chain) = (
         "live table: wrong items",
@@ -105,5 +181,8 @@ pub fn trials() -> Vec<Trial> {
             assert!(text.contains("request   Scan {"), "{text}");
         })
     });
-    rows.into_iter().chain(empty_tables).collect()
+    rows.into_iter()
+        .chain(empty_tables)
+        .chain(trials_of_other_calls())
+        .collect()
 }

@@ -194,6 +194,12 @@ fn triage_accepts_grouped_failures_and_the_printed_command_reproduces_one() {
             .contains("behaviour | steps/0 ListTables | /Owner")
     );
 
+    // Both commands name the service in the same way.
+    folder.check("--case a/good --expectations updated/known.out --update-expectations");
+    for file in ["known.out", "updated/known.out"] {
+        assert!(folder.read(file).contains(r#""target": "known""#), "{file}");
+    }
+
     assert_eq!(
         folder
             .check(&format!("{both_cases} --expectations known.out"))

@@ -19,6 +19,7 @@ pub mod json;
 pub mod junit;
 pub mod levels;
 mod links;
+mod news;
 pub mod outcome;
 pub mod page;
 pub mod paths;
@@ -36,6 +37,7 @@ use crate::run::{CaseRun, Verdict};
 use crate::tier::Tier;
 pub use figures::Figures;
 pub use levels::LevelReport;
+use news::{FAILURE_CHANGED, NEW_CASE};
 pub use outcome::Outcome;
 
 // Former names, kept for compatibility.
@@ -45,8 +47,6 @@ pub use {changes as moved, table as compare};
 
 /// Separates the profile from the tier in [`Report::profile`].
 const TIER_SEPARATOR: &str = ", tier ";
-/// Precedes the new and the vanished differences in [`CaseReport::reason`].
-const FAILURE_CHANGED: &str = "the known failure has changed\n";
 
 /// A whole run.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -150,6 +150,10 @@ impl Report {
     /// Like [`Self::new`], but ignores differences that are less severe than the policy requires. Conformance levels are computed
     /// without that filter.
     pub fn judged(corpus: &Corpus, runs: &[CaseRun], policy: &Policy, info: RunInfo) -> Self {
+        let runs = match &policy.rules.expectations {
+            Some(file) => file.without_doubtful_passes(runs, &corpus.cases),
+            None => runs.into(),
+        };
         let reports = |policy: &Policy| -> Vec<CaseReport> {
             runs.iter()
                 .filter_map(|run| case_report(corpus, run, policy, &info.repeat))
@@ -220,17 +224,6 @@ impl CaseReport {
         self.failure.as_ref().map(Tier::of_failure)
     }
 
-    /// Whether the case is better than its expectation: it passes, or only known differences are gone.
-    fn is_repair(&self) -> bool {
-        let changes = self
-            .reason
-            .as_ref()
-            .and_then(|it| it.strip_prefix(FAILURE_CHANGED));
-        let are_only_gone =
-            changes.is_some_and(|it| it.lines().all(|line| line.starts_with("gone: ")));
-        self.standing == Standing::Unexpected && (self.verdict == Verdict::Pass || are_only_gone)
-    }
-
     /// The feature area of the case, such as `restore`: the first part of its id.
     pub fn capability(&self) -> &str {
         self.id.split('/').next().unwrap_or_default()
@@ -246,8 +239,12 @@ fn case_report(
     let case = corpus.cases.iter().find(|case| case.id == run.id)?;
     let (rules, case_evidence) = (&policy.rules, policy.case_evidence.get(&run.id)?);
     let standing = policy.standing(run);
-    let known = rules.known_differences(&run.id).zip(run.failure.as_ref());
-    let changes = known.map(|(known, failure)| known.compare(failure, policy.tier).1.join("\n"));
+    let expected = match policy.is_excused_as_new(run) {
+        true => Some(NEW_CASE),
+        false => rules.reason(&run.id),
+    };
+    let compared = rules.compare_failure(run, policy.tier);
+    let changes = compared.map(|(_, lines)| lines.join("\n"));
     let changes = changes
         .filter(|it| !it.is_empty())
         .map(|it| format!("{FAILURE_CHANGED}{it}"));
@@ -260,17 +257,18 @@ fn case_report(
             (id != case.clause() && !strength.is_weak()).then_some((strength, id))
         })
         .unwrap_or((case_evidence.case_strength, case.clause()));
+    let clause_id = &clause_id.to_owned();
     let clause = corpus.clauses.get(clause_id);
     Some(CaseReport {
         title: case.title.clone(),
-        clause: clause_id.to_owned(),
+        clause: clause_id.clone(),
         statement: clause
             .map(|clause| clause.statement.clone())
             .unwrap_or_default(),
         strength,
         evidence: evidence::citation_lines(corpus, clause_id, &case.records),
         standing,
-        expected: rules.reason(&run.id).map(str::to_owned),
+        expected: expected.map(str::to_owned),
         repeat: format!("{repeat_command} --case {}", run.id),
         id: run.id,
         verdict: run.verdict,

@@ -89,6 +89,7 @@ impl CheckArgs {
             case_files: self.case_files.clone(),
             level: self.level,
             gates_on_level: self.gate_on_level,
+            has_expectations: self.expectations.is_some() || self.target.is_some(),
             location: self.aws.aws.then(|| Location::new(&self.at.region, "")),
             json: self.json.clone(),
             junit: self.junit.clone(),

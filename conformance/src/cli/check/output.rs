@@ -34,6 +34,8 @@ pub struct Output {
     pub level: Option<Level>,
     /// Whether that level alone decides the exit status.
     pub gates_on_level: bool,
+    /// Whether the verdicts are compared with an expectation file.
+    pub has_expectations: bool,
     /// Set with `--aws`.
     pub location: Option<Location>,
     pub json: Option<PathBuf>,
@@ -95,16 +97,18 @@ impl Output {
     }
 
     /// Prints the report.
-    pub fn print(&self, report: &Report, outcome: &Outcome) {
+    pub fn print(&self, report: &Report, outcome: &Outcome, corpus: &Corpus) {
         let layout = Layout {
             verbose: self.verbose,
             columns: columns(),
             groups: is_in_github_actions(),
         };
-        print_verbatim(&terminal::with_outcome(
+        print_verbatim(&terminal::of_run(
             &self.located(report),
             layout,
             outcome,
+            self.has_expectations && !self.gates_on_level,
+            corpus,
         ));
         if let Some(level) = self.level
             && (Outcome::of_level(report, level).status == 0) != (self.outcome(report).status == 0)

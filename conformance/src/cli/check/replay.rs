@@ -4,6 +4,7 @@
 use std::path::Path;
 use std::time::Instant;
 
+use lookback_command::counted;
 use lookback_runner::check::Selection;
 use lookback_runner::recording::Recording;
 
@@ -12,6 +13,7 @@ use crate::cli::progress::Progress;
 use crate::cli::{CommandError, print};
 use crate::corpus::{Corpus, Source};
 use crate::report::outcome::NOT_JUDGED;
+use crate::report::terminal::FEW_CASES;
 use crate::run::Options;
 
 /// Evaluates the selected cases of the recording, and returns the exit status.
@@ -47,7 +49,16 @@ pub async fn run(
         .await;
     progress.finish();
     let replay = replay?;
-    print(&replay.text);
+    // The comparison with the model lists every failure again. That is the purpose of a recording only if it is of DynamoDB.
+    let failures = replay.runs.iter().filter(|run| run.failure.is_some());
+    let is_summed_up = output.has_expectations || failures.count() > FEW_CASES;
+    match replay.text.split_once("\n\n") {
+        Some((origin, _)) if is_summed_up && !output.verbose && !replay.is_aws => print(&format!(
+            "{origin}\n{} changed since the recording; --verbose compares it with the model.\n\n",
+            counted(replay.changed.len(), "verdict")
+        )),
+        _ => print(&replay.text),
+    }
     if replay.unrecorded == 0 {
         print(&expectation_file.update(
             &args.target_version,
@@ -88,7 +99,7 @@ pub async fn run(
         .fold(output.outcome(&report), |outcome, reason| {
             outcome.and(NOT_JUDGED, reason)
         });
-    output.print(&report, &outcome);
+    output.print(&report, &outcome, corpus);
     output.write(&report, &outcome, corpus)?;
     Ok(outcome.status)
 }

@@ -140,7 +140,7 @@ pub struct ExploreArgs {
     /// Check only this tier and the more important ones: data, behaviour or wording
     #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN)]
     pub tier: Tier,
-    /// A feature or operation that the service does not offer, such as system-backups (docs/ci.md); may be repeated
+    /// A feature or operation that the service does not offer, such as system-backups (docs/reports.md); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = RECOVERY)]
     pub lacks: Vec<String>,
     /// On a real clock: the seconds that a program may wait in all, and for each status [default: 75; 1800 with --aws]

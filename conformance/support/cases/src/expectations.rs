@@ -1,11 +1,15 @@
-//! Expectation files, such as `corpus/targets/<name>.json`: the cases that a target is known not to pass.
+//! Expectation files, such as `corpus/targets/<name>.json`: the cases that ran on a target, and those that it did not pass.
 //!
 //! An unexpected pass fails a run too: an expectation that is no longer true hides the next regression.
 
+#[doc(hidden)]
+pub mod changes;
 mod checksum;
 #[doc(hidden)]
 pub mod known;
 mod policy;
+mod ran;
+mod rejections;
 pub mod standing;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,8 +23,10 @@ use crate::corpus::{CorpusError, Source};
 use crate::tier::Tier;
 use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseRun, Failure, Verdict};
+use changes::Excuses;
 pub use known::KnownDifferences;
 pub use policy::Policy;
+pub use ran::RecordedVerdict;
 pub use standing::Standing;
 
 // Former names, kept for compatibility.
@@ -56,6 +62,13 @@ pub struct Expectations {
     /// Case id -> what is known to differ in a failing case. A failing case without an entry may fail in any way.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub differences: BTreeMap<String, KnownDifferences>,
+    /// Case id -> its verdict at the last update that ran it. Every step down from that is unexpected, even on weak evidence.
+    /// Files of earlier releases do not say what ran.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub ran: BTreeMap<String, RecordedVerdict>,
+    /// The cases that existed, but that no update has run. A case that is neither here nor in `ran` is *new*.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub not_run: BTreeSet<String>,
 }
 
 /// An expected verdict that is not a pass.
@@ -71,6 +84,16 @@ pub struct Expected {
 }
 
 impl Expectations {
+    /// An empty file for `path`. It is named after the `target`, or else after the file.
+    #[doc(hidden)]
+    pub fn empty(path: &Path, target: Option<&str>) -> Self {
+        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+        Self {
+            target: target.unwrap_or(&stem).to_owned(),
+            ..Self::default()
+        }
+    }
+
     /// The path of a target's file, relative to the corpus.
     pub fn path(name: &str) -> String {
         format!("targets/{name}.json")
@@ -154,18 +177,20 @@ impl Expectations {
         let previous_entries = self.expectations.clone();
         self.expectations
             .retain(|id, _| id.starts_with(OWN) || cases.iter().any(|case| case.id == *id));
-        for run in runs {
+        self.note_catalogue(cases);
+        for run in self.without_doubtful_passes(runs, cases).iter() {
             let known = self.expectations.get(&run.id);
-            if known.is_some_and(|known| known.verdict == Verdict::Fail)
-                && self.timed_out_at_known_failure(run)
-            {
-                continue;
-            }
+            let keeps_entry = run.verdict == Verdict::Pending
+                || (known.is_some_and(|known| known.verdict == Verdict::Fail)
+                    && self.timed_out_at_known_failure(run));
             match run.verdict {
+                _ if keeps_entry => {}
                 Verdict::Unspecified if run.is_not_shown() => self.record_expected(run, prefix),
-                Verdict::Pending => {}
                 Verdict::Pass | Verdict::Unspecified => drop(self.expectations.remove(&run.id)),
                 _ => self.record_expected(run, prefix),
+            }
+            if let Some(case) = cases.iter().find(|case| case.id == run.id) {
+                self.note_run(case, run, !keeps_entry);
             }
         }
         let listed = &self.expectations;
@@ -186,6 +211,7 @@ impl Expectations {
                 .update(failure),
             None => drop(self.differences.remove(id)),
         }
+        self.revise_verdict(id, expected.verdict);
         match expected.verdict {
             Verdict::Pass => self.expectations.remove(id),
             _ => self.expectations.insert(id.to_owned(), expected),
@@ -199,15 +225,29 @@ impl Expectations {
             .get(id)
             .map_or(Verdict::Pass, |it| it.verdict);
         // `Wording` is the least severe tier, so every difference counts.
-        let has_only_known_differences = |(known, failure): (&KnownDifferences, _)| {
-            known.compare(failure, Tier::Wording).0 != Standing::Unexpected
+        let compared = failure.and_then(|failure| self.compare(id, failure, Tier::Wording));
+        listed == verdict && compared.is_none_or(|(standing, _)| standing != Standing::Unexpected)
+    }
+
+    /// Compares a failure with the known one, as [`KnownDifferences::compare`] does; `None` if the file does not say how the case
+    /// fails.
+    #[doc(hidden)]
+    pub fn compare(
+        &self,
+        id: &str,
+        failure: &Failure,
+        tier: Tier,
+    ) -> Option<(Standing, Vec<String>)> {
+        let listed = self.expectations.get(id)?;
+        let known = self
+            .differences
+            .get(id)
+            .filter(|_| listed.verdict == Verdict::Fail)?;
+        let excuses = match self.ran.contains_key(id) {
+            true => Excuses::ItsMember,
+            false => Excuses::ItsResponse,
         };
-        listed == verdict
-            && self
-                .differences
-                .get(id)
-                .zip(failure)
-                .is_none_or(has_only_known_differences)
+        Some(known.compare_by(excuses, failure, tier))
     }
 
     /// Whether the run's time limit ended the case early, at a step that is known to fail (any step, if none is recorded).
@@ -229,7 +269,10 @@ impl Expectations {
                 && known.reason.starts_with("steps/")
                 && !are_differences_unchanged;
             // A case that lacked a clock may now be unsupported for another reason.
-            let is_about_setup = matches!(ReasonKind::parse(&known.reason), ReasonKind::Missing(_));
+            let is_about_setup = matches!(
+                ReasonKind::parse(&known.reason),
+                ReasonKind::Missing(_) | ReasonKind::RejectsValidToo
+            );
             known.verdict == run.verdict
                 && !known.reason.is_empty()
                 && !is_outdated

@@ -141,6 +141,8 @@ pub struct Shared {
     /// The capabilities that the target is declared not to offer.
     lacks: UnsupportedCapabilities,
     recorder: Option<Arc<Recorder>>,
+    /// Whether Lookback has started the service, and will stop it.
+    service_ends_with_run: bool,
     /// If set, a prefix that overrides [`Options::prefix`], and the counter that numbers the cases.
     prefix_override: Option<(String, AtomicUsize)>,
 }
@@ -158,6 +160,16 @@ impl Shared {
     #[must_use]
     pub fn with_recorder(self, recorder: Option<Arc<Recorder>>) -> Self {
         Self { recorder, ..self }
+    }
+
+    /// Says whether Lookback has started the service. Nothing is then left over, and clean-up does not wait in real time.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_started_service(self, service_ends_with_run: bool) -> Self {
+        Self {
+            service_ends_with_run,
+            ..self
+        }
     }
 
     /// Names the resources of all cases with this prefix and a shared counter, instead of [`Options::prefix`], so that one

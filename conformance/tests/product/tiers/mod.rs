@@ -1,5 +1,6 @@
 //! Tests how defects of a service are classified into severity tiers and reported.
 
+mod gate;
 mod service;
 
 use lookback_conformance::expectations::{KnownDifferences, Standing};
@@ -290,6 +291,17 @@ async fn a_restore_that_is_rejected_or_never_completes_is_wrong_data() {
             backup_cell(Row::of_expectations(&CORPUS, &expectations_from(&runs))),
             "**wrong data**"
         );
+    }
+}
+
+#[tokio::test]
+async fn a_path_is_not_blamed_for_a_defect_of_the_live_table() {
+    let runs = run(&[KEEP_TWO_ITEMS], GENERATED_DATA_CASE).await;
+    for row in [
+        Row::of_report(&CORPUS, &default_report(&runs)),
+        Row::of_expectations(&CORPUS, &expectations_from(&runs)),
+    ] {
+        assert_eq!(backup_cell(row), "live table wrong");
     }
 }
 

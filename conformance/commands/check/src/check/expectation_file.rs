@@ -13,6 +13,9 @@ use crate::corpus::{CorpusError, Source};
 use crate::expectations::Expectations;
 use crate::run::CaseRun;
 
+/// How much of the list of cases that do not exist a warning shows, in characters.
+const UNKNOWN_CHARS_MAX: usize = 200;
+
 /// Why the expectations cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -121,11 +124,7 @@ impl ExpectationFile {
         };
         ensure_writable(&path)
             .map_err(|error| ExpectationFileError::Unwritable(display_path.clone(), error))?;
-        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-        let known = known.unwrap_or_else(|| Expectations {
-            target: target.unwrap_or(&stem).to_owned(),
-            ..Expectations::default()
-        });
+        let known = known.unwrap_or_else(|| Expectations::empty(&path, target));
         Ok(Self {
             known: Some(known),
             display_path,
@@ -207,7 +206,7 @@ impl ExpectationFile {
         format!(
             "{} expects a verdict of cases that do not exist: {}; --update-expectations takes them out\n",
             self.display_path,
-            unknown.join(", ")
+            crate::pattern::difference::shortened(&unknown.join(", "), UNKNOWN_CHARS_MAX)
         )
     }
 }

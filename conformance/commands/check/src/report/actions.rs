@@ -59,6 +59,9 @@ fn verdict_label(case: &CaseReport) -> &'static str {
 }
 
 fn explanation(case: &CaseReport) -> String {
+    if let Some(changes) = case.changes() {
+        return changes.to_owned();
+    }
     match (&case.failure, &case.reason) {
         (Some(failure), _) => failure.summary(),
         (None, Some(reason)) => reason.clone(),
@@ -108,7 +111,11 @@ pub fn summary_with_outcome(
         }
         text.push('\n');
     }
-    let causes = causes::group_failures(&report.cases);
+    // What got worse comes before the known defects.
+    let causes = match unexpected.is_empty() {
+        true => causes::group_failures(&report.cases),
+        false => causes::group_by(unexpected.iter().copied(), CaseReport::new_findings),
+    };
     if !causes.is_empty() {
         text.push_str("**Fix first**\n\n");
         for cause in causes.iter().take(CAUSES_MAX) {
@@ -134,7 +141,9 @@ pub fn summary_with_outcome(
         let details = details(case);
         if text.len() + details.len() > SUMMARY_BYTES_MAX {
             let omitted = unexpected.len() - index;
-            text.push_str(&format!("And {omitted} more, in the log.\n\n"));
+            text.push_str(&format!(
+                "And {omitted} more, in the report of `--json`.\n\n"
+            ));
             break;
         }
         text.push_str(&details);
@@ -221,7 +230,7 @@ mod tests {
         report.cases = vec![case; 10_000];
         let text = summary(&report, None);
         assert!(text.len() < 1 << 20, "{}", text.len());
-        assert!(text.contains("more, in the log"));
+        assert!(text.contains("more, in the report"));
     }
 
     #[test]

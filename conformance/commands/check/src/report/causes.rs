@@ -11,7 +11,8 @@ use serde::Serialize;
 use super::{CaseReport, Report};
 use crate::expectations::known::mask_volatile;
 use crate::run::Verdict;
-use crate::tier::{Tier, finding};
+use crate::tier::Tier;
+use crate::tier::finding::{self, Finding};
 
 /// The failing cases whose most important difference is the same.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -41,17 +42,32 @@ impl Cause {
 
 /// Groups the failing cases by their most severe difference. The groups are in the order in which to fix them.
 pub fn group_failures<'a>(cases: impl IntoIterator<Item = &'a CaseReport>) -> Vec<Cause> {
+    group_by(cases, |case| {
+        case.failure.iter().flat_map(finding::all).collect()
+    })
+}
+
+/// A lower rank is more important: first by severity, then items from a backup, export or import before those of a live table.
+fn rank(finding: &Finding<'_>) -> Option<(Tier, bool)> {
+    Some((finding.tier()?, finding.recovery_path().is_none()))
+}
+
+/// The finding that decides the cause.
+pub(super) fn most_important<'f, 'a>(findings: &'f [Finding<'a>]) -> Option<&'f Finding<'a>> {
+    let judged = findings.iter().filter(|it| it.tier().is_some());
+    judged.min_by_key(|it| rank(it)).or(findings.first())
+}
+
+/// Like [`group_failures`], by the chosen findings of each case.
+pub(super) fn group_by<'a>(
+    cases: impl IntoIterator<Item = &'a CaseReport>,
+    findings_of: impl Fn(&'a CaseReport) -> Vec<Finding<'a>>,
+) -> Vec<Cause> {
     let mut groups = BTreeMap::new();
     for case in cases {
-        let findings = case.failure.iter().flat_map(finding::all);
-        // A lower rank is more important: first by severity, then items from a backup, export or import before those of a live
-        // table.
-        let ranked_titles = findings.filter_map(|it| {
-            Some((
-                (it.tier()?, it.recovery_path().is_none()),
-                mask_volatile(&it.cause()),
-            ))
-        });
+        let findings = findings_of(case).into_iter();
+        let ranked_titles =
+            findings.filter_map(|it| Some((rank(&it)?, mask_volatile(&it.cause()))));
         let ranked_titles: Vec<_> = ranked_titles.collect();
         let Some((rank, title)) = ranked_titles.iter().min_by_key(|(rank, _)| *rank) else {
             continue;
@@ -78,9 +94,10 @@ pub fn group_failures<'a>(cases: impl IntoIterator<Item = &'a CaseReport>) -> Ve
     groups.into_iter().map(|(_, cause)| cause).collect()
 }
 
-/// All cases of a report: the failing ones in the order of their causes, then the others by id.
+/// All cases of a report: the failing ones in the order of their causes, where a known failure that has changed counts
+/// by what is new, then the others by id.
 pub(super) fn cases_in_fix_order(report: &Report) -> Vec<&CaseReport> {
-    let ids = group_failures(&report.cases)
+    let ids = group_by(&report.cases, CaseReport::new_findings)
         .into_iter()
         .flat_map(|cause| cause.cases);
     let positions: BTreeMap<String, usize> = ids.zip(0..).collect();
@@ -111,7 +128,7 @@ pub fn triage_groups<'a>(cases: &[&'a CaseReport]) -> VecDeque<(String, Vec<&'a 
     let mut ungrouped: BTreeMap<&String, &CaseReport> =
         cases.iter().map(|case| (&case.id, *case)).collect();
     let mut groups = VecDeque::new();
-    let causes = group_failures(cases.iter().copied());
+    let causes = group_by(cases.iter().copied(), CaseReport::new_findings);
     for cause in &causes {
         let members = cause.cases.iter().filter_map(|id| ungrouped.remove(id));
         groups.push_back((

@@ -43,8 +43,9 @@ impl Outcome {
                 .iter()
                 .filter(move |case| case.standing == standing)
         };
-        let known_deviations = cases_with(Standing::Expected)
-            .filter(|case| case.expected.is_some() && case.verdict != Verdict::Pass);
+        let known_deviations = cases_with(Standing::Expected).filter(|case| {
+            case.expected.is_some() && case.verdict != Verdict::Pass && !case.is_new()
+        });
         // An unfinished `--resume` run exits with 0, so that scripts continue it.
         let pending = report.figures.pending;
         let mut outcome = Self::success(&match known_deviations.count() {
@@ -57,6 +58,9 @@ impl Outcome {
             known => format!("nothing unexpected ({known} verdicts other than pass were expected)"),
         });
         outcome.is_pending = pending > 0;
+        if let new @ 1.. = report.cases.iter().filter(|case| case.is_new()).count() {
+            outcome.text += &format!("; not counted: {}", counted(new, "new case"));
+        }
         if let Some(unsupported) = mostly_unsupported(report) {
             outcome.text += &format!(
                 "; warning: {unsupported} of {} were not judged, because they are unsupported",

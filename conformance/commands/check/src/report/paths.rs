@@ -24,8 +24,10 @@ pub const MARKS: (&str, &str) = ("<!-- paths:begin -->\n", "<!-- paths:end -->")
 enum PathResult {
     RightData,
     WrongData,
+    /// Ordinary writes and reads already return wrong items, which says nothing about the path.
+    LiveTableWrong,
     NotOffered,
-    /// The items were not compared, or their differences rest on weak evidence or cannot be blamed on the recovery path.
+    /// The items were not compared, or their differences rest on weak evidence or belong to another path.
     NotCompared,
     /// The case was skipped, needed something that the test setup lacks (such as a movable clock or S3), or never reached the
     /// state under test.
@@ -36,12 +38,30 @@ enum PathResult {
 #[derive(Clone, Debug)]
 pub struct Row {
     title: String,
-    cells: Vec<&'static str>,
+    cells: Vec<Cell>,
+}
+
+/// What the cases of one path show together.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Cell {
+    /// The name of the path.
+    pub path: &'static str,
+    pub text: &'static str,
+    /// The number of cases that have shown wrong data from this path.
+    pub wrong_count: usize,
+    /// The number of cases that have shown right or wrong data.
+    pub compared_count: usize,
+    /// Whether any case has tried the path.
+    pub was_tried: bool,
 }
 
 /// The columns: each path, then `None` for several paths in one case.
 fn columns() -> impl Iterator<Item = Option<RecoveryPath>> {
     RecoveryPath::ALL.into_iter().map(Some).chain([None])
+}
+
+fn column_name(column: Option<RecoveryPath>) -> &'static str {
+    column.map_or("several paths", RecoveryPath::display_name)
 }
 
 /// Whether a case counts towards a column of the table.
@@ -64,12 +84,12 @@ impl Row {
         Self::new(
             title(&report.target.name, &report.target.versions),
             corpus,
-            |case| {
+            |case, column| {
                 runs.get(&case.id).map_or(PathResult::NotRun, |run| {
                     let known_differences = run.failure.as_ref().map(KnownDifferences::of);
                     path_result(
                         corpus,
-                        case,
+                        (case, column),
                         run.verdict,
                         run.reason.as_deref().unwrap_or_default(),
                         known_differences.as_ref(),
@@ -79,24 +99,39 @@ impl Row {
         )
     }
 
-    /// The row for a file of expected verdicts. Unlisted cases count as passes.
+    /// The row for a file of expected verdicts. Unlisted cases count as passes, unless the file shows that they have not run.
     pub fn of_expectations(corpus: &Corpus, file: &Expectations) -> Self {
-        Self::new(title(&file.target, &file.versions), corpus, |case| {
-            file.expectations
-                .get(&case.id)
-                .map_or(PathResult::RightData, |listed| {
-                    path_result(
-                        corpus,
-                        case,
-                        listed.verdict,
-                        &listed.reason,
-                        file.differences.get(&case.id),
-                    )
-                })
-        })
+        Self::new(
+            title(&file.target, &file.versions),
+            corpus,
+            |case, column| {
+                if file.lacks_verdict_of(&case.id) {
+                    return PathResult::NotRun;
+                }
+                file.expectations
+                    .get(&case.id)
+                    .map_or(PathResult::RightData, |listed| {
+                        path_result(
+                            corpus,
+                            (case, column),
+                            listed.verdict,
+                            &listed.reason,
+                            file.differences.get(&case.id),
+                        )
+                    })
+            },
+        )
     }
 
-    fn new(title: String, corpus: &Corpus, path_result: impl Fn(&Case) -> PathResult) -> Self {
+    pub(super) fn cells(&self) -> &[Cell] {
+        &self.cells
+    }
+
+    fn new(
+        title: String,
+        corpus: &Corpus,
+        path_result: impl Fn(&Case, Option<RecoveryPath>) -> PathResult,
+    ) -> Self {
         let cells = columns().map(|column| {
             let cases = corpus
                 .cases
@@ -104,25 +139,30 @@ impl Row {
                 .filter(|case| case.unspecified.is_none() && belongs_to_column(case, column));
             let data_tier_cases = cases.filter(|case| Tier::of_case(case) == Tier::Data);
             cell(
+                column,
                 &data_tier_cases
-                    .map(|case| (is_data_case_id(&case.id), path_result(case)))
+                    .map(|case| (is_data_case_id(&case.id), path_result(case, column)))
                     .collect::<Vec<_>>(),
             )
         });
         let mut cells: Vec<_> = cells.collect();
         // Cases of incremental exports are skipped without a simulated clock. Both kinds of export use the same operation, so a
         // service without full exports has no incremental ones either.
-        if cells.get(RecoveryPath::Export as usize) == Some(&NOT_OFFERED)
+        if cells
+            .get(RecoveryPath::Export as usize)
+            .is_some_and(|cell| cell.text == NOT_OFFERED)
             && let Some(cell) = cells
                 .get_mut(RecoveryPath::Incremental as usize)
-                .filter(|cell| **cell == NOT_JUDGED)
+                .filter(|cell| cell.text == NOT_JUDGED)
         {
-            *cell = NOT_OFFERED;
+            cell.text = NOT_OFFERED;
         }
         Self { title, cells }
     }
 }
 
+pub(super) const WRONG_DATA: &str = "wrong data";
+const LIVE_TABLE_WRONG: &str = "live table wrong";
 const NOT_OFFERED: &str = "not offered";
 const NOT_JUDGED: &str = "not judged";
 
@@ -138,7 +178,7 @@ fn unsupported_result(reason: &str) -> PathResult {
 /// Classifies the result of one case. `reason` explains the verdict; `known_differences` are present if the case failed.
 fn path_result(
     corpus: &Corpus,
-    case: &Case,
+    (case, column): (&Case, Option<RecoveryPath>),
     verdict: Verdict,
     reason: &str,
     known_differences: Option<&KnownDifferences>,
@@ -156,21 +196,28 @@ fn path_result(
         .collect();
     let has_strong_evidence = !case_evidence.case_strength.is_weak()
         || data_differences.iter().any(|it| {
+            // A path guarantees the items of a table. Which indexes its copy has is for the case's own evidence to say.
+            let is_about_table = it.location != NOT_RETURNED && !it.step.contains(" by index ");
             case_evidence
-                .stronger_clause_for_wrong_data(it.recovery_path(), it.location != NOT_RETURNED)
+                .stronger_clause_for_wrong_data(it.recovery_path(), is_about_table)
                 .is_some()
         });
     // Items that were already wrong in the source table show nothing about the path.
-    let is_caused_by_recovery = !data_differences.is_empty()
-        && data_differences
-            .iter()
-            .all(|it| it.recovery_path().is_some());
+    let is_live_table_wrong = data_differences
+        .iter()
+        .any(|it| it.recovery_path().is_none());
+    // A case of one path may use another one to fill its table, or to read it.
+    let is_path_wrong = data_differences
+        .iter()
+        .any(|it| column.is_none() || it.recovery_path() == column);
     let has_entry_at = |location: &str| {
         known_differences
             .entries()
             .any(|it| it.location == location)
     };
-    if is_caused_by_recovery && has_strong_evidence {
+    if is_live_table_wrong && has_strong_evidence {
+        PathResult::LiveTableWrong
+    } else if is_path_wrong && has_strong_evidence {
         PathResult::WrongData
     } else if has_entry_at(NOT_COMPARED)
         && has_entry_at(&finding::early_end_location(Verdict::Unsupported))
@@ -183,14 +230,17 @@ fn path_result(
     }
 }
 
-/// Combines the results of a path's cases into the text of its cell. The flag is true for `data-*` cases. If the path has
+/// Combines the results of a path's cases into its cell. The flag is true for `data-*` cases. If the path has
 /// such cases, only they can establish "right data".
-fn cell(cases: &[(bool, PathResult)]) -> &'static str {
-    let any = |result| cases.iter().any(|(_, path_result)| *path_result == result);
+fn cell(column: Option<RecoveryPath>, cases: &[(bool, PathResult)]) -> Cell {
+    let count = |result| cases.iter().filter(|(_, it)| *it == result).count();
+    let any = |result| count(result) > 0;
     let has_data_case = cases.iter().any(|(is_data_case, _)| *is_data_case);
     let deciding_case_is = |result| cases.contains(&(has_data_case, result));
-    if any(PathResult::WrongData) {
-        "**wrong data**"
+    let text = if any(PathResult::WrongData) {
+        WRONG_DATA
+    } else if deciding_case_is(PathResult::LiveTableWrong) {
+        LIVE_TABLE_WRONG
     } else if deciding_case_is(PathResult::RightData) && !deciding_case_is(PathResult::NotCompared)
     {
         "right data"
@@ -198,6 +248,13 @@ fn cell(cases: &[(bool, PathResult)]) -> &'static str {
         NOT_OFFERED
     } else {
         NOT_JUDGED
+    };
+    Cell {
+        path: column_name(column),
+        text,
+        wrong_count: count(PathResult::WrongData),
+        compared_count: count(PathResult::WrongData) + count(PathResult::RightData),
+        was_tried: count(PathResult::NotRun) < cases.len(),
     }
 }
 
@@ -205,14 +262,18 @@ fn cell(cases: &[(bool, PathResult)]) -> &'static str {
 /// version that is marked as "no longer measured".
 pub fn markdown(rows: &[Row]) -> String {
     let line = |first: &str, cells: &[&str]| format!("| {first} | {} |\n", cells.join(" | "));
-    let names: Vec<&str> = columns()
-        .map(|it| it.map_or("several paths", RecoveryPath::display_name))
-        .collect();
+    let names: Vec<&str> = columns().map(column_name).collect();
     let mut table = line("service", &names) + &line("---", &vec!["---"; names.len()]);
     let current = rows
         .iter()
         .filter(|row| !row.title.contains("no longer measured"));
-    table.extend(current.map(|row| line(&row.title, &row.cells)));
+    let marked_up = |cell: &Cell| match cell.text {
+        WRONG_DATA => "**wrong data**",
+        text => text,
+    };
+    table.extend(
+        current.map(|row| line(&row.title, &Vec::from_iter(row.cells.iter().map(marked_up)))),
+    );
     table
 }
 

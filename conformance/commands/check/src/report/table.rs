@@ -38,12 +38,13 @@ impl From<&Report> for Column {
 }
 
 impl Column {
-    /// The verdict counts that a target's file of known failures implies for the whole corpus. Unlisted cases count as
-    /// passes.
+    /// The verdict counts that a target's file of known failures implies. Unlisted cases count as passes, unless the file shows
+    /// that they have not run.
     pub fn of_expectations(corpus: &Corpus, known: &Expectations) -> Self {
         let verdicts: Vec<_> = corpus
             .cases
             .iter()
+            .filter(|case| !known.lacks_verdict_of(&case.id))
             .map(|case| {
                 let listed = known.expectations.get(&case.id);
                 let verdict = match listed.map(|expected| expected.verdict) {

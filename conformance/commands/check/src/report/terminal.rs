@@ -1,20 +1,25 @@
-//! The terminal report. [`case`]: the details of one case; [`lines`]: two-column layout.
+//! The terminal report, which shows what to do next. The page and the JSON hold everything.
+//!
+//! [`case`]: one case; [`by_cause`]: many cases; [`summary`]: the last lines; [`lines`]: two-column layout.
 
+mod by_cause;
 mod case;
 mod lines;
-
-use std::collections::BTreeMap;
+mod summary;
 
 use comfy_table::{CellAlignment, Table, presets};
 use lookback_command::{counted, sanitised};
 
+use super::paths::Row;
 use super::{CaseReport, Figures, Outcome, Report, actions, causes};
+use crate::corpus::Corpus;
 use crate::expectations::Standing;
 use crate::run::Verdict;
 use crate::tier::Tier;
 pub(super) use case::got_in_words;
 pub use case::{details, headline};
 use lines::Lines;
+pub(super) use summary::repairs;
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]
@@ -26,6 +31,23 @@ const SHOWN_CHARS_MAX: usize = 240;
 const IDS_MAX: usize = 20;
 /// How many root causes of failures are listed. Causes of wrong data are always listed, and a verbose report lists all.
 const CAUSES_MAX: usize = 15;
+
+/// Up to this many cases are shown in full. More are shown by cause.
+#[doc(hidden)]
+pub const FEW_CASES: usize = 5;
+/// The length limit of a report by cause. It leaves room, within 100 lines, for what `check` prints around the report.
+const LINES_MAX: usize = 88;
+
+/// How much a report says besides the cases that need attention.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Form {
+    /// All totals and causes: for a run with few failures, and on request.
+    Full,
+    /// The main totals: for a run with many failures.
+    Short,
+    /// Only what has changed: for a run against expectations.
+    Gate,
+}
 
 /// How a report is laid out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -54,32 +76,131 @@ pub fn with_layout(report: &Report, layout: Layout) -> String {
 
 /// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
 pub fn with_outcome(report: &Report, layout: Layout, outcome: &Outcome) -> String {
-    let mut parts = Vec::new();
-    let detailed = causes::cases_in_fix_order(report)
-        .into_iter()
-        .filter(|case| {
-            let is_notable = matches!(
-                case.standing,
-                Standing::Unexpected | Standing::Unsettled | Standing::Weak
-            );
-            match layout.verbose {
-                true => is_notable || case.verdict != Verdict::Pass,
-                false => is_notable && !case.is_repair(),
-            }
-        });
-    parts.extend(detailed.map(|case| match layout.groups {
-        true => {
-            let rendered = case::render(case, SHOWN_CHARS_MAX, layout.columns);
-            actions::group(&headline(case), &rendered)
+    let is_gate = report.cases.iter().any(|case| case.expected.is_some());
+    render(report, layout, outcome, is_gate, None)
+}
+
+/// Like [`with_outcome`], with the table of paths. `is_gate`: expectations decide the outcome.
+#[doc(hidden)]
+pub fn of_run(
+    report: &Report,
+    layout: Layout,
+    outcome: &Outcome,
+    is_gate: bool,
+    corpus: &Corpus,
+) -> String {
+    let paths = Row::of_report(corpus, report);
+    render(report, layout, outcome, is_gate, Some(&paths))
+}
+
+fn render(
+    report: &Report,
+    layout: Layout,
+    outcome: &Outcome,
+    is_gate: bool,
+    paths: Option<&Row>,
+) -> String {
+    let mut cases = causes::cases_in_fix_order(report);
+    cases.retain(|case| match (layout.verbose, is_gate) {
+        (true, _) => case.standing != Standing::Expected || case.verdict != Verdict::Pass,
+        (false, true) => case.needs_attention() && case.standing != Standing::Weak,
+        (false, false) => case.needs_attention(),
+    });
+    if is_gate {
+        cases.sort_by_key(|case| !case.needs_attention());
+    }
+    let shows_each = layout.verbose || cases.len() <= FEW_CASES;
+    let form = match (is_gate && !layout.verbose, shows_each) {
+        (true, _) => Form::Gate,
+        (false, true) => Form::Full,
+        (false, false) => Form::Short,
+    };
+    let is_selection = report.profile.starts_with("selection");
+    let head = match form {
+        Form::Gate => what_got_worse(report, &cases, layout),
+        Form::Full if is_selection || is_gate => String::new(),
+        _ => paths.map_or_else(String::new, |it| table_of_paths(it, is_selection)),
+    };
+    let mut foot = summary::render(report, outcome, layout, form, paths);
+    if form == Form::Full {
+        let causes = causes_section(report, layout).map(|it| it + "\n");
+        let table = sanitised(&format!("{}\n\n", table(report)));
+        foot = table + &causes.unwrap_or_default() + &foot;
+        if outcome.status != 0 {
+            foot += &sanitised(&list_failing_ids(report));
         }
-        false => one(case, layout.columns),
-    }));
-    parts.push(sanitised(&format!("{}\n", table(report))));
-    parts.extend(causes_section(report, layout));
-    parts.push(summary(report, outcome, layout));
-    match outcome.status {
-        0 => parts.join("\n"),
-        _ => parts.join("\n") + &sanitised(&list_failing_ids(report)),
+    }
+    let body = match shows_each {
+        true => String::from_iter(cases.iter().map(|case| in_full(case, layout) + "\n")),
+        false => {
+            let lines_max =
+                LINES_MAX.saturating_sub(head.lines().count() + foot.lines().count() + 1);
+            "fix first\n".to_owned() + &by_cause::render(&cases, lines_max, layout.columns)
+        }
+    };
+    head + &body + &foot
+}
+
+fn in_full(case: &CaseReport, layout: Layout) -> String {
+    let rendered = match case.changes() {
+        Some(_) if !layout.verbose => case::render_changes(case, layout.columns),
+        _ => case::render(case, SHOWN_CHARS_MAX, layout.columns),
+    };
+    match layout.groups {
+        true => actions::group(&headline(case), &rendered),
+        false => lines::wrapped(&headline(case), 6, layout.columns) + &rendered,
+    }
+}
+
+/// For each recovery path, whether the right data comes back. A selection of cases shows only the paths that it has tried.
+fn table_of_paths(paths: &Row, is_selection: bool) -> String {
+    if !paths.cells().iter().any(|cell| cell.was_tried) {
+        return String::new();
+    }
+    let mut lines = Lines::new(2, 19, None);
+    for cell in paths
+        .cells()
+        .iter()
+        .filter(|it| it.was_tried || !is_selection)
+    {
+        let counts = match cell.wrong_count {
+            0 => String::new(),
+            count => format!(" in {count} of {}", counted(cell.compared_count, "case")),
+        };
+        lines.line(cell.path, &format!("{}{counts}", cell.text));
+    }
+    format!("what comes back\n{}\n", lines.text())
+}
+
+/// Counts the `cases` that are worse than the expectations say.
+fn what_got_worse(report: &Report, cases: &[&CaseReport], layout: Layout) -> String {
+    let unexpected = cases
+        .iter()
+        .filter(|it| it.standing == Standing::Unexpected);
+    let (listed, unlisted): (Vec<&&CaseReport>, Vec<_>) =
+        unexpected.partition(|it| it.expected.is_some());
+    let mut lines = Lines::new(0, 11, layout.columns);
+    let mut label = "got worse";
+    if !unlisted.is_empty() {
+        let passes = report.cases.iter().filter(|it| it.verdict == Verdict::Pass);
+        let now = passes.filter(|it| it.expected.is_none()).count();
+        let text = format!(
+            "{} that had to pass (passing: {} before, {now} now)",
+            counted(unlisted.len(), "case"),
+            now + unlisted.len()
+        );
+        lines.line(std::mem::take(&mut label), &text);
+    }
+    if !listed.is_empty() {
+        let text = format!(
+            "{} that did not pass before either",
+            counted(listed.len(), "case")
+        );
+        lines.line(label, &text);
+    }
+    match lines.text() {
+        text if text.is_empty() => text,
+        text => text + "\n",
     }
 }
 
@@ -165,132 +286,6 @@ fn causes_section(report: &Report, layout: Layout) -> Option<String> {
         .then(|| format!("fix first\n{}", lines.text()))
 }
 
-/// Counts the cases that are better than their expectations, by capability, and says what to do.
-pub(super) fn repairs(cases: &[&CaseReport]) -> String {
-    let mut counts = BTreeMap::<_, usize>::new();
-    for case in cases {
-        *counts.entry(case.capability()).or_default() += 1;
-    }
-    let counts = Vec::from_iter(counts.iter().map(|(name, count)| format!("{count} {name}")));
-    let passes = cases
-        .iter()
-        .filter(|it| it.verdict == Verdict::Pass)
-        .count();
-    let partial = match cases.len() - passes {
-        0 => String::new(),
-        count => format!(", and {} with fewer differences", counted(count, "failure")),
-    };
-    format!(
-        "{} now{partial} ({}); add --update-expectations to record that, or --verbose to see each",
-        counted(passes, "passing case"),
-        counts.join(", ")
-    )
-}
-
-/// Writes each measured level, with the cases that keep it from being reached.
-fn write_levels(lines: &mut Lines, report: &Report, is_verbose: bool) {
-    let levels = Vec::from_iter(report.levels.iter().filter(|level| level.is_measured()));
-    let count_max = match is_verbose {
-        true => usize::MAX,
-        false => IDS_MAX / levels.len().max(1),
-    };
-    for (index, level) in levels.into_iter().enumerate() {
-        let name = if index == 0 { "levels" } else { "" };
-        lines.line(name, &format!("{:<9} {}", level.name, level.distance()));
-        let failed = level.failed_cases.iter().map(|id| ("fail", id));
-        let blocking = failed.chain(level.unattempted_cases.iter().map(|id| {
-            let run = report.cases.iter().find(|case| case.id == *id);
-            let word = run.map_or("not attempted", |case| match case.verdict {
-                Verdict::Fail => "not judged",
-                verdict => verdict.word(),
-            });
-            (word, id)
-        }));
-        for (word, id) in blocking.clone().take(count_max) {
-            lines.command("", &format!("  {word:<13} {id}"));
-        }
-        if let Some(more @ 1..) = blocking.count().checked_sub(count_max) {
-            lines.line(
-                "",
-                &format!("  and {more} more; --json and --verbose list all"),
-            );
-        }
-    }
-}
-
-fn summary(report: &Report, outcome: &Outcome, layout: Layout) -> String {
-    let figures = &report.figures;
-    let target = match &report.target.url {
-        Some(url) => format!("{} at {url}", report.target.name),
-        None => report.target.name.clone(),
-    };
-    let mut lines = Lines::new(0, 11, layout.columns);
-    let cases = counted(figures.cases, "case");
-    lines.line(
-        "target",
-        &format!(
-            "{target}, {cases} in {:.1} s ({})",
-            report.took_s, report.profile
-        ),
-    );
-    // A hand-picked selection says nothing about a conformance level.
-    if !report.profile.starts_with("selection") {
-        write_levels(&mut lines, report, layout.verbose);
-    }
-    lines.line(
-        "divergence",
-        &format!(
-            "{:.1} %  {} fail of {} specified",
-            figures.divergence * 100.0,
-            figures.fail,
-            figures.specified
-        ),
-    );
-    lines.line("by tier", &causes::failure_counts_by_tier(report));
-    lines.line(
-        "coverage",
-        &format!(
-            "{:.1} %  {} attempted of {} specified",
-            figures.coverage * 100.0,
-            figures.attempted,
-            figures.specified
-        ),
-    );
-    if figures.fail_weak > 0 {
-        let why = "on inferred, ambiguous or single-source evidence (they count under --strict)";
-        let verb = if figures.fail_weak == 1 {
-            "fails"
-        } else {
-            "fail"
-        };
-        lines.line("weak", &format!("{} more {verb} {why}", figures.fail_weak));
-    }
-    if figures.pending > 0 {
-        let state = match figures.pending {
-            1 => "1 is suspended until it is due".to_owned(),
-            count => format!("{count} are suspended until they are due"),
-        };
-        lines.line("pending", &format!("{state}: neither pass nor fail"));
-    }
-    let leftovers: Vec<&String> = report.cases.iter().flat_map(|it| &it.leftovers).collect();
-    if !leftovers.is_empty() {
-        let resources = match leftovers.len() {
-            1 => "1 table or backup".to_owned(),
-            count => format!("{count} tables or backups"),
-        };
-        lines.line("left over", &format!("{resources} could not be deleted:"));
-        leftovers
-            .iter()
-            .for_each(|resource| lines.line("", resource));
-    }
-    let repaired = Vec::from_iter(report.cases.iter().filter(|case| case.is_repair()));
-    if !repaired.is_empty() {
-        lines.line("repaired", &repairs(&repaired));
-    }
-    lines.line("result", &outcome.text);
-    lines.text()
-}
-
 /// Lists the cases that caused a non-zero exit status, other than repairs.
 fn list_failing_ids(report: &Report) -> String {
     let mut lines = Vec::new();
@@ -307,3 +302,6 @@ fn list_failing_ids(report: &Report) -> String {
     }
     lines.concat()
 }
+
+#[cfg(test)]
+mod tests;

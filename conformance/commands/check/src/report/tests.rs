@@ -47,7 +47,7 @@ pub(super) fn corpus() -> Corpus {
     }
 }
 
-fn run(id: &str, verdict: Verdict) -> CaseRun {
+pub(super) fn run(id: &str, verdict: Verdict) -> CaseRun {
     let failure = Failure {
         step: "steps/0 CreateBackup".to_owned(),
         differences: vec![Difference::words(

@@ -2,19 +2,19 @@
 //!
 //! An entry is a text `TIER | STEP | LOCATION`, with the number of differences that it allows. For a
 //! wrong HTTP status, the location is followed by the returned error type. For wrong items, it is followed by a checksum of the
-//! difference, so that a new loss of data in the same step makes a new entry.
+//! difference, so that a new loss of data in the same step makes a new entry. Any other member that is missing is marked as
+//! `absent`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 
-use super::Standing;
 use super::checksum::checksum;
 use crate::pattern::Difference;
 use crate::tier::Tier;
-use crate::tier::finding::{self, Finding, NOT_COMPARED, NOT_RETURNED};
+use crate::tier::finding::{self, CHECKSUMS_START, Finding, NOT_RETURNED};
 use crate::tier::path::{RecoveryPath, without_origin};
 use crate::verdict::reason::ReasonKind;
 use crate::verdict::{Failure, Verdict};
@@ -24,8 +24,8 @@ use crate::verdict::{Failure, Verdict};
 const EXACT_COUNT_MAX: u64 = 100;
 /// Replaces the tier in the entry of a check that could not be made.
 const SKIPPED_CHECK: &str = "unjudged";
-/// Precedes the checksums that [`with_checksums`] appends.
-const CHECKSUMS_START: &str = " [id ";
+/// Follows the location of a member that is missing.
+pub(super) const ABSENT: &str = " absent";
 
 /// Matches text that varies between runs: the name prefix, UUIDs, generated ids and times.
 static VOLATILE: LazyLock<Option<Regex>> = LazyLock::new(|| {
@@ -55,6 +55,7 @@ pub struct KnownDifferences(BTreeMap<String, u64>);
 
 /// One known difference, parsed from its `TIER | STEP | LOCATION` text.
 pub struct Entry<'a> {
+    pub(super) text: &'a str,
     /// The severity; `None` for a check that could not be made.
     pub tier: Option<Tier>,
     pub step: &'a str,
@@ -63,10 +64,11 @@ pub struct Entry<'a> {
 }
 
 impl<'a> Entry<'a> {
-    fn parse(text: &'a str) -> Self {
+    pub(super) fn parse(text: &'a str) -> Self {
         let (tier, rest) = text.split_once(" | ").unwrap_or_default();
         let (step, location) = rest.rsplit_once(" | ").unwrap_or_default();
         Self {
+            text,
             tier: tier.parse().ok(),
             step,
             location,
@@ -76,6 +78,48 @@ impl<'a> Entry<'a> {
     /// The kind of backup, export or import that the compared items went through.
     pub fn recovery_path(&self) -> Option<RecoveryPath> {
         RecoveryPath::named_in(self.step)
+    }
+
+    /// The location without the word that says how the value differs there.
+    pub(super) fn pointer(&self) -> &'a str {
+        let (pointer, word) = self
+            .location
+            .rsplit_once(' ')
+            .unwrap_or(("", self.location));
+        let is_checksum = word.len() == 8 && word.bytes().all(|it| it.is_ascii_hexdigit());
+        match is_checksum || word == "all" || word == ABSENT.trim() {
+            true => pointer,
+            false => self.location,
+        }
+    }
+
+    /// The origin that a step names is a diagnosis, which other runs and releases may make differently.
+    pub(super) fn has_step_of(&self, other: &Entry<'_>) -> bool {
+        without_origin(self.step) == without_origin(other.step)
+    }
+
+    pub(super) fn has_place_of(&self, other: &Entry<'_>) -> bool {
+        self.tier == other.tier && self.has_step_of(other) && self.pointer() == other.pointer()
+    }
+
+    /// Whether a member of a response differs that holds no items.
+    pub(super) fn is_in_body(&self) -> bool {
+        self.tier > Some(Tier::Data) && self.location.starts_with('/')
+    }
+
+    /// Whether a listing has other entries than expected, as opposed to an entry with a wrong member. That shows in the list as a
+    /// whole, in the cursor, or in the ARN of an entry.
+    pub(super) fn is_about_choice_of_entries(&self) -> bool {
+        let is_listing = self.step.rsplit(' ').next().is_some_and(is_listing);
+        let is_absent = self.location.ends_with(ABSENT);
+        let is_cursor = |name: &str| name == "NextToken" || name.starts_with("LastEvaluated");
+        is_listing
+            && match Vec::from_iter(self.pointer().split('/').skip(1)).as_slice() {
+                [member] => !is_absent || is_cursor(member),
+                [_, "*"] => true,
+                [_, "*", member] => !is_absent && member.ends_with("Arn"),
+                _ => false,
+            }
     }
 }
 
@@ -87,20 +131,24 @@ impl KnownDifferences {
     }
 
     fn of_findings(findings: Vec<Finding<'_>>) -> Self {
-        let mut entries = BTreeMap::new();
+        let (mut entries, mut seen) = (BTreeMap::new(), BTreeSet::new());
         for finding in findings {
             // A case ends early if it misses a short-lived status such as CREATING. That depends on timing, so it is not
             // recorded. Items that were not compared as a result have their own entry.
             if finding.early_end_verdict() == Some(Verdict::Unspecified) {
                 continue;
             }
+            // The same member may differ in several elements of an array. The length of a listing is not the case's to decide.
+            let is_call = finding.operation().starts_with(char::is_uppercase);
+            let is_further_element = seen.insert((finding.step, finding.pointer()))
+                && finding.pointer().starts_with('/')
+                && is_call
+                && !is_listing(finding.operation());
             for text in entries_of(&finding) {
                 let count: &mut u64 = entries.entry(text).or_default();
                 *count = match finding.tier() {
-                    Some(Tier::Data) => count.saturating_add(
-                        mismatch_and_total_counts(&finding).map_or(1, |(count, _)| count),
-                    ),
-                    _ => 1,
+                    Some(Tier::Data) => count.saturating_add(wrong_count(&finding)),
+                    _ => (*count + u64::from(is_further_element)).max(1),
                 };
             }
         }
@@ -118,14 +166,41 @@ impl KnownDifferences {
         self.0.keys().map(|text| Entry::parse(text))
     }
 
-    /// The count of an entry. The origin that a step names is a diagnosis, which other runs and releases may make differently.
-    fn count(&self, text: &str) -> Option<u64> {
-        let identity = |text| {
-            let entry = Entry::parse(text);
-            (entry.tier, without_origin(entry.step), entry.location)
-        };
-        let mut entries = self.0.iter();
-        entries.find_map(|(other, count)| (identity(other) == identity(text)).then_some(*count))
+    /// The count of an entry.
+    pub(super) fn count(&self, text: &str) -> Option<u64> {
+        let entry = Entry::parse(text);
+        self.0.iter().find_map(|(other, count)| {
+            let other = Entry::parse(other);
+            (other.has_place_of(&entry) && other.location == entry.location).then_some(*count)
+        })
+    }
+
+    /// The sum of the counts at the place of an entry, and whether it is rounded up.
+    pub(super) fn count_at_place_of(&self, entry: &Entry<'_>) -> (u64, bool) {
+        let entries = self.0.iter();
+        let here = entries.filter(|(text, _)| Entry::parse(text).has_place_of(entry));
+        here.fold((0, false), |(sum, was_rounded), (text, count)| {
+            let is_rounded = was_rounded || is_rounded(text, *count);
+            (u64::saturating_add(sum, *count), is_rounded)
+        })
+    }
+
+    /// Whether a finding has an entry.
+    pub(super) fn has(&self, finding: &Finding<'_>) -> bool {
+        let texts = entries_of(finding);
+        texts.iter().all(|text| self.count(text).is_some())
+    }
+
+    /// The entries about data that `found` lacks, except those whose count depends on timing.
+    pub(super) fn data_entries_missing_from<'a>(
+        &'a self,
+        found: &'a Self,
+    ) -> impl Iterator<Item = Entry<'a>> {
+        let entries = self.0.iter();
+        entries
+            .filter(|(text, count)| found.count(text).is_none() && !is_rounded(text, **count))
+            .map(|(text, _)| Entry::parse(text))
+            .filter(|it| it.tier == Some(Tier::Data))
     }
 
     /// The entries of `self` that `known` lacks, or has with a smaller count.
@@ -152,76 +227,6 @@ impl KnownDifferences {
             && self.entries().any(is_step_in_reason)
     }
 
-    /// Compares a failure with the known one, ignoring differences less severe than `tier`. Returns whether the failure is
-    /// expected, unexpected or inconclusive, and one line for each new difference and each difference in data that is gone.
-    #[doc(hidden)]
-    pub fn compare(&self, failure: &Failure, tier: Tier) -> (Standing, Vec<String>) {
-        let found = Self::of(failure);
-        let findings = finding::all(failure);
-        // Latency decides whether a short-lived status, such as CREATING, ends before the case can observe it.
-        let is_missed_status = |it: &Finding<'_>| {
-            it.early_end_verdict().is_some()
-                && ReasonKind::parse(it.got) == ReasonKind::TransientStatusMissed
-        };
-        let early_end = findings.iter().find(|it| {
-            it.early_end_verdict() == Some(Verdict::Indeterminate) || is_missed_status(it)
-        });
-        let line =
-            |label: &str, entry: Entry<'_>| format!("{label}: {}: {}", entry.step, entry.location);
-        let is_in_scope = |entry: &Entry<'_>| match entry.tier {
-            Some(entry_tier) => entry_tier <= tier,
-            None => early_end.is_none() && (tier > Tier::Data || entry.location == NOT_COMPARED),
-        };
-        let mut changes: Vec<String> = found
-            .not_covered_by(self)
-            .filter(is_in_scope)
-            .filter(|entry| !self.may_vary(entry, &findings))
-            .map(|it| line("new", it))
-            .collect();
-        if early_end.is_none() {
-            // An entry that is no longer true would hide a recurrence of that data loss.
-            let no_longer_found = self
-                .0
-                .iter()
-                .filter(|(text, count)| found.count(text).is_none() && !is_rounded(text, **count));
-            let no_longer_found = no_longer_found
-                .map(|(text, _)| Entry::parse(text))
-                .filter(|it| it.tier == Some(Tier::Data));
-            changes.extend(no_longer_found.map(|it| line("gone", it)));
-        }
-        let is_known = |early_end: &Finding<'_>| {
-            is_missed_status(early_end)
-                || self.explains_timeout(early_end.got)
-                || entries_of(early_end)
-                    .iter()
-                    .all(|it| self.count(it).is_some())
-        };
-        let standing = match early_end {
-            _ if !changes.is_empty() => Standing::Unexpected,
-            Some(early_end) if !is_known(early_end) => Standing::Unsettled,
-            _ => Standing::Expected,
-        };
-        (standing, changes)
-    }
-
-    /// Whether a difference in a response body can vary between runs against the same service. It may depend on the run's other
-    /// tables, or on whether a background job ends before its first poll. Differences in data never vary.
-    fn may_vary(&self, entry: &Entry<'_>, findings: &[Finding<'_>]) -> bool {
-        let is_in_body =
-            |it: &Entry<'_>| it.tier > Some(Tier::Data) && it.location.starts_with('/');
-        let is_known_in_same_response = |known: Entry<'_>| {
-            is_in_body(&known)
-                && without_origin(known.step) == without_origin(entry.step)
-                && known.tier <= entry.tier
-        };
-        let job_finished_before_first_poll = |it: &Finding<'_>| {
-            it.expected == "\"IN_PROGRESS\"" && mask_volatile(it.step.trim()) == entry.step
-        };
-        is_in_body(entry)
-            && (self.entries().any(is_known_in_same_response)
-                || findings.iter().any(job_finished_before_first_poll))
-    }
-
     /// Replaces the entries with those of a failure. If the run's time limit ended the case at a known failure, the earlier
     /// entries are kept as well. Rounded counts, which depend on timing, never decrease.
     pub(crate) fn update(&mut self, failure: &Failure) {
@@ -245,8 +250,17 @@ impl KnownDifferences {
     }
 }
 
-fn entries_of(finding: &Finding<'_>) -> Vec<String> {
-    if let Some(checksums) = appended_checksums(finding) {
+fn is_listing(operation: &str) -> bool {
+    operation.starts_with("List")
+}
+
+/// The number of wrong items that a difference in the data stands for.
+pub(super) fn wrong_count(finding: &Finding<'_>) -> u64 {
+    mismatch_and_total_counts(finding).map_or(1, |(count, _)| count)
+}
+
+pub(super) fn entries_of(finding: &Finding<'_>) -> Vec<String> {
+    if let Some(checksums) = finding.checksums() {
         return checksums
             .split(' ')
             .map(|checksum| entry(finding, checksum))
@@ -262,12 +276,16 @@ fn entries_of(finding: &Finding<'_>) -> Vec<String> {
                 None => checksum(finding),
             }
         }
+        Some(_) if finding.got == "nothing" && finding.pointer().starts_with('/') => {
+            ABSENT.trim().to_owned()
+        }
         _ => String::new(),
     };
     vec![entry(finding, &detail)]
 }
 
-/// Formats one entry. `detail` follows the location: an error type, a checksum, `all` if every item is wrong, or nothing.
+/// Formats one entry. `detail` follows the location: an error type, a checksum, `all` if every item is wrong, `absent`, or
+/// nothing.
 fn entry(finding: &Finding<'_>, detail: &str) -> String {
     let location = format!("{} {detail}", finding.wildcard_pointer()).replace('|', "!");
     mask_volatile(&format!(
@@ -300,18 +318,6 @@ pub(crate) fn with_checksums(
     difference
 }
 
-/// The checksums that [`with_checksums`] has appended.
-fn appended_checksums<'a>(finding: &Finding<'a>) -> Option<&'a str> {
-    let (_, checksums) = finding
-        .got
-        .strip_suffix(']')?
-        .rsplit_once(CHECKSUMS_START)?;
-    // An error message of the service may end in the same way.
-    let is_from_item_comparison =
-        matches!(finding.operation(), "items" | "export") && !finding.got.starts_with("HTTP ");
-    (is_from_item_comparison && finding.tier() == Some(Tier::Data)).then_some(checksums)
-}
-
 /// Parses the number of wrong items and the total from a difference in generated data, which ends like `(2 missing, 30 expected
 /// in all)`. Only these counts are stable: the item that the text names is just an example.
 fn mismatch_and_total_counts(finding: &Finding<'_>) -> Option<(u64, u64)> {
@@ -329,52 +335,4 @@ fn mismatch_and_total_counts(finding: &Finding<'_>) -> Option<(u64, u64)> {
 /// Whether an entry counts so many missing items that its count is rounded up to a power of ten.
 fn is_rounded(entry: &str, count: u64) -> bool {
     count > EXACT_COUNT_MAX && entry.contains(" items of ") && entry.contains(" | /Items/missing")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn failure(step: &str, at: &str, expected: &str) -> Failure {
-        Failure {
-            step: step.to_owned(),
-            differences: vec![Difference::words(at, expected, "x")],
-            request: None,
-            answer: None,
-        }
-    }
-
-    #[test]
-    fn a_known_failure_matches_whatever_origin_its_step_names() {
-        let with_origin =
-            |origin| failure(&format!("steps/1 items of c{origin}"), "", "the item a");
-        let known = KnownDifferences::of(&with_origin(" (backup)"));
-        for origin in ["", " (import)", crate::tier::path::SAME_ON_LIVE_TABLE] {
-            let compared = known.compare(&with_origin(origin), Tier::Wording);
-            assert_eq!(compared, (Standing::Expected, Vec::new()), "{origin}");
-        }
-    }
-
-    #[test]
-    fn known_body_differences_may_vary_but_items_and_status_may_not() {
-        let known = KnownDifferences::of(&failure("steps/1 Scan", "/ConsumedCapacity", "1"));
-        for (step, at, expected, standing) in [
-            ("steps/1 Scan", "/ScannedCount", "1", Standing::Expected),
-            ("steps/1 Scan", "/Items", "[]", Standing::Unexpected),
-            ("steps/1 Scan", "(status)", "HTTP 200", Standing::Unexpected),
-            ("steps/2 Scan", "/ScannedCount", "1", Standing::Unexpected),
-            (
-                "steps/0 ImportTable",
-                "/ImportStatus",
-                "\"IN_PROGRESS\"",
-                Standing::Expected,
-            ),
-        ] {
-            assert_eq!(
-                known.compare(&failure(step, at, expected), Tier::Wording).0,
-                standing,
-                "{step} {at}"
-            );
-        }
-    }
 }

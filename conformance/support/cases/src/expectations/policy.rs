@@ -3,7 +3,7 @@
 //!
 //! The decision is a `Standing`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::Standing;
@@ -27,14 +27,28 @@ pub struct Policy {
     /// How well each case's expectations are supported, by case id.
     #[doc(hidden)]
     pub case_evidence: BTreeMap<String, CaseEvidence>,
+    /// The ids of the cases that the catalogue has gained or changed since the expectation file was written.
+    #[doc(hidden)]
+    pub new_cases: BTreeSet<String>,
 }
 
 impl Policy {
     /// A policy that counts differences at least as severe as `tier`.
     pub fn new(corpus: &Corpus, rules: &Rules, tier: Tier) -> Self {
-        let cases = corpus.cases.iter();
+        let (cases, mut rules) = (corpus.cases.iter(), rules.clone());
+        let mut new_cases = BTreeSet::new();
+        if let Some(file) = &mut rules.expectations {
+            let changed = Vec::from_iter(cases.clone().filter(|case| !file.has_recorded(case)));
+            let new = changed.iter().filter(|case| file.is_new(case));
+            new_cases.extend(new.map(|case| case.id.clone()));
+            // The verdict of another version of a case binds nobody.
+            for case in changed {
+                file.ran.remove(&case.id);
+            }
+        }
         Self {
-            rules: rules.clone(),
+            rules,
+            new_cases,
             tier,
             case_evidence: cases
                 .map(|case| (case.id.clone(), CaseEvidence::of(corpus, case)))
@@ -47,7 +61,7 @@ impl Policy {
     pub fn into_rerun_policy(self, confirm_all: bool) -> RerunPolicy {
         RerunPolicy {
             // Returns true for a result that needs no rerun.
-            expects: Arc::new(move |run| match self.standing(run) {
+            expects: Arc::new(move |run| match self.standing_even_if_new(run) {
                 Standing::Expected => true,
                 // No rerun: wrong data is a failure even if a second run would pass.
                 _ if self.has_unexpected_data_loss(run) => true,
@@ -98,6 +112,21 @@ impl Policy {
 
     /// Whether a result is expected, unexpected, a failure on weak evidence, or inconclusive.
     pub fn standing(&self, run: &CaseRun) -> Standing {
+        match self.is_excused_as_new(run) {
+            true => Standing::Expected,
+            false => self.standing_even_if_new(run),
+        }
+    }
+
+    /// Whether a result differs from the expectation file, but does not count because its case is newer than that file.
+    #[doc(hidden)]
+    pub fn is_excused_as_new(&self, run: &CaseRun) -> bool {
+        !self.rules.strict
+            && self.new_cases.contains(&run.id)
+            && self.standing_even_if_new(run) != Standing::Expected
+    }
+
+    fn standing_even_if_new(&self, run: &CaseRun) -> Standing {
         let case_evidence = self.case_evidence.get(&run.id);
         let is_weak = case_evidence.is_some_and(|it| it.strength(run.failure.as_ref()).is_weak());
         if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {

@@ -30,7 +30,7 @@ pub struct Rules {
     /// Whether a case that is unsupported, or never reaches the state that it tests, fails the run unless the expectation file
     /// lists it.
     pub wants_everything: bool,
-    /// Whether failures on weak evidence fail the run.
+    /// Whether failures on weak evidence, and those of cases that are newer than the expectation file, fail the run.
     pub strict: bool,
 }
 
@@ -42,22 +42,27 @@ impl Rules {
 
     /// Like [`Self::standing`], but ignores differences that are less severe than `tier`.
     pub(crate) fn standing_up_to_tier(&self, tier: Tier, run: &CaseRun, is_weak: bool) -> Standing {
-        if let Some((known, failure)) = self.known_differences(&run.id).zip(run.failure.as_ref()) {
-            return match known.compare(failure, tier).0 {
+        let file = self.expectations.as_ref();
+        let recorded_verdict = file.and_then(|file| file.recorded_verdict(&run.id));
+        // Weak evidence is a reason not to demand a behaviour, but none to overlook that it has changed.
+        let is_weak = is_weak && recorded_verdict.is_none();
+        if let Some((standing, _)) = self.compare_failure(run, tier) {
+            return match standing {
                 Standing::Unexpected if is_weak && !self.strict => Standing::Weak,
                 standing => standing,
             };
         }
-        let known = self
-            .expectations
-            .as_ref()
-            .and_then(|file| file.expectations.get(&run.id));
+        let known = file.and_then(|file| file.expectations.get(&run.id));
         let expected_verdict = known.map_or(Verdict::Pass, |expected| expected.verdict);
         match (run.verdict, expected_verdict) {
-            // The case was listed only because an earlier run missed a short-lived status, such as CREATING.
+            // The case was listed only because an earlier run missed a short-lived status, such as CREATING, or because of
+            // what another case found.
             (Verdict::Pass, _)
                 if known.is_some_and(|known| {
-                    ReasonKind::parse(&known.reason) == ReasonKind::TransientStatusMissed
+                    matches!(
+                        ReasonKind::parse(&known.reason),
+                        ReasonKind::TransientStatusMissed | ReasonKind::RejectsValidToo
+                    )
                 }) =>
             {
                 Standing::Expected
@@ -71,6 +76,10 @@ impl Rules {
             (_, Verdict::Unspecified) if run.is_not_shown() => Standing::Expected,
             // A case that used to get a pass or a failure must not silently stop reaching the state under test.
             (Verdict::Unspecified, _) if run.is_not_shown() && self.wants_everything => {
+                Standing::Unexpected
+            }
+            // The service has stopped doing what DynamoDB is seen to do, although no document promises it.
+            (Verdict::Unspecified, Verdict::Pass) if recorded_verdict == Some(Verdict::Pass) => {
                 Standing::Unexpected
             }
             (Verdict::Unspecified, _) => Standing::Expected,
@@ -88,6 +97,13 @@ impl Rules {
             (Verdict::Unsupported, Verdict::Pass) if !self.wants_everything => Standing::Expected,
             _ => Standing::Unexpected,
         }
+    }
+
+    /// Compares the failure of a run with the known one; `None` without either.
+    #[doc(hidden)]
+    pub fn compare_failure(&self, run: &CaseRun, tier: Tier) -> Option<(Standing, Vec<String>)> {
+        let file = self.expectations.as_ref()?;
+        file.compare(&run.id, run.failure.as_ref()?, tier)
     }
 
     /// The verdict that the expectation file lists for a case.

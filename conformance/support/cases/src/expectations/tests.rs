@@ -215,7 +215,9 @@ fn entries_for_user_case_files_survive_runs_without_those_files() {
         "lb-r1",
         "2026-01-02",
     );
-    assert_eq!(file, before);
+    assert_eq!(file.expectations, before.expectations);
+    assert_eq!(file.differences, before.differences);
+    assert_eq!(file.ran["file/nightly"], before.ran["file/nightly"]);
 }
 
 #[test]

@@ -22,6 +22,8 @@ use crate::verdict::TargetReport;
 pub struct Replay {
     /// The recorded service.
     pub target: TargetReport,
+    /// Whether that is DynamoDB itself.
+    pub is_aws: bool,
     /// The prefix of the recorded run's resource names.
     pub prefix: String,
     /// The verdicts, sorted by id.
@@ -124,6 +126,7 @@ impl Recording {
                 .count(),
             runs: results.into_values().map(|(run, ..)| run).collect(),
             changed,
+            is_aws,
             prefix,
         })
     }

@@ -54,9 +54,7 @@ impl Session<'_> {
             self.timed.note(&request);
         }
         if let Some(Value::String(arn)) = answer.at("/ExportDescription/ExportArn") {
-            self.export_callers
-                .entry(arn.clone())
-                .or_insert(request.caller);
+            self.export_requests.entry(arn.clone()).or_insert(request);
         }
         if step.observe {
             self.observe(&answer);

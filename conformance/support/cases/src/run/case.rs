@@ -164,7 +164,7 @@ fn new_session<'a>(
         late_s: 0.0,
         last_success_s: BTreeMap::new(),
         timed: Default::default(),
-        export_callers: BTreeMap::new(),
+        export_requests: BTreeMap::new(),
         pacing: None,
         written_tables: BTreeMap::new(),
         wrong_reads: BTreeMap::new(),

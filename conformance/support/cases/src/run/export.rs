@@ -34,7 +34,8 @@ impl Session<'_> {
         let within_s = self
             .quantity(step.within_s.as_ref(), EXPORT_WITHIN_S)
             .await?;
-        let description = self.wait_until_completed(&arn, within_s).await?;
+        let mut description = self.wait_until_completed(&arn, within_s).await?;
+        self.correct_destination(&arn, &mut description)?;
         let mut content = ExportContent {
             check: self.export_check(step).await?,
             ..ExportContent::default()
@@ -70,6 +71,48 @@ impl Session<'_> {
                 Err(self.fail(vec![difference]))
             }
             None => Ok(()),
+        }
+    }
+
+    /// Makes a description name the bucket and the prefix that the export was asked to write to, because its files must be
+    /// there. Where it names others, that is a mismatch of DescribeExport.
+    fn correct_destination(&mut self, arn: &str, description: &mut Value) -> Result<(), Stop> {
+        let request = self.export_requests.get(arn);
+        let asked = request.and_then(|it| serde_json::from_slice::<Value>(&it.body).ok());
+        let mut differences = Vec::new();
+        for member in ["S3Bucket", "S3Prefix"] {
+            let text = |value: &Value| Some(value.get(member)?.as_str()?.to_owned());
+            let folder = |text: &str| text.trim_end_matches('/').to_owned();
+            let Some(asked) = asked.as_ref().and_then(text) else {
+                continue;
+            };
+            if folder(&text(description).unwrap_or_default()) != folder(&asked) {
+                let expected = format!("{asked:?}, as in the request (EXPORT-API-008)");
+                let at = format!("/ExportDescription/{member}");
+                differences.push(Difference::new(&at, expected, description.get(member)));
+                if let Some(members) = description.as_object_mut() {
+                    members.insert(member.to_owned(), asked.into());
+                }
+            }
+        }
+        // A resumed case no longer has its request.
+        let has_bucket = description.get("S3Bucket").is_some_and(Value::is_string);
+        if !has_bucket {
+            let at = "/ExportDescription/S3Bucket";
+            differences.push(Difference::new(at, "the bucket (EXPORT-API-008)", None));
+        }
+        if differences.is_empty() {
+            return Ok(());
+        }
+        let label = std::mem::replace(&mut self.step_label, "DescribeExport".to_owned());
+        let failure = self.fail(differences);
+        self.step_label = label;
+        match failure {
+            Stop::Fail(failure) if has_bucket && self.case.unspecified.is_none() => {
+                self.record_mismatch(*failure);
+                Ok(())
+            }
+            stop => Err(stop),
         }
     }
 
@@ -138,7 +181,11 @@ impl Session<'_> {
     /// Polls until the export is COMPLETED, and returns its description.
     async fn wait_until_completed(&mut self, arn: &str, within_s: f64) -> Result<Value, Stop> {
         let request = Request {
-            caller: self.export_callers.get(arn).copied().unwrap_or_default(),
+            caller: self
+                .export_requests
+                .get(arn)
+                .map(|it| it.caller)
+                .unwrap_or_default(),
             ..Request::of("DescribeExport", &json!({ "ExportArn": arn }))
         };
         let mut poll = Poll::new(self, within_s, None);

@@ -1,7 +1,8 @@
 //! Tells a defect of ordinary writes and reads from one of a backup, export or import.
 //!
 //! After wrong items, the same comparison is made on a live table that has to hold the same items: the source table if it is
-//! still in that state, or else a new table. If the differences are the same there, the recovery path is not to blame.
+//! still in that state, or else a new table. If the differences are the same there, the recovery path is not to blame. Nor is it
+//! if it has only passed on the wrong items of an earlier restore or import.
 
 use serde_json::{Value, json};
 
@@ -11,6 +12,7 @@ use crate::case::generated::{TableData, data_reference};
 use crate::case::{ItemsStep, Step};
 use crate::pattern::Difference;
 use crate::target::Request;
+use crate::tier::path::RecoveryPath;
 
 /// The maximum number of requests in a BatchWriteItem (ITEM-016).
 const BATCH_ITEMS_MAX: usize = 25;
@@ -55,12 +57,48 @@ impl Session<'_> {
             within_s,
             note: None,
         };
+        self.same_failure(step, failure, lacks_every_item).await
+    }
+
+    /// The path of the table that this step's table was restored from, if that already shows all differences. Generated data
+    /// needs no such comparison, because its cases read each copy.
+    pub(super) async fn earlier_path_to_blame(
+        &mut self,
+        index: usize,
+        step: &Step,
+        failure: &Failure,
+    ) -> Option<RecoveryPath> {
+        let Step::Items(step) = step else { return None };
+        let (source, path) = RecoveryPath::source_of_copy(self.case, index, &step.items)?;
+        let is_listed = step.index.is_none() && data_reference(step.are.as_ref()).is_none();
+        // Recordings of earlier releases lack these requests.
+        if !is_listed || !self.attempt.tape.flag("reads_source_of_copy", true) {
+            return None;
+        }
+        let step = ItemsStep {
+            items: source.to_owned(),
+            within_s: None,
+            ..step.clone()
+        };
+        self.same_failure(step, failure, false).await.map(|_| path)
+    }
+
+    /// The failure of a comparison, if it has all differences of `failure`. A step that names no table gets a live one.
+    async fn same_failure(
+        &mut self,
+        step: ItemsStep,
+        failure: &Failure,
+        lacks_every_item: bool,
+    ) -> Option<Failure> {
         // Nothing that happens to these requests may change the verdict.
         let saved = (
             self.last_exchange.take(),
             self.attempt.ambiguous_write.take(),
         );
-        let outcome = self.compare_live_table(step, lacks_every_item).await;
+        let outcome = match step.items.is_empty() {
+            true => self.compare_live_table(step, lacks_every_item).await,
+            false => self.run_items(&step).await,
+        };
         (self.last_exchange, self.attempt.ambiguous_write) = saved;
         let Err(Stop::Fail(live)) = outcome else {
             return None;

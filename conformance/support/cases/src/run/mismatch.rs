@@ -61,7 +61,8 @@ impl Session<'_> {
         let Some(path) = path.filter(|_| Tier::of_failure(&failure) == Tier::Data) else {
             return failure;
         };
-        let live = match self.missing_variable.is_none() && failure.has_wrong_items() {
+        let has_wrong_items = self.missing_variable.is_none() && failure.has_wrong_items();
+        let live = match has_wrong_items {
             true => self.failure_on_live_table(step, &failure).await,
             false => None,
         };
@@ -69,6 +70,10 @@ impl Session<'_> {
             Some(live) => {
                 failure.step.push_str(SAME_ON_LIVE_TABLE);
                 (failure.request, failure.answer) = (live.request, live.answer);
+            }
+            None if has_wrong_items => {
+                let earlier = self.earlier_path_to_blame(index, step, &failure).await;
+                failure.step.push_str(&earlier.unwrap_or(path).suffix());
             }
             None => failure.step.push_str(&path.suffix()),
         }

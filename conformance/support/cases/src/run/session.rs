@@ -21,7 +21,7 @@ use crate::bind::{BindError, Bindings, mentions};
 use crate::case::{Case, Expectation, Quantity};
 use crate::pattern::Difference;
 use crate::pattern::difference::shortened;
-use crate::target::{Caller, Request, Target};
+use crate::target::{Request, Target};
 use crate::verdict::{Failure, Observed};
 
 /// The longest request that a report shows, in characters.
@@ -85,8 +85,8 @@ pub(super) struct Session<'a> {
     /// For each operation whose effect may become visible only after a delay, when it last succeeded, on the target's clock.
     pub last_success_s: BTreeMap<String, f64>,
     pub timed: Timed,
-    /// The account and region that started each export, by its ARN.
-    pub export_callers: BTreeMap<String, Caller>,
+    /// The request that started each export, by its ARN.
+    pub export_requests: BTreeMap<String, Request>,
     /// Set while the calls of the operation whose rate the case cites are paced.
     pub pacing: Option<super::throttling::PacedAnswer>,
     /// The prepared tables that hold exactly a generated dataset, each with that dataset.

@@ -18,11 +18,20 @@ pub(crate) async fn clean_up(
     target: &dyn Target,
     options: &Options,
 ) -> Vec<String> {
-    let (mut wait, backoff) = (Wait::of_seconds(options.wait_s_max), options.backoff());
-    ledger
-        .clean_up(target, &mut wait, &backoff, |_| {})
-        .await
-        .leftovers()
+    // A service that Lookback has started takes its resources with it. They are still deleted where that costs no real time,
+    // because the instance may serve further cases.
+    let ends_with_run = options.shared.service_ends_with_run;
+    let wait_s_max = if ends_with_run {
+        0.0
+    } else {
+        options.wait_s_max
+    };
+    let (mut wait, backoff) = (Wait::of_seconds(wait_s_max), options.backoff());
+    let cleanup = ledger.clean_up(target, &mut wait, &backoff, |_| {}).await;
+    match ends_with_run {
+        true => Vec::new(),
+        false => cleanup.leftovers(),
+    }
 }
 
 /// The tables, backups and buckets that a case has created and not yet deleted, as the file of `--resume` holds them.

@@ -17,6 +17,13 @@ pub const NOT_COMPARED: &str = "(not compared)";
 /// The pseudo-location for a throttle below the documented rate.
 pub const RATE: &str = "(rate)";
 
+/// Precedes the checksums that identify a difference in listed items.
+pub(crate) const CHECKSUMS_START: &str = " [id ";
+
+/// What is expected of a transaction that is sent a second time.
+pub(crate) const REPEATED_TRANSACTION: &str =
+    "TransactWriteItems to have no effect when its ClientRequestToken is repeated (ITEM-019)";
+
 /// Separates the step from the location.
 const SEPARATOR: &str = " -> ";
 
@@ -131,6 +138,39 @@ impl<'a> Finding<'a> {
         parts.collect::<Vec<_>>().join("/")
     }
 
+    /// The checksums at the end of `got`.
+    pub(crate) fn checksums(&self) -> Option<&'a str> {
+        let (_, checksums) = self.got.strip_suffix(']')?.rsplit_once(CHECKSUMS_START)?;
+        // An error message of the service may end in the same way.
+        let is_from_item_comparison =
+            matches!(self.operation(), "items" | "export") && !self.got.starts_with("HTTP ");
+        (is_from_item_comparison && self.tier() == Some(Tier::Data)).then_some(checksums)
+    }
+
+    /// The actual value for people, who have no use for its checksums.
+    pub fn got_without_checksums(&self) -> &'a str {
+        let parts = self.checksums().and(self.got.rsplit_once(CHECKSUMS_START));
+        parts.map_or(self.got, |(got, _)| got)
+    }
+
+    /// The clause that this difference breaks whatever its case is about. The expected text names it at its end, in parentheses.
+    pub fn own_clause(&self) -> Option<&'a str> {
+        let (_, id) = self.expected.strip_suffix(')')?.rsplit_once(" (")?;
+        let (group, number) = id.rsplit_once('-')?;
+        let is_id = group
+            .bytes()
+            .all(|it| it.is_ascii_uppercase() || it == b'-')
+            && number.parse::<u16>().is_ok();
+        is_id.then_some(id)
+    }
+
+    /// The call that went wrong. A step with generated writes makes several kinds, and names the wrong one in its expected text.
+    pub(crate) fn blamed_operation(&self) -> &'a str {
+        let named = self.expected.split_once(" to ");
+        let named = named.filter(|_| self.operation() == crate::case::generated::WRITE);
+        named.map_or(self.operation(), |(operation, _)| operation)
+    }
+
     /// The step's label, without its position in the case file.
     pub fn label(&self) -> &'a str {
         // Skip the loop variables, which may contain spaces, as in `steps/0/do[e="B", n=2]/0 ListTables`.
@@ -203,7 +243,21 @@ impl<'a> Finding<'a> {
 
     /// Describes the difference without names, times or messages, so that cases with the same cause get the same text.
     pub fn cause(&self) -> String {
-        let (operation, member) = (self.operation(), self.wildcard_pointer());
+        match self.operation() {
+            "table" if self.pointer() == "/Table/TableStatus" => {
+                format!(
+                    "DescribeTable reports {} instead of {}",
+                    self.status_and_error(),
+                    self.expected
+                )
+            }
+            _ => self.cause_by(self.blamed_operation()),
+        }
+    }
+
+    /// The cause, as a defect of `operation`.
+    pub(super) fn cause_by(&self, operation: &str) -> String {
+        let member = self.wildcard_pointer();
         let path = self
             .recovery_path()
             .map_or("live table", RecoveryPath::display_name);
@@ -215,10 +269,19 @@ impl<'a> Finding<'a> {
                 format!("{path}: wrong items")
             }
             Some(Tier::Data) => format!("{path}: wrong items from {operation}"),
+            _ if self.expected == REPEATED_TRANSACTION => {
+                "TransactWriteItems ignores its ClientRequestToken".to_owned()
+            }
             _ if self.is_wrong_rejection() => format!(
                 "{operation} rejects a valid request with {}",
                 self.status_and_error()
             ),
+            _ if self.is_wrong_acceptance() && operation != self.operation() => {
+                format!(
+                    "{operation} succeeds, but has{}",
+                    self.expected.trim_start_matches(operation)
+                )
+            }
             _ if self.is_wrong_acceptance() => {
                 format!("{operation} succeeds instead of {}", self.expected)
             }

@@ -40,7 +40,8 @@ impl Failure {
                     format!("{kind} items in a {read}")
                 }
                 Some((kind, _)) => format!("{kind} items in an index"),
-                None => it.cause(),
+                // Expectations of `explore` hold this text, which names the kind of step.
+                None => it.cause_by(it.operation()),
             };
             Some(StepDifference {
                 step: it

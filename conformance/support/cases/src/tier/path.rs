@@ -181,6 +181,38 @@ impl RecoveryPath {
         }
     }
 
+    /// If `copy` was restored from a table that was itself restored or imported, before the top-level step `index`: that table
+    /// and its path. Both tables are named as the case writes them.
+    pub(crate) fn source_of_copy<'c>(
+        case: &'c Case,
+        index: usize,
+        copy: &str,
+    ) -> Option<(&'c str, Self)> {
+        let earlier = flattened(case.steps.get(..=index)?);
+        let calls = || {
+            earlier.iter().rev().filter_map(|step| match *step {
+                Step::Call(call) => Some((*step, call)),
+                _ => None,
+            })
+        };
+        let maker_of = |table: &str| {
+            calls().find(|(_, call)| {
+                let made = created_table_pointer(&call.call).and_then(|at| call.input.pointer(at));
+                made.is_some_and(|made| made == table)
+            })
+        };
+        let (_, restore) = maker_of(copy)?;
+        let source = restore.input.get("SourceTableName").or_else(|| {
+            let (_, backup) = calls().find(|(_, call)| {
+                call.call == "CreateBackup"
+                    && call.bind.keys().any(|name| mentions(&restore.input, name))
+            })?;
+            backup.input.get("TableName")
+        });
+        let source = source?.as_str().filter(|source| *source != copy)?;
+        Some((source, Self::started_by(case, maker_of(source)?.0)?))
+    }
+
     /// The suffix for the label of a step that compares items from this path.
     pub fn suffix(self) -> String {
         format!(" ({})", self.display_name())

@@ -90,16 +90,24 @@ impl CaseEvidence {
         })
     }
 
-    /// The clause of what went wrong, in a case that cites other promises first: that of live reads, or the guarantee of one of
-    /// several recovery paths.
-    pub fn clause_of_failed_step<'c>(&self, case: &'c Case, failure: &Failure) -> Option<&'c str> {
+    /// The clause of what went wrong, in a case that cites other promises first: the one that the difference names, that of a
+    /// generated write or of live reads, or the guarantee of one of several recovery paths.
+    pub fn clause_of_failed_step<'c>(
+        &self,
+        case: &'c Case,
+        failure: &'c Failure,
+    ) -> Option<&'c str> {
         let paths = RecoveryPath::all_of(case);
         let findings = finding::all(failure);
-        let is_data = |it: &&Finding<'_>| it.tier() == Some(Tier::Data);
-        let first = findings
-            .iter()
-            .find(is_data)
+        let judged = findings.iter().filter(|it| it.tier().is_some());
+        let first = judged
+            .min_by_key(|it| it.tier())
             .filter(|_| !self.case_strength.is_weak())?;
+        if first.tier() != Some(Tier::Data) {
+            return first
+                .own_clause()
+                .or_else(|| clause_of_generated_write(first));
+        }
         let Some(path) = first.recovery_path() else {
             return is_data_case_id(&case.id).then_some(LIVE_READS_CLAUSE);
         };
@@ -122,6 +130,24 @@ impl CaseEvidence {
         self.stronger_clause_for_failure(failure)
             .map_or(self.case_strength, |(strength, _)| strength)
     }
+}
+
+/// The clause of a generated write that got the wrong response. Such writes only prepare what their case is about.
+fn clause_of_generated_write(finding: &Finding<'_>) -> Option<&'static str> {
+    if finding.operation() != crate::case::generated::WRITE {
+        return None;
+    }
+    match finding.blamed_operation() {
+        _ if finding.expected.ends_with("its condition") => Some("ITEM-014"),
+        "PutItem" => Some("ITEM-003"),
+        "DeleteItem" => Some("ITEM-012"),
+        "UpdateItem" => Some("ITEM-015"),
+        "BatchWriteItem" => Some("ITEM-016"),
+        "TransactWriteItems" => Some("ITEM-018"),
+        _ => None,
+    }
+    // Several clauses make a write invalid, and the difference does not say which.
+    .filter(|_| !finding.expected.ends_with("ValidationException"))
 }
 
 #[cfg(test)]

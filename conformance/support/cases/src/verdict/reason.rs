@@ -17,6 +17,10 @@ pub const CONTINUED_LATE: &str = "continued too late";
 /// The start of a reason when a transient status ended before the request that tests it got its response.
 pub(crate) const STATUS_MISSED: &str = "not shown: the status ended too soon: ";
 
+/// The start of a reason when a case got the error that it expects, but a valid request got that error too.
+pub(crate) const REJECTS_VALID_TOO: &str =
+    "not shown: a valid request is rejected in the same way: ";
+
 /// Something that a case needs from the test setup. Its absence says nothing about what the service offers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Prerequisite {
@@ -71,7 +75,9 @@ pub enum ReasonKind {
     ResumedLate,
     /// A transient status, such as CREATING, ended before it could be tested. That depends on latency and load.
     TransientStatusMissed,
-    /// The target never reached the state that the case tests, for another cause than a missed transient status.
+    /// The expected rejection shows nothing, because a valid request is rejected in the same way.
+    RejectsValidToo,
+    /// The target never reached the state that the case tests, for another cause.
     StateNotReached,
     /// The test setup lacks something that the case needs.
     Missing(Prerequisite),
@@ -83,9 +89,10 @@ pub enum ReasonKind {
 
 impl ReasonKind {
     pub fn parse(reason: &str) -> Self {
-        // `STATUS_MISSED` starts with `NOT_SHOWN`, so it has to come first.
+        // The first two start with `NOT_SHOWN`, so they have to come before it.
         let prefixes = [
             (STATUS_MISSED, Self::TransientStatusMissed),
+            (REJECTS_VALID_TOO, Self::RejectsValidToo),
             (NOT_SHOWN, Self::StateNotReached),
             (CUT_SHORT, Self::RunTimeLimit),
             (CONTINUED_LATE, Self::ResumedLate),
@@ -104,7 +111,10 @@ impl ReasonKind {
 
     /// Whether the case never saw the state that it tests, including a transient status.
     pub fn is_state_not_reached(self) -> bool {
-        matches!(self, Self::StateNotReached | Self::TransientStatusMissed)
+        matches!(
+            self,
+            Self::StateNotReached | Self::TransientStatusMissed | Self::RejectsValidToo
+        )
     }
 }
 

@@ -171,7 +171,10 @@ fn short_reason(case: &CaseReport) -> Option<String> {
         .as_ref()
         .and_then(|it| it.differences.first())
         .map(ToString::to_string);
-    first
+    let change = case.changes().and_then(|it| it.lines().next());
+    change
+        .map(str::to_owned)
+        .or(first)
         .or_else(|| case.reason.clone())
         .map(|why| shortened(&why, SHORT_REASON_CHARS_MAX))
 }

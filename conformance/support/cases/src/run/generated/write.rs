@@ -14,6 +14,7 @@ use crate::run::files::into_answer;
 use crate::run::poll::Poll;
 use crate::run::session::{Session, Stop};
 use crate::target::Request;
+use crate::tier::finding::REPEATED_TRANSACTION;
 
 /// How long a batch may go without progress, in seconds.
 const UNPROCESSED_S_MAX: f64 = 60.0;
@@ -33,6 +34,7 @@ impl Session<'_> {
             effect_count: 0,
             unexpected_effects: BTreeSet::new(),
             diverged_keys: BTreeSet::new(),
+            repeated_transaction: None,
             failure: None,
         };
         for write in self.datasets.next_writes(&dataset, activity) {
@@ -85,6 +87,25 @@ impl Session<'_> {
         )
     }
 
+    /// Whether a write that has just succeeded fails with the opposite condition. If not, it only has the same effect again.
+    async fn rejects_opposite_condition(
+        &mut self,
+        write: &Write,
+        mut body: Value,
+    ) -> Result<bool, Stop> {
+        // Recordings of earlier releases lack this request.
+        let condition = body.get_mut("ConditionExpression");
+        let Some(Value::String(condition)) =
+            condition.filter(|_| self.attempt.tape.flag("tries_opposite_condition", true))
+        else {
+            return Ok(false);
+        };
+        *condition = format!("NOT {condition}");
+        let request = Request::of(write.operation, &body);
+        let answer = self.send(request, |_| false).await?;
+        Ok(answer.error() == Some("ConditionalCheckFailedException"))
+    }
+
     /// Sends a batch request, and resends whatever the response lists at the JSON pointer `unprocessed` until nothing is left.
     /// Returns the last response, which may be an error.
     pub(in crate::run) async fn send_batch(
@@ -133,6 +154,8 @@ struct Round {
     unexpected_effects: BTreeSet<usize>,
     /// The keys of those effects.
     diverged_keys: BTreeSet<Key>,
+    /// The failure to report if a transaction turns out to have had an effect when it was repeated with its token.
+    repeated_transaction: Option<Stop>,
     /// The first write that did not get the expected response.
     failure: Option<Stop>,
 }
@@ -169,7 +192,8 @@ impl Round {
         session: &mut Session<'_>,
         write: &Write,
     ) -> Result<bool, Stop> {
-        let request = Request::of(write.operation, &write.body(&self.schema, &self.table));
+        let body = write.body(&self.schema, &self.table);
+        let request = Request::of(write.operation, &body);
         let is_valid = write.expected.is_accepted();
         let answer = match session
             .send_batch(request, "/UnprocessedItems", |_| {})
@@ -188,6 +212,11 @@ impl Round {
         let was_already_applied = write.expected == Expected::AcceptedOnce
             && answer.error() == Some("ConditionalCheckFailedException");
         if is_valid == (answer.is_ok() || was_already_applied) {
+            if write.operation == "TransactWriteItems" && write.effects.is_empty() {
+                let got = "HTTP 200: its writes were applied again, over later ones";
+                let difference = Difference::words("(error)", REPEATED_TRANSACTION, got);
+                self.repeated_transaction = Some(session.fail(vec![difference]));
+            }
             return Ok(true);
         }
         let expected = format!(
@@ -207,6 +236,14 @@ impl Round {
         if answer.error() == Some("ResourceNotFoundException") {
             return Err(failure);
         }
+        // The conditional writes after a repeated transaction succeed if it was applied again, or if conditions are ignored.
+        let is_probe = write.expected == Expected::ConditionFails && answer.is_ok();
+        let failure = match self.repeated_transaction.take().filter(|_| is_probe) {
+            Some(transaction) if session.rejects_opposite_condition(write, body).await? => {
+                transaction
+            }
+            _ => failure,
+        };
         self.failure.get_or_insert(failure);
         Ok(false)
     }

@@ -24,6 +24,24 @@ async fn created_resources_are_deleted_and_leftovers_are_reported() {
 }
 
 #[tokio::test]
+async fn a_started_service_has_no_leftovers_and_is_not_waited_for() {
+    let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-t"}}]"#;
+    let mut scripted =
+        ScriptedTarget::new([Ok((200, json!({}))), error(400, "ResourceInUseException")]);
+    scripted.description.movable_clock = false;
+    let options = Options {
+        shared: crate::run::Shared::default()
+            .with_started_service(true)
+            .into(),
+        ..Options::new()
+    };
+    let run = run_case(&scripted, &case("", steps), 7, &options).await;
+    assert_eq!(run.unwrap().leftovers, [""; 0]);
+    assert_eq!(scripted.operations()[1], "DeleteTable");
+    assert_eq!(*scripted.waited_s.lock().unwrap(), 0.0);
+}
+
+#[tokio::test]
 async fn clean_up_continues_after_a_reconnection() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-t"}}]"#;
     let broken = || Err(Unreachable::Broken("closed".to_owned()));

@@ -1,0 +1,99 @@
+//! Many cases in few lines: their most important causes, each with its smallest example.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_command::counted;
+
+use super::case;
+use super::lines::wrapped;
+use crate::report::CaseReport;
+use crate::report::causes::{self, Cause};
+use crate::run::Verdict;
+use crate::tier::Tier;
+use crate::tier::path::is_data_case_id;
+
+/// Renders as many causes as fit into `lines_max` lines, and counts the others.
+pub(super) fn render(cases: &[&CaseReport], lines_max: usize, columns: Option<usize>) -> String {
+    let causes = causes::group_by(cases.iter().copied(), CaseReport::new_findings);
+    let without_cause = cases.iter().filter(|case| {
+        let mut grouped = causes.iter().flat_map(|cause| &cause.cases);
+        !grouped.any(|id| *id == case.id)
+    });
+    let mut by_verdict = BTreeMap::<Verdict, Vec<&CaseReport>>::new();
+    for case in without_cause {
+        by_verdict.entry(case.verdict).or_default().push(case);
+    }
+    // No fix of a cause explains these, so they are never left out.
+    let others = String::from_iter(by_verdict.iter().map(|(verdict, cases)| {
+        let title = format!("{} ({})", verdict.word(), counted(cases.len(), "case"));
+        block(&title, cases, columns)
+    }));
+    let mut text = String::new();
+    let mut remaining = causes.as_slice();
+    while let Some((cause, later)) = remaining.split_first() {
+        let members = cases.iter().filter(|case| cause.cases.contains(&case.id));
+        let title = format!(
+            "{}. {} ({}; {})",
+            causes.len() - later.len(),
+            cause.title,
+            cause.tier.word(),
+            cause.count_summary()
+        );
+        let block = block(&title, &Vec::from_iter(members.copied()), columns);
+        let parts = [&text, &block, &left_out(later, columns), &others];
+        let line_count: usize = parts.iter().map(|it| it.lines().count()).sum();
+        if line_count > lines_max && !text.is_empty() {
+            break;
+        }
+        text += &block;
+        remaining = later;
+    }
+    text + &left_out(remaining, columns) + &others
+}
+
+/// A title, and the smallest of its cases.
+fn block(title: &str, cases: &[&CaseReport], columns: Option<usize>) -> String {
+    let example = cases.iter().min_by_key(|case| size(case));
+    let example = example.map(|case| case::example(case, columns));
+    wrapped(title, 3, columns) + &example.unwrap_or_default() + "\n"
+}
+
+/// Orders cases by how much a reader has to take in. The best example has strong evidence, lists its few items, shows no other
+/// defect, and fails early.
+fn size(case: &CaseReport) -> impl Ord + '_ {
+    let findings = case.new_findings();
+    let judged = findings.iter().filter(|it| it.tier().is_some());
+    let cause_count = BTreeSet::from_iter(judged.map(|it| it.cause())).len();
+    let step_index = causes::most_important(&findings).and_then(|it| {
+        // A step label has the form `steps/2 CreateBackup`.
+        it.step.split(['/', ' ']).nth(1)?.parse::<usize>().ok()
+    });
+    (
+        case.strength.is_weak(),
+        is_data_case_id(&case.id),
+        cause_count,
+        step_index,
+        &case.id,
+    )
+}
+
+/// Counts the causes that have no room, by tier.
+fn left_out(causes: &[Cause], columns: Option<usize>) -> String {
+    if causes.is_empty() {
+        return String::new();
+    }
+    let counts = Tier::ALL.into_iter().filter_map(|tier| {
+        let count = causes.iter().filter(|cause| cause.tier == tier).count();
+        (count > 0).then(|| format!("{count} {}", tier.word()))
+    });
+    let text = format!(
+        "and {} ({}) in {}; --html FILE and --verbose show all",
+        counted(causes.len(), "more cause"),
+        Vec::from_iter(counts).join(", "),
+        counted(
+            causes.iter().map(|cause| cause.cases.len()).sum::<usize>(),
+            "case"
+        ),
+    );
+    wrapped(&text, 3, columns) + "\n"
+}

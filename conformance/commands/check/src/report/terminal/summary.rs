@@ -1,0 +1,205 @@
+//! The lines at the end of a report: its totals and its result.
+
+use std::collections::BTreeMap;
+
+use lookback_command::counted;
+
+use super::lines::Lines;
+use super::{Form, IDS_MAX, Layout};
+use crate::expectations::Standing;
+use crate::report::paths::{Row, WRONG_DATA};
+use crate::report::{CaseReport, Outcome, Report, causes};
+use crate::run::Verdict;
+
+/// How many cases or resources a line of a short report names.
+const NAMED_MAX: usize = 2;
+
+/// Counts the cases that are better than their expectations, by capability, and says what to do.
+pub(in crate::report) fn repairs(cases: &[&CaseReport]) -> String {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for case in cases {
+        *counts.entry(case.capability()).or_default() += 1;
+    }
+    let counts = Vec::from_iter(counts.iter().map(|(name, count)| format!("{count} {name}")));
+    let passes = cases
+        .iter()
+        .filter(|it| it.verdict == Verdict::Pass)
+        .count();
+    let partial = match cases.len() - passes {
+        0 => String::new(),
+        count => format!(", and {} with fewer differences", counted(count, "failure")),
+    };
+    format!(
+        "{} now{partial} ({}); add --update-expectations to record that, or --verbose to see each",
+        counted(passes, "passing case"),
+        counts.join(", ")
+    )
+}
+
+/// Writes each measured level, and in a full report the cases that keep it from being reached.
+fn write_levels(lines: &mut Lines, report: &Report, form: Form, is_verbose: bool) {
+    let levels = Vec::from_iter(report.levels.iter().filter(|level| level.is_measured()));
+    if form == Form::Gate && !levels.is_empty() {
+        let reached = levels.iter().filter(|level| level.is_reached());
+        let text = match Vec::from_iter(reached.map(|level| level.name.as_str())) {
+            names if names.is_empty() => "none".to_owned(),
+            names => names.join(", "),
+        };
+        return lines.line("levels", &format!("{text} reached"));
+    }
+    let count_max = match is_verbose {
+        true => usize::MAX,
+        false => IDS_MAX / levels.len().max(1),
+    };
+    for (index, level) in levels.into_iter().enumerate() {
+        let name = if index == 0 { "levels" } else { "" };
+        lines.line(name, &format!("{:<9} {}", level.name, level.distance()));
+        if form != Form::Full {
+            continue;
+        }
+        let failed = level.failed_cases.iter().map(|id| ("fail", id));
+        let blocking = failed.chain(level.unattempted_cases.iter().map(|id| {
+            let run = report.cases.iter().find(|case| case.id == *id);
+            let word = run.map_or("not attempted", |case| match case.verdict {
+                Verdict::Fail => "not judged",
+                verdict => verdict.word(),
+            });
+            (word, id)
+        }));
+        for (word, id) in blocking.clone().take(count_max) {
+            lines.command("", &format!("  {word:<13} {id}"));
+        }
+        if let Some(more @ 1..) = blocking.count().checked_sub(count_max) {
+            lines.line(
+                "",
+                &format!("  and {more} more; --json and --verbose list all"),
+            );
+        }
+    }
+}
+
+/// The first few of a list, and the number of the others.
+fn some_of<'a>(names: impl Iterator<Item = &'a str>) -> String {
+    let names = Vec::from_iter(names);
+    let (named, others) = names.split_at(names.len().min(NAMED_MAX));
+    match others.len() {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
+    }
+}
+
+/// Writes what a gate lets pass: known wrong data, and the verdicts that do not count.
+fn write_tolerated(lines: &mut Lines, report: &Report, paths: Option<&Row>) {
+    let cells = paths.into_iter().flat_map(Row::cells);
+    let wrong = cells.filter(|cell| cell.text == WRONG_DATA);
+    lines.line(
+        WRONG_DATA,
+        &Vec::from_iter(wrong.map(|cell| cell.path)).join(", "),
+    );
+    let weak = report
+        .cases
+        .iter()
+        .filter(|it| it.standing == Standing::Weak);
+    let weak = some_of(weak.map(|case| case.id.as_str()));
+    if !weak.is_empty() {
+        lines.line("weak fail", &format!("{weak}; --strict counts them"));
+    }
+}
+
+pub(super) fn render(
+    report: &Report,
+    outcome: &Outcome,
+    layout: Layout,
+    form: Form,
+    paths: Option<&Row>,
+) -> String {
+    let figures = &report.figures;
+    let target = match &report.target.url {
+        Some(url) => format!("{} at {url}", report.target.name),
+        None => report.target.name.clone(),
+    };
+    let mut lines = Lines::new(0, 11, layout.columns);
+    let cases = counted(figures.cases, "case");
+    lines.line(
+        "target",
+        &format!(
+            "{target}, {cases} in {:.1} s ({})",
+            report.took_s, report.profile
+        ),
+    );
+    if form == Form::Gate {
+        write_tolerated(&mut lines, report, paths);
+    }
+    // A few cases say nothing about a conformance level.
+    if !["selection", "smoke"]
+        .iter()
+        .any(|it| report.profile.starts_with(it))
+    {
+        write_levels(&mut lines, report, form, layout.verbose);
+    }
+    lines.line(
+        "divergence",
+        &format!(
+            "{:.1} %  {} fail of {} specified",
+            figures.divergence * 100.0,
+            figures.fail,
+            figures.specified
+        ),
+    );
+    if form != Form::Gate {
+        lines.line("by tier", &causes::failure_counts_by_tier(report));
+    }
+    lines.line(
+        "coverage",
+        &format!(
+            "{:.1} %  {} attempted of {} specified",
+            figures.coverage * 100.0,
+            figures.attempted,
+            figures.specified
+        ),
+    );
+    if figures.fail_weak > 0 && form != Form::Gate {
+        let why = "on inferred, ambiguous or single-source evidence (they count under --strict)";
+        let verb = if figures.fail_weak == 1 {
+            "fails"
+        } else {
+            "fail"
+        };
+        lines.line("weak", &format!("{} more {verb} {why}", figures.fail_weak));
+    }
+    if figures.pending > 0 {
+        let state = match figures.pending {
+            1 => "1 is suspended until it is due".to_owned(),
+            count => format!("{count} are suspended until they are due"),
+        };
+        lines.line("pending", &format!("{state}: neither pass nor fail"));
+    }
+    let leftovers: Vec<&String> = report.cases.iter().flat_map(|it| &it.leftovers).collect();
+    if !leftovers.is_empty() {
+        let resources = match leftovers.len() {
+            1 => "1 table or backup".to_owned(),
+            count => format!("{count} tables or backups"),
+        };
+        lines.line("left over", &format!("{resources} could not be deleted:"));
+        match form {
+            Form::Full => leftovers.iter().for_each(|it| lines.line("", it)),
+            _ => lines.line("", &some_of(leftovers.iter().map(|it| it.as_str()))),
+        }
+    }
+    let new = report.cases.iter().filter(|case| case.is_new());
+    let new = some_of(new.map(|case| case.id.as_str()));
+    if !new.is_empty() {
+        let advice = "--verbose shows their verdicts, and --update-expectations records them";
+        lines.line("new cases", &format!("{new}; {advice}"));
+    }
+    let repaired = Vec::from_iter(report.cases.iter().filter(|case| case.is_repair()));
+    if !repaired.is_empty() {
+        lines.line("repaired", &repairs(&repaired));
+    }
+    if form == Form::Short && report.figures.fail > 0 {
+        let advice = "--expectations FILE --update-expectations records these verdicts, so that only a change fails";
+        lines.line("for CI", advice);
+    }
+    lines.line("result", &outcome.text);
+    lines.text()
+}

@@ -1,0 +1,121 @@
+use super::*;
+use crate::pattern::Difference;
+
+/// A failure with differences that are written as `LOCATION=GOT`.
+fn failure(step: &str, differences: &[&str]) -> Failure {
+    let difference = |text: &&str| {
+        let (at, got) = text.split_once('=').unwrap();
+        let expected = match at.ends_with("Status") {
+            true => "\"IN_PROGRESS\"",
+            false => "1",
+        };
+        Difference::words(at, expected, got)
+    };
+    Failure {
+        step: step.to_owned(),
+        differences: differences.iter().map(difference).collect(),
+        request: None,
+        answer: None,
+    }
+}
+
+#[test]
+fn a_known_failure_matches_whatever_origin_its_step_names() {
+    let with_origin = |origin| failure(&format!("steps/1 items of c{origin}"), &["=x"]);
+    let known = KnownDifferences::of(&with_origin(" (backup)"));
+    for origin in ["", " (import)", crate::tier::path::SAME_ON_LIVE_TABLE] {
+        let compared = known.compare(&with_origin(origin), Tier::Wording);
+        assert_eq!(compared, (Standing::Expected, Vec::new()), "{origin}");
+    }
+}
+
+#[test]
+fn a_known_difference_excuses_only_what_varies_with_it() {
+    // The operation, what is known, what is found, and whether that is excused by member and by response.
+    type Differences = &'static [&'static str];
+    let rows: [(&str, Differences, Differences, bool, bool); 14] = [
+        ("Restore", &["/T/A=2"], &["/T/A=3"], true, true),
+        ("Restore", &["/T/A=2"], &["/T/B=2"], false, true),
+        ("Restore", &["/T/S/A=2"], &["/T/S=nothing"], false, true),
+        ("Restore", &["/T/A=2"], &["/T/A=nothing"], false, true),
+        ("Restore", &["/T/S=nothing"], &["/T/S/A=2"], true, true),
+        ("Restore", &["/T/S=nothing"], &["/T/Size=2"], false, true),
+        (
+            "Restore",
+            &["/I/0/A=2"],
+            &["/I/0/A=2", "/I/1/A=2"],
+            false,
+            true,
+        ),
+        ("Restore", &["/T/A=2"], &["(status)=HTTP 400"], false, false),
+        ("Scan", &["/ScannedCount=2"], &["/Items=[]"], false, false),
+        (
+            "ListExports",
+            &["/E=[]"],
+            &["/E/3=x", "/NextToken=x"],
+            true,
+            true,
+        ),
+        (
+            "ListExports",
+            &["/E=[]"],
+            &["/E/0/Type=nothing"],
+            false,
+            true,
+        ),
+        ("ListExports", &["/E/0/Type=2"], &["/E=[]"], false, true),
+        (
+            "Import",
+            &[],
+            &["/D/ImportStatus=x", "/D/EndTime=2"],
+            true,
+            true,
+        ),
+        (
+            "Import",
+            &[],
+            &["/D/ImportStatus=x", "/D/ImportArn=nothing"],
+            false,
+            true,
+        ),
+    ];
+    for (operation, known, found, by_member, by_response) in rows {
+        let step = format!("steps/1 {operation}");
+        let known = KnownDifferences::of(&failure(&step, known));
+        let is_excused = |excuses, step: &str| {
+            let compared = known.compare_by(excuses, &failure(step, found), Tier::Wording);
+            compared.0 == Standing::Expected
+        };
+        assert_eq!(
+            [Excuses::ItsMember, Excuses::ItsResponse].map(|it| is_excused(it, &step)),
+            [by_member, by_response],
+            "{known:?} {found:?}"
+        );
+        assert!(operation == "Import" || !is_excused(Excuses::ItsResponse, "steps/2 Scan"));
+    }
+}
+
+#[test]
+fn a_change_is_told_in_words_and_counts_without_checksums() {
+    let changes = |known: &str, found: &str| {
+        let step = "steps/4 items of t";
+        let known = KnownDifferences::of(&failure(step, &[known]));
+        known.compare(&failure(step, &[found]), Tier::Data).1
+    };
+    assert_eq!(
+        changes(
+            "/Items/missing=a (3 missing, 9 expected in all)",
+            "/Items/missing=a (5 missing, 9 expected in all)"
+        ),
+        [
+            "new: steps/4 items of t: at /Items/missing: expected 1, got a (5 missing, 9 expected in all); differences here: 3 before, 5 now"
+        ]
+    );
+    assert_eq!(
+        changes("=a [id 0000000a]", "=b [id 0000000b 0000000c]"),
+        [
+            "new: steps/4 items of t: expected 1, got b; differences here: 1 before, 2 now",
+            "gone: steps/4 items of t: wrong items"
+        ]
+    );
+}

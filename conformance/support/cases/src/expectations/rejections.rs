@@ -1,0 +1,69 @@
+//! A case that expects a rejection must not count as repaired because the service has begun to reject valid requests too.
+
+use std::borrow::Cow;
+
+use super::Expectations;
+use crate::case::{Case, Step};
+use crate::tier::finding::{self, Finding};
+use crate::tier::path::flattened;
+use crate::verdict::reason::{REJECTS_VALID_TOO, ReasonKind};
+use crate::verdict::{CaseRun, Verdict};
+
+impl Expectations {
+    /// The runs, in which a listed case is *not shown* instead of passed if it expects an error that the same operation has newly
+    /// returned for a valid request.
+    #[doc(hidden)]
+    pub fn without_doubtful_passes<'r>(
+        &self,
+        runs: &'r [CaseRun],
+        cases: &[Case],
+    ) -> Cow<'r, [CaseRun]> {
+        let mut checked = Cow::Borrowed(runs);
+        for (index, run) in runs.iter().enumerate() {
+            if run.verdict == Verdict::Pass
+                && let Some(reason) = self.doubt(&run.id, runs, cases)
+                && let Some(run) = checked.to_mut().get_mut(index)
+            {
+                (run.verdict, run.reason) = (Verdict::Unsupported, Some(reason));
+            }
+        }
+        checked
+    }
+
+    fn doubt(&self, id: &str, runs: &[CaseRun], cases: &[Case]) -> Option<String> {
+        let listed = self.expectations.get(id)?;
+        // Once an update has accepted the wrong rejection, the doubt lasts as long as that does.
+        let was_doubted = ReasonKind::parse(&listed.reason) == ReasonKind::RejectsValidToo;
+        if listed.verdict != Verdict::Fail && !was_doubted {
+            return None;
+        }
+        let case = cases.iter().find(|case| case.id == id)?;
+        runs.iter().find_map(|other| {
+            let is_new = |it: &Finding<'_>| {
+                let known = self.differences.get(&other.id);
+                !known.is_some_and(|known| known.has(it))
+            };
+            let mut findings = finding::all(other.failure.as_ref()?).into_iter();
+            let rejection = findings.find(|it| {
+                it.is_wrong_rejection() && expects_error_of(case, it) && (was_doubted || is_new(it))
+            })?;
+            Some(format!(
+                "{REJECTS_VALID_TOO}{} returns {} in {}",
+                rejection.operation(),
+                rejection.status_and_error(),
+                other.id
+            ))
+        })
+    }
+}
+
+/// Whether a case expects the error of this finding from its operation.
+fn expects_error_of(case: &Case, rejection: &Finding<'_>) -> bool {
+    let error = rejection.status_and_error().rsplit(' ').next();
+    flattened(&case.steps).into_iter().any(|step| {
+        let Step::Call(call) = step else { return false };
+        let mut expectations = call.expect.iter().chain(&call.until);
+        call.call == rejection.operation()
+            && expectations.any(|it| error.is_some_and(|error| it.allows_error(error)))
+    })
+}
