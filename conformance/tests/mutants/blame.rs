@@ -103,6 +103,18 @@ fn trials_of_other_calls() -> Vec<Trial> {
             "point in time: wrong items",
         ),
         (
+            "unreadable-index",
+            Layer::Model(Arc::new(|model, call| {
+                match call.is("Scan") && call.has("IndexName") {
+                    true => model.forward(&call.with("Limit", 0)),
+                    false => model.forward(&call),
+                }
+            })),
+            "data-backup/restores-numbers",
+            "ITEM-024",
+            "live table: wrong items",
+        ),
+        (
             "bucket",
             hides_the_bucket(),
             "data-export/json-numbers",

@@ -62,7 +62,12 @@ impl Session<'_> {
             return failure;
         };
         let has_wrong_items = self.missing_variable.is_none() && failure.has_wrong_items();
-        let live = match has_wrong_items {
+        // A read of generated items that fails may fail on any table. Recordings of earlier releases lack that comparison.
+        let is_unreadable = |it: &Difference| it.at.starts_with("/Items/unreadable");
+        let needs_control = has_wrong_items
+            || (failure.differences.iter().any(is_unreadable)
+                && self.attempt.tape.flag("reads_live_table_after_error", true));
+        let live = match needs_control {
             true => self.failure_on_live_table(step, &failure).await,
             false => None,
         };
