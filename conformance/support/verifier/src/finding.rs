@@ -128,6 +128,10 @@ impl Findings {
         self.inner().remarks.is_incomplete = true;
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.inner().counts.is_empty()
+    }
+
     /// Changes the export indexes of the findings so far. `new_indexes` maps an old index to the new one.
     pub(crate) fn renumber_exports(&self, new_indexes: &BTreeMap<usize, usize>) {
         let mut inner = self.inner();

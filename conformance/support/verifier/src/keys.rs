@@ -64,7 +64,7 @@ pub fn is_projected(export: &Export, key: &KeyNames) -> Result<bool, CommandErro
 }
 
 /// Reads records until `extract` returns a value. Unreadable data is skipped here; the full validation pass reports it.
-fn find_map<T>(
+pub(crate) fn find_map<T>(
     export: &Export,
     mut extract: impl FnMut(ExportRecord) -> Option<T>,
 ) -> Result<Option<T>, CommandError> {

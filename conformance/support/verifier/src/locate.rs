@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use lookback_command::CommandError;
 
-use crate::manifests::{STARTED_MARKER, SUMMARY_MANIFEST, join_path};
+use crate::manifests::{STARTED_MARKER, SUMMARY_MANIFEST, data_file_format, join_path};
 use crate::objects::Objects;
 
 /// How many exports the error for an ambiguous location lists.
@@ -75,7 +75,21 @@ fn search(
             }
         }
     }
+    if exports.is_empty() && has_data_files(objects)? {
+        exports.push(objects.place.folder.clone());
+    }
     Ok(exports)
+}
+
+/// Whether the location has data files, directly or in `data`, and no other folder.
+fn has_data_files(objects: &Objects) -> Result<bool, CommandError> {
+    let folder = &objects.place.folder;
+    let data = join_path(folder, "data");
+    if objects.folders(folder)?.iter().any(|it| *it != data) {
+        return Ok(false);
+    }
+    let mut paths = objects.list(folder)?.into_keys();
+    Ok(paths.any(|path| data_file_format(&path).is_some()))
 }
 
 /// The error for a location with several exports.

@@ -1,5 +1,7 @@
 //! Reads and checks the manifests of an export, and compares them with the files that exist.
 
+mod bare;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_formats::manifest::{ExportKind, FileEntry, Summary};
@@ -10,6 +12,7 @@ use lookback_protocol::export::ExportLayout;
 use super::finding::{Check, Finding, Findings};
 use super::objects::{ListedFile, Objects};
 use crate::{locate, reformatted};
+pub(crate) use bare::{UNKNOWN_COUNT, data_file_format};
 use lookback_command::CommandError;
 
 /// The manifest that describes the export as a whole.
@@ -78,6 +81,9 @@ pub fn load(
         findings,
         listed: objects.list(&folder)?,
     };
+    if let Some(export) = loader.load_bare()? {
+        return Ok(Some(export));
+    }
     let Some((summary, files)) = loader.read_manifests()? else {
         return Ok(None);
     };
@@ -243,8 +249,6 @@ impl ManifestLoader<'_> {
         if kind.is_incremental() {
             existing.extend(self.objects.list(&folder)?);
         }
-        // A copy in another bucket has ETags of its own.
-        let is_original = self.objects.place.bucket.as_ref() == Some(&summary.s3_bucket);
         let mut manifest_keys = BTreeSet::new();
         let mut files = Vec::new();
         for (entry_index, entry) in entries.into_iter().enumerate() {
@@ -264,21 +268,9 @@ impl ManifestLoader<'_> {
             let path = self.data_path(&folder, name.unwrap_or_default(), &existing);
             let listed = existing.get(&path).cloned();
             let shown = self.objects.shown(&path);
-            match &listed {
-                None => self.report_missing(entry_index + 1, &shown),
-                Some(ListedFile {
-                    etag: Some(etag), ..
-                }) if is_original
-                    && path.ends_with(".gz")
-                    && !etag.eq_ignore_ascii_case(&entry.etag) =>
-                {
-                    let message = format!(
-                        "the manifest's etag is {}, but the object's is {etag}",
-                        entry.etag
-                    );
-                    report(Check::Etag, message);
-                }
-                Some(_) => {}
+            // The object's ETag is not compared: it depends on how a copy was uploaded.
+            if listed.is_none() {
+                self.report_missing(entry_index + 1, &shown);
             }
             files.push(DataFile {
                 path,

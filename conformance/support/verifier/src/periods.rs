@@ -22,6 +22,14 @@ pub fn sort_and_choose_comparison(
     if !has_against && inputs.exports.len() < 2 {
         return Ok((None, Vec::new()));
     }
+    if let Some(bare) = inputs.exports.iter().find(|export| export.is_bare())
+        && inputs.exports.iter().any(|it| it.kind.is_incremental())
+    {
+        return Err(CommandError(format!(
+            "the time of {} is unknown, so incremental exports cannot be applied: compare it with a full export or a table",
+            bare.objects.shown(&bare.folder)
+        )));
+    }
     let ends_with_export = has_against && inputs.last_table.is_none();
     let end = inputs
         .exports
@@ -39,7 +47,7 @@ pub fn sort_and_choose_comparison(
     findings.renumber_exports(&new_indexes.collect());
     if ends_with_export && inputs.first_table.is_none() {
         let relation = Relation::of(&inputs.exports).map_err(CommandError)?;
-        return Ok((Some(relation), check_periods(inputs, relation)?));
+        return check_periods(inputs, relation, findings);
     }
     if !inputs
         .exports
@@ -71,7 +79,12 @@ pub fn sort_and_choose_comparison(
         };
     }
     inputs.ends_with_incremental_export = !has_against;
-    check_chain_without_final_export(inputs, findings)
+    let (relation, notes) = check_chain_without_final_export(inputs, findings)?;
+    if relation.is_none() {
+        // Its Scan would cost money, and be compared with nothing.
+        inputs.last_table = None;
+    }
+    Ok((relation, notes))
 }
 
 /// Checks a chain of a full export and incremental ones that is compared with a live table, or with nothing.
@@ -102,29 +115,18 @@ fn check_chain_without_final_export(
         gaps,
         mut notes,
     } = Coverage::of(inputs, first, inputs.exports.len());
-    let mut relation = Some(Relation::LaterFull);
-    for (export, from, to) in gaps {
-        if inputs.ends_with_incremental_export {
-            relation = None;
-            findings.note("old images are not compared in a chain with a gap".to_owned());
-            let message = format!("follows a gap: no export covers {from} to {to}");
-            findings.add(Finding {
-                export: export.number,
-                order: 0,
-                line: None,
-                offset: None,
-                check: Check::Layout,
-                object: location_of(export),
-                what: message,
-            });
-        } else {
-            return Err(gap_error(from, to));
-        }
-    }
+    let has_gap = report_gaps(gaps, findings);
+    let relation = (!has_gap).then_some(Relation::LaterFull);
     if !inputs.ends_with_incremental_export {
-        notes.push(format!(
-            "the exported state is that of {covered_until}: later writes to the table make them differ"
-        ));
+        if !has_gap {
+            let time = match first.is_bare() {
+                true => "an unknown time".to_owned(),
+                false => covered_until.to_string(),
+            };
+            notes.push(format!(
+                "the exported state is that of {time}: later writes to the table make them differ"
+            ));
+        }
         return Ok((relation, notes));
     }
     notes.push(format!(
@@ -144,11 +146,13 @@ fn check_chain_without_final_export(
     Ok((relation, notes))
 }
 
+/// An export, and the start and end of an uncovered period before it.
+type Gap<'s> = (&'s Export, ManifestTime, ManifestTime);
+
 /// The time that a chain (a first export and the incremental exports after it) covers.
 struct Coverage<'s> {
     covered_until: ManifestTime,
-    /// Each uncovered period, with the export after it.
-    gaps: Vec<(&'s Export, ManifestTime, ManifestTime)>,
+    gaps: Vec<Gap<'s>>,
     notes: Vec<String>,
 }
 
@@ -188,45 +192,44 @@ impl<'s> Coverage<'s> {
 }
 
 /// Checks that the periods cover the time from the first export to the last without a gap of more than [`TOLERANCE_US`].
-/// Two full exports with no incremental one between them may be of any times. Returns notes for the report.
-fn check_periods(inputs: &ComparedInputs, relation: Relation) -> Result<Vec<String>, CommandError> {
+/// Two full exports with no incremental one between them may be of any times. Returns the relation, unless there is a gap,
+/// and notes for the report.
+fn check_periods(
+    inputs: &ComparedInputs,
+    relation: Relation,
+    findings: &Findings,
+) -> Result<(Option<Relation>, Vec<String>), CommandError> {
     let exports = &inputs.exports;
     let mut notes = Vec::new();
     let (Some(first), Some(last)) = (exports.first(), exports.last()) else {
-        return Ok(notes);
+        return Ok((Some(relation), notes));
     };
     let between = exports.get(1..exports.len() - 1).unwrap_or_default();
     if relation == Relation::LaterFull && between.is_empty() {
-        if first.kind.ends() != last.kind.ends() {
+        if first.kind.ends() != last.kind.ends() && !first.is_bare() && !last.is_bare() {
             notes.push(format!(
                 "the exports are of {} and of {}: what was written between them makes them differ",
                 first.kind.ends(),
                 last.kind.ends()
             ));
         }
-        return Ok(notes);
+        return Ok((Some(relation), notes));
     }
     let Coverage {
         covered_until,
-        gaps,
+        mut gaps,
         mut notes,
     } = Coverage::of(inputs, first, exports.len() - 1);
-    if let Some((_, from, to)) = gaps
-        .into_iter()
-        .find(|(_, from, to)| to.0 - from.0 > TOLERANCE_US)
-    {
-        return Err(gap_error(from, to));
-    }
     let end = last.kind.ends();
-    if (end.0 - covered_until.0).abs() > TOLERANCE_US {
-        return Err(if end > covered_until {
-            gap_error(covered_until, end)
-        } else {
-            CommandError(format!(
-                "the incremental exports end at {covered_until}, after the last export, which is of {end}: leave out what is \
-                 later"
-            ))
-        });
+    gaps.push((last, covered_until, end));
+    gaps.retain(|(_, from, to)| to.0 - from.0 > TOLERANCE_US);
+    if report_gaps(gaps, findings) {
+        return Ok((None, notes));
+    }
+    if covered_until.0 - end.0 > TOLERANCE_US {
+        return Err(CommandError(format!(
+            "the incremental exports end at {covered_until}, after the last export, which is of {end}: leave out what is later"
+        )));
     }
     if end != covered_until {
         notes.push(format!(
@@ -253,11 +256,24 @@ fn check_periods(inputs: &ComparedInputs, relation: Relation) -> Result<Vec<Stri
     if !is_same_table {
         notes.push("the exports are not all of the same table".to_owned());
     }
-    Ok(notes)
+    Ok((Some(relation), notes))
 }
 
-fn gap_error(from: ManifestTime, to: ManifestTime) -> CommandError {
-    CommandError(format!(
-        "no export covers {from} to {to}: give the incremental export of that period by --incremental"
-    ))
+/// Adds a finding for each gap, and returns whether there is one.
+fn report_gaps(gaps: Vec<Gap<'_>>, findings: &Findings) -> bool {
+    for (export, from, to) in &gaps {
+        findings.note(
+            "nothing is compared across a gap: if that period has an export, give it by --incremental".to_owned(),
+        );
+        findings.add(Finding {
+            export: export.number,
+            order: 0,
+            line: None,
+            offset: None,
+            check: Check::Layout,
+            object: export.objects.shown(&export.folder),
+            what: format!("follows a gap: no export covers {from} to {to}"),
+        });
+    }
+    !gaps.is_empty()
 }

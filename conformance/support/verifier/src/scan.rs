@@ -11,7 +11,7 @@ use lookback_protocol::key::KeyType;
 
 use super::finding::{Check, Finding, Findings};
 use super::inflate::{FileTotals, LineBatch, is_uncompressed};
-use super::manifests::{DataFile, Export};
+use super::manifests::{DataFile, Export, UNKNOWN_COUNT};
 use super::objects::Object;
 use super::pool::FileProcessor;
 use super::spill::{IMAGES_BYTES, RecordDigests, RecordPosition, Spill, SpillError, Writer};
@@ -345,7 +345,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
         } else if Md5::from_base64(&data_file.entry.md5_checksum) == Some(file_totals.md5) {
             let message = "was exported without gzip".to_owned();
             self.add_finding(file, Check::Compression, None, None, message);
-        } else {
+        } else if !export.is_bare() {
             self.findings.unverified(&format!(
                 "data files of {} were decompressed, and their MD5s are those of the gzip files. Records and counts were \
                  checked, but a changed value would not show: verify the original files",
@@ -356,7 +356,9 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
         if let Some(damage) = file_totals.damage.filter(|_| !is_empty_text) {
             let line = Some(damage.line);
             self.add_finding(file, Check::Compression, line, damage.offset, damage.what);
-        } else if file_totals.lines != data_file.entry.item_count {
+        } else if file_totals.lines != data_file.entry.item_count
+            && !(export.is_bare() && data_file.entry.item_count == UNKNOWN_COUNT)
+        {
             let message = format!(
                 "there are {} lines, and the listed itemCount is {}",
                 file_totals.lines, data_file.entry.item_count

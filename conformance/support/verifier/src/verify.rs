@@ -176,9 +176,12 @@ pub fn verify_with(
         periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
     let key = keys::resolve(&inputs, options.key.as_ref())?;
     if let Some(path) = &extras.repair {
-        if key.is_none()
-            || relation != Some(Relation::LaterFull)
-            || inputs.ends_with_incremental_export
+        // After a gap nothing is compared, and the report says that no file was written.
+        let has_gap = relation.is_none() && !findings.is_empty();
+        if !has_gap
+            && (key.is_none()
+                || relation != Some(Relation::LaterFull)
+                || inputs.ends_with_incremental_export)
         {
             return Err(CommandError("--repair needs a table or a full export as --against, and the key: between full exports, give --key".to_owned()));
         }
@@ -231,6 +234,12 @@ pub fn check_manifests(
     }
     .load_all()?;
     if let Ok(mut inputs) = inputs {
+        if let Some(bare) = inputs.exports.iter().find(|export| export.is_bare()) {
+            return Err(CommandError(format!(
+                "{} lacks DynamoDB's manifests; give an intact export",
+                bare.objects.shown(&bare.folder)
+            )));
+        }
         periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
     }
     match findings.finish().1.first() {

@@ -260,7 +260,7 @@ fn periods_may_overlap() {
 }
 
 #[test]
-fn a_gap_between_periods_is_an_error() {
+fn a_gap_between_periods_is_a_finding() {
     let day = export_day(
         [&table_of_size(1), &table_of_size(2), &table_of_size(3)],
         &table_of_size(3),
@@ -276,17 +276,10 @@ fn a_gap_between_periods_is_an_error() {
             "2027-02-03T17:00:00.000Z to 2027-02-04T05:00:00.000Z",
         ),
     ] {
-        let error_message = run_verify(&comparison_options(
-            &day.morning,
-            &incrementals,
-            &day.evening,
-        ))
-        .unwrap_err()
-        .0;
-        assert!(
-            error_message.contains(gap) && error_message.contains("--incremental"),
-            "{error_message}"
-        );
+        let options = comparison_options(&day.morning, &incrementals, &day.evening);
+        let report = run_verify(&options).unwrap();
+        assert!(report.findings[0].what.contains(gap), "{}", report.json());
+        assert!(report.is_damaged() && report.comparison.is_none());
     }
 }
 

@@ -149,19 +149,13 @@ fn an_endpoint_that_is_no_url_is_reported() {
     }
 }
 
-/// The fixture uploads with PutObject, whereas the manifest lists the ETags of multipart uploads, so all four data files
-/// mismatch.
+/// The fixture uploads with PutObject, whereas the manifest lists the ETags of multipart uploads.
 #[tokio::test(flavor = "multi_thread")]
-async fn etag_mismatches_are_reported_in_the_bucket_that_the_manifest_names() {
+async fn a_copy_with_other_etags_is_sound_in_the_bucket_that_the_manifest_names() {
     let fixture = Fixture::with_export("demo-bucket").await;
     let location = format!("s3://demo-bucket/{EXPORT_PREFIX}");
     let report = fixture.run_verify(&location).await.unwrap();
-    let reported = finding_locations(&report);
-    assert_eq!(reported.len(), 4, "{reported:?}");
-    assert!(
-        reported.iter().all(|(check, ..)| *check == "etag"),
-        "{reported:?}"
-    );
+    assert!(report.sound, "{}", report.json());
 }
 
 #[tokio::test(flavor = "multi_thread")]

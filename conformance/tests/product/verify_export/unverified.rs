@@ -21,7 +21,8 @@ use tempfile::tempdir;
 use tokio::runtime::Runtime;
 
 use super::fixtures::{
-    FIRST_EXPORT_S, HOUR_S, full_export, incremental_export, objects, options, table_of_size,
+    FIRST_EXPORT_S, HOUR_S, full_export, incremental_export, objects, options, run_verify,
+    table_of_size,
 };
 use crate::orders::OrdersFixture;
 
@@ -104,4 +105,37 @@ fn differences_are_not_classified_by_an_export_whose_checksums_cannot_be_verifie
     }
     let error = classify().unwrap_err();
     assert!(error.0.contains("not verified"), "{error}");
+}
+
+#[test]
+fn data_files_with_short_manifests_or_none_are_read_and_compared() {
+    let bucket = tempdir().unwrap();
+    let export = |id, size| {
+        let table = table_of_size(size);
+        full_export(bucket.path(), id, Format::DynamoDbJson, 0, &table)
+    };
+    let (bare, same, larger) = (export(1, 20), export(2, 20), export(3, 21));
+    let against = |other: &std::path::Path| {
+        let mut options = options(&bare);
+        options.against = Some(other.display().to_string());
+        let report = run_verify(&options).unwrap();
+        assert!(!report.sound, "{}", report.json());
+        assert_eq!(report.exports[0].read.as_ref().unwrap().records, 20);
+        report.is_damaged()
+    };
+    let entries = fs::read_to_string(bare.join("manifest-files.json")).unwrap();
+    for file in objects(&bare) {
+        if file.parent() == Some(&bare) {
+            fs::remove_file(file).unwrap();
+        }
+    }
+    assert_eq!([against(&same), against(&larger)], [false, true]);
+
+    let entries = entries.replace("md5Checksum", "other");
+    fs::write(bare.join("manifest-files.json"), entries).unwrap();
+    for (count, is_damaged) in [(20, false), (21, true)] {
+        let summary = format!(r#"{{"itemCount":{count},"outputFormat":"DYNAMODB_JSON"}}"#);
+        fs::write(bare.join("manifest-summary.json"), summary).unwrap();
+        assert_eq!(against(&same), is_damaged);
+    }
 }

@@ -84,7 +84,11 @@ impl Run<'_> {
                 place: export.objects.shown(&export.folder),
                 read: Some(ExportRead {
                     export_arn: export.summary.export_arn.clone(),
-                    kind: export.kind.to_string(),
+                    kind: if export.is_bare() {
+                        "full export at an unknown time".to_owned()
+                    } else {
+                        export.kind.to_string()
+                    },
                     format: export.format.name().to_owned(),
                     files: export.files.len() as u64,
                     records: totals.records.load(Ordering::Relaxed),
