@@ -15,7 +15,7 @@ use lookback_conformance::explore::report::{CauseReport, Report, RunInfo};
 use lookback_conformance::explore::shrink::shrink;
 use lookback_conformance::target::Target;
 use lookback_conformance::target::model::Model;
-use lookback_reference::{Buckets, Choices, Service, Settings};
+use lookback_reference::{Buckets, ChoiceKind, Choices, Service, Settings};
 use lookback_traffic::program::Programs;
 use serde_json::{Value, json};
 
@@ -110,6 +110,25 @@ async fn tags_may_be_listed_late_but_not_be_lost() {
     };
     assert!(!differs_in_tags(false).await);
     assert!(differs_in_tags(true).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_batch_may_be_processed_in_parts() {
+    let target = Arc::new(|| -> Arc<dyn Target> {
+        let choices = Choices {
+            applies_to: [ChoiceKind::PartialBatches].into_iter().collect(),
+            ..Choices::adversarial(1)
+        };
+        let settings = Settings {
+            choices,
+            ..Settings::default()
+        };
+        let service = Service::new(settings).with_buckets(Buckets::Absent);
+        Arc::new(Model::with(Box::new(service)))
+    });
+    let campaign = run_campaign(&pair(target, &KnownCauses::default()), &plan(4_000, true)).await;
+    let causes = Vec::from_iter(campaign.causes.keys());
+    assert!(causes.is_empty(), "{causes:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

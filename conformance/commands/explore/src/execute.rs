@@ -177,8 +177,7 @@ impl ProgramResult {
     /// Whether the tables of both services are ready for the next step. If not, the rest of the program is not judged.
     fn are_ready(&mut self, reference: &Side, target: &Side) -> bool {
         let timed_out = target.timed_out().or(reference.timed_out());
-        self.timed_out =
-            timed_out.map(|it| format!("a table is not ACTIVE {it}; raise --max-wait"));
+        self.timed_out = timed_out.map(|it| format!("{it}; raise --max-wait"));
         timed_out.is_none()
     }
 

@@ -8,6 +8,7 @@
 
 pub mod agreement;
 pub mod assertion;
+mod batch;
 pub mod campaign;
 pub mod case_file;
 mod compat;

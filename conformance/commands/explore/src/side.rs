@@ -7,10 +7,11 @@ use std::time::Duration;
 use lookback_client::ledger::Ledger;
 use lookback_client::pagination::{Cursors, EndlessListing, cursor};
 use lookback_client::retry::Backoff;
-use lookback_client::wait::{TimedOut, Wait, is_active};
+use lookback_client::wait::{Wait, is_active};
 use lookback_traffic::program::{FIRST_TABLE, Program, ProgramStep, Reading, SECOND_TABLE};
 use serde_json::{Map, Value, json};
 
+use crate::batch;
 use lookback_cases::run::Answer;
 use lookback_cases::target::{RawAnswer, Request, Target, Unreachable};
 
@@ -18,8 +19,10 @@ use lookback_cases::target::{RawAnswer, Request, Target, Unreachable};
 const SEGMENTS_MAX: i64 = 8;
 /// How long a table may take to become ACTIVE, or deletable, if the caller sets no limit.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(1_800);
-/// How long a change of tags may stay invisible. It takes about 2 s (TAG-001).
-const TAG_DELAY_MAX: Duration = Duration::from_secs(5);
+/// A change of tags takes about 2 s (TAG-001), so a shorter wait than this says nothing.
+const TAG_WAIT_MIN: Duration = Duration::from_secs(5);
+/// How far a movable clock is advanced for a change of tags.
+const TAG_VIRTUAL_WAIT: Duration = Duration::from_secs(60);
 
 /// The outcome of a call.
 #[derive(Clone, Debug)]
@@ -68,8 +71,8 @@ pub struct Side {
     arns: BTreeMap<&'static str, String>,
     ledger: Mutex<Ledger>,
     wait_max: Duration,
-    /// Set once a table has not become ACTIVE in time. Later responses then say nothing about the service.
-    timed_out: OnceLock<TimedOut>,
+    /// What did not happen in time. Later responses then say nothing about the service.
+    timed_out: OnceLock<String>,
 }
 
 impl Side {
@@ -89,8 +92,8 @@ impl Side {
         Self { wait_max, ..self }
     }
 
-    pub(crate) fn timed_out(&self) -> Option<TimedOut> {
-        self.timed_out.get().copied()
+    pub(crate) fn timed_out(&self) -> Option<&String> {
+        self.timed_out.get()
     }
 
     fn ledger(&self) -> MutexGuard<'_, Ledger> {
@@ -139,9 +142,33 @@ impl Side {
             "Query" | "Scan" if step.reading == Reading::Pages => {
                 return self.read_all_pages(step, *first).await;
             }
+            "BatchWriteItem" | "BatchGetItem" => return self.finish_batch(step, first).await,
             _ => {}
         }
         Outcome::Answer(first)
+    }
+
+    /// Sends the unprocessed part of a batch again until none is left, and joins the responses.
+    async fn finish_batch(&self, step: &ProgramStep, mut answer: Box<Answer>) -> Outcome {
+        let mut request: Map<String, Value> =
+            serde_json::from_str(&step.text()).unwrap_or_default();
+        while let Some(earlier) = &answer.json
+            && let Some(requested) = request.get_mut("RequestItems")
+            && let Some(remainder) = batch::remainder(requested, earlier)
+        {
+            requested.clone_from(remainder);
+            let text = Value::Object(request.clone()).to_string();
+            let mut later = match self.send(&step.operation, text).await {
+                Outcome::Answer(later) if later.is_ok() => later,
+                other => return other,
+            };
+            if let Some(json) = &mut later.json {
+                batch::join(json, earlier);
+                later.raw.body = json.to_string().into_bytes();
+            }
+            answer = later;
+        }
+        Outcome::Answer(answer)
     }
 
     /// Follows LastEvaluatedKey to the last page of every segment, and joins the pages.
@@ -222,7 +249,9 @@ impl Side {
                 return;
             }
             if let Err(timed_out) = wait.pause(self.target.as_ref()).await {
-                let _ = self.timed_out.set(timed_out);
+                let _ = self
+                    .timed_out
+                    .set(format!("a table is not ACTIVE {timed_out}"));
             }
         }
     }
@@ -238,14 +267,22 @@ impl Side {
                 .flatten()
         };
         let request = json!({ "ResourceArn": change.get("ResourceArn") }).to_string();
-        let mut wait = Wait::new(TAG_DELAY_MAX).with_virtual_limit(TAG_DELAY_MAX);
+        let mut wait = Wait::new(self.wait_max).with_virtual_limit(TAG_VIRTUAL_WAIT);
         while let Outcome::Answer(answer) = self.send("ListTagsOfResource", request.clone()).await {
             let tags = answer.at("/Tags").and_then(Value::as_array);
             let listed = || tags.into_iter().flatten();
             let is_shown = elements("Tags").all(|tag| listed().any(|it| it == tag))
                 && !elements("TagKeys").any(|key| listed().any(|it| it.get("Key") == Some(key)));
             let is_pending = answer.is_throttle() || (answer.is_ok() && !is_shown);
-            if !is_pending || wait.pause(self.target.as_ref()).await.is_err() {
+            if !is_pending {
+                return;
+            }
+            if let Err(timed_out) = wait.pause(self.target.as_ref()).await {
+                if wait.elapsed() < TAG_WAIT_MIN {
+                    let _ = self
+                        .timed_out
+                        .set(format!("a change of tags is not listed {timed_out}"));
+                }
                 return;
             }
         }

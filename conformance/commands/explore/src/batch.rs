@@ -1,0 +1,81 @@
+//! Joins the responses to a batch that a service has processed in several calls, as it may (ITEM-016, ITEM-017).
+
+use serde_json::{Map, Value};
+
+/// The RequestItems that a response leaves for another call, if it has processed some of `requested` but not all. A response
+/// that makes no progress is not legal, and is compared as it is.
+pub(crate) fn remainder<'r>(requested: &Value, response: &'r Value) -> Option<&'r Value> {
+    let count = |tables: &Value| -> usize {
+        let entries = tables.as_object().into_iter().flat_map(Map::values);
+        entries
+            .filter_map(|it| Some(it.get("Keys").unwrap_or(it).as_array()?.len()))
+            .sum()
+    };
+    let left = response
+        .get("UnprocessedItems")
+        .or(response.get("UnprocessedKeys"))?;
+    (1..count(requested)).contains(&count(left)).then_some(left)
+}
+
+/// Adds the results of an `earlier` response to the `later` one, which keeps its unprocessed requests.
+pub(crate) fn join(later: &mut Value, earlier: &Value) {
+    for name in ["Responses", "ConsumedCapacity", "ItemCollectionMetrics"] {
+        if let (Some(later), Some(earlier)) = (later.as_object_mut(), earlier.get(name)) {
+            let identity = match name {
+                "ConsumedCapacity" => Some("TableName"),
+                "ItemCollectionMetrics" => Some("ItemCollectionKey"),
+                _ => None,
+            };
+            add(later.entry(name).or_insert(Value::Null), earlier, identity);
+        }
+    }
+}
+
+/// Adds numbers and joins lists. Elements with the same value of the member `identity` become one.
+fn add(sum: &mut Value, part: &Value, identity: Option<&str>) {
+    match (sum, part) {
+        (sum @ Value::Null, _) => sum.clone_from(part),
+        (sum @ Value::Number(_), Value::Number(part)) => {
+            *sum = (sum.as_f64().unwrap_or_default() + part.as_f64().unwrap_or_default()).into();
+        }
+        (Value::Object(sum), Value::Object(part)) => {
+            for (name, part) in part {
+                add(sum.entry(name).or_insert(Value::Null), part, identity);
+            }
+        }
+        (Value::Array(sum), Value::Array(part)) => {
+            for element in part {
+                let is_same = |it: &&mut Value| {
+                    identity.is_some_and(|name| it.get(name) == element.get(name))
+                };
+                match sum.iter_mut().find(is_same) {
+                    // Of two estimates of a collection's size, the later one holds.
+                    Some(_) if identity == Some("ItemCollectionKey") => {}
+                    Some(same) => add(same, element, identity),
+                    None => sum.push(element.clone()),
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_response_that_makes_progress_is_continued() {
+        let requested = json!({"t": {"Keys": [1, 2]}});
+        for (keys, is_continued) in [
+            (json!([]), false),
+            (json!([2]), true),
+            (json!([1, 2]), false),
+        ] {
+            let response = json!({"UnprocessedKeys": {"t": {"Keys": keys}}});
+            assert_eq!(remainder(&requested, &response).is_some(), is_continued);
+        }
+    }
+}
