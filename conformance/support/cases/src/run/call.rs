@@ -121,6 +121,13 @@ impl Session<'_> {
             let answer = self.send_step_request(request, &expectation).await?;
             if step.observe {
                 self.check_supported(request, &answer)?;
+                if super::propagation::is_temporary_error(&step.call, &answer)
+                    && self
+                        .wait_for_propagation(&expectation, &mut propagation_poll)
+                        .await?
+                {
+                    continue;
+                }
                 return Ok(answer);
             }
             // A step that accepts any error must not pass merely because the operation is not implemented.

@@ -105,6 +105,15 @@ fn is_unexpected_success_body(answer: &Answer, expectation: &Expectation) -> boo
     answer.is_ok() && !expectation.wants_error()
 }
 
+/// Whether the response itself says that the operation is not possible yet. Such a response is not worth observing.
+pub(super) fn is_temporary_error(operation: &str, answer: &Answer) -> bool {
+    DELAYS.iter().any(|delay| {
+        delay.started_by.is_empty()
+            && delay.affects.contains(&operation)
+            && (delay.matches_answer)(answer, &Expectation::default())
+    })
+}
+
 pub(super) fn starts_delay(operation: &str) -> bool {
     DELAYS
         .iter()

@@ -20,6 +20,16 @@ async fn a_restore_may_be_refused_at_first_when_recovery_was_just_enabled() {
 }
 
 #[tokio::test]
+async fn an_observed_call_is_repeated_while_backups_are_being_enabled() {
+    let steps =
+        r#"[{"call": "UpdateContinuousBackups", "observe": true}, {"call": "DescribeTable"}]"#;
+    let not_yet = || error(400, "ContinuousBackupsUnavailableException");
+    let scripted = ScriptedTarget::new([not_yet(), not_yet(), ok()]);
+    assert_ne!(run_steps(&scripted, steps).await.verdict, Verdict::Fail);
+    assert_eq!(scripted.operations().len(), 4);
+}
+
+#[tokio::test]
 async fn a_restore_that_is_always_refused_fails() {
     let scripted =
         ScriptedTarget::new([ok(), error(400, "PointInTimeRecoveryUnavailableException")]);
