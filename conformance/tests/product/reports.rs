@@ -219,3 +219,13 @@ fn triage_accepts_grouped_failures_and_the_printed_command_reproduces_one() {
     let repeated = folder.run(&format!("check {options}"), "");
     assert!(repeated.out.contains("/Owner: 1"), "{}", repeated.out);
 }
+
+#[test]
+fn a_named_case_is_linted() {
+    let folder = CaseFolder::new();
+    let case = json!({ "title": "t", "clauses": ["A-002"], "steps": [{ "call": "ListTables" }] });
+    folder.write("corpus/cases/a/typo.json", &case.to_string());
+    let warning = "a/typo cites A-002";
+    assert!(folder.check("--case a/typo").err.contains(warning));
+    assert!(!folder.check("--case a/good").err.contains(warning));
+}

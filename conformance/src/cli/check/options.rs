@@ -62,11 +62,12 @@ impl CheckArgs {
         if self.is_smoke() && selection.ids.is_empty() {
             selection.smoke = Some(SmokeProfile::read(corpus_source)?);
         }
-        if !self.case_files.is_empty() {
-            // Lint the user's own cases. With a misspelt clause id, a case would count as only weakly supported, and
+        if !selection.ids.is_empty() {
+            // Lint the cases that were named, which may just have been edited.
+            // With a misspelt clause id, a case would count as only weakly supported, and
             // its failure would not affect the exit status.
             let findings = lint::cases(corpus).into_iter();
-            for finding in findings.filter(|finding| finding.about.starts_with(OWN)) {
+            for finding in findings.filter(|finding| selection.ids.contains(&finding.about)) {
                 lookback_command::print_diagnostic(&format!(
                     "warning: {} {}",
                     finding.about, finding.text

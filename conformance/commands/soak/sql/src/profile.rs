@@ -146,8 +146,17 @@ impl Profile {
         };
         // TOML keeps CRLF within strings, and the shell takes CR for a part of a word.
         let text = text.replace("\r\n", "\n");
-        let profile: Self =
-            toml::from_str(&text).map_err(|error| invalid(redact(error.to_string().trim_end())))?;
+        let profile: Self = toml::from_str(&text).map_err(|error| {
+            let mut why = redact(error.to_string().trim_end());
+            // Such blanks come with text that was copied from a web page, and the parser's message does not name them.
+            let is_unusual_blank = |it: &char| it.is_whitespace() && !it.is_ascii();
+            if let Some(blank) = why.chars().find(is_unusual_blank).map(u32::from) {
+                why += &format!(
+                    "\nthis line has the unusual blank U+{blank:04X}: replace it with a space"
+                );
+            }
+            invalid(why)
+        })?;
         if profile.version != 1 {
             return Err(invalid(format!(
                 "version {} of the format is newer than this program, which reads version 1",
@@ -216,6 +225,12 @@ mod tests {
                 Profile::load(name).unwrap()
             );
         }
+    }
+
+    #[test]
+    fn a_no_break_space_is_named() {
+        let error = Profile::read("about =\u{a0}'x'\n", "ours.toml").unwrap_err();
+        assert!(error.to_string().contains("U+00A0"), "{error}");
     }
 
     #[test]

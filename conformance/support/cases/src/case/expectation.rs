@@ -69,7 +69,7 @@ impl Expectation {
 
 /// One text or several.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(untagged)]
+#[serde(untagged, expecting = "expected a text or a list of texts")]
 pub enum OneOrMany {
     /// Exactly this one.
     One(String),
@@ -90,7 +90,7 @@ impl OneOrMany {
 
 /// A number, or `${name}` for one that is bound while the case runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(untagged)]
+#[serde(untagged, expecting = "expected a number or a binding in quotes")]
 pub enum Quantity {
     /// A literal number.
     Number(f64),
@@ -110,7 +110,7 @@ impl Quantity {
 
 /// How the x-amz-crc32 header is checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(untagged)]
+#[serde(untagged, expecting = "expected true, false or \"required\"")]
 pub enum Crc {
     /// `true`: if present it equals the CRC-32 of the raw body; `false`: not checked.
     IfPresent(bool),

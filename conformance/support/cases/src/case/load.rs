@@ -129,6 +129,15 @@ mod tests {
     }
 
     #[test]
+    fn a_null_in_place_of_a_time_says_what_is_expected() {
+        let message = error(&format!(r#"{FILE_START}{{"wait_s": null}}]}}"#));
+        assert!(
+            message.contains("expected a number or a binding"),
+            "{message}"
+        );
+    }
+
+    #[test]
     fn a_step_without_a_verb_is_reported_with_its_position() {
         let text =
             format!("{FILE_START}{{\"call\": \"ListTables\"}},\n  {{\"cal\": \"ListTables\"}}]}}");
