@@ -7,6 +7,8 @@ use aws_config::profile::ProfileFileCredentialsProvider;
 use aws_config::provider_config::ProviderConfig;
 use aws_config::{BehaviorVersion, Region};
 pub use aws_credential_types::Credentials;
+use aws_credential_types::credential_fn::provide_credentials_fn;
+use aws_credential_types::provider::error::CredentialsError;
 pub use aws_credential_types::provider::{ProvideCredentials, SharedCredentialsProvider};
 use lookback_command::chain;
 use object_store::aws::AwsCredential;
@@ -153,35 +155,55 @@ pub async fn credentials(
     region: &str,
     profile: Option<&str>,
 ) -> Result<SharedCredentialsProvider, NoCredentials> {
-    let region = Region::new(region.to_owned());
-    let provider = match profile {
-        Some(name) => {
-            let variant = route().map(|route| route.variant);
-            let settings = ProviderConfig::without_region()
-                .with_use_fips(variant.map(|it| it.is_fips))
-                .with_use_dual_stack(variant.map(|it| it.is_dual_stack))
-                .with_region(Some(region))
-                .with_http_client(sdk_http_client());
-            let builder = ProfileFileCredentialsProvider::builder().configure(&settings);
-            SharedCredentialsProvider::new(builder.profile_name(name).build())
-        }
-        None => {
-            let loader = aws_config::defaults(BehaviorVersion::latest()).region(region);
-            let config = loader.http_client(sdk_http_client()).load().await;
-            let found = config.credentials_provider();
-            found.ok_or_else(|| NoCredentials::from_message("the chain is empty"))?
-        }
-    };
+    let (region, profile) = (Region::new(region.to_owned()), profile.map(str::to_owned));
+    let provider = rebuilt_for_each_call(move || find_provider(region.clone(), profile.clone()));
     let found = provider.provide_credentials().await;
     found.map_err(|error| NoCredentials::from_message(&chain(&error)))?;
     Ok(provider)
 }
 
+/// A provider of the SDK reads the profile's files only once, and would never see keys that another program has refreshed.
+fn rebuilt_for_each_call<F>(
+    build: impl Fn() -> F + Send + Sync + 'static,
+) -> SharedCredentialsProvider
+where
+    F: Future<Output = Option<SharedCredentialsProvider>> + Send + 'static,
+{
+    SharedCredentialsProvider::new(provide_credentials_fn(move || {
+        let provider = build();
+        async move {
+            let provider = provider.await;
+            let provider =
+                provider.ok_or_else(|| CredentialsError::not_loaded("the chain is empty"))?;
+            provider.provide_credentials().await
+        }
+    }))
+}
+
+async fn find_provider(
+    region: Region,
+    profile: Option<String>,
+) -> Option<SharedCredentialsProvider> {
+    let Some(name) = profile else {
+        let loader = aws_config::defaults(BehaviorVersion::latest()).region(region);
+        let config = loader.http_client(sdk_http_client()).load().await;
+        return config.credentials_provider();
+    };
+    let variant = route().map(|route| route.variant);
+    let settings = ProviderConfig::without_region()
+        .with_use_fips(variant.map(|it| it.is_fips))
+        .with_use_dual_stack(variant.map(|it| it.is_dual_stack))
+        .with_region(Some(region))
+        .with_http_client(sdk_http_client());
+    let builder = ProfileFileCredentialsProvider::builder().configure(&settings);
+    Some(SharedCredentialsProvider::new(
+        builder.profile_name(name).build(),
+    ))
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicU64, Ordering};
-
-    use aws_credential_types::credential_fn::provide_credentials_fn;
 
     use super::*;
 
@@ -199,6 +221,32 @@ mod tests {
             cache.get().await.unwrap();
         }
         calls.load(Ordering::Relaxed)
+    }
+
+    #[tokio::test]
+    // The successors of these names are in a crate that is no direct dependency.
+    #[allow(deprecated)]
+    async fn keys_that_another_program_writes_to_the_profile_are_seen() {
+        use aws_config::profile::profile_file::{ProfileFileKind, ProfileFiles};
+
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let files = ProfileFiles::builder().with_file(ProfileFileKind::Credentials, file.path());
+        let files = files.build();
+        let provider = rebuilt_for_each_call(move || {
+            let settings = ProviderConfig::without_region().with_http_client(sdk_http_client());
+            let builder = ProfileFileCredentialsProvider::builder().configure(&settings);
+            let provider = builder
+                .profile_files(files.clone())
+                .profile_name("drill")
+                .build();
+            async { Some(SharedCredentialsProvider::new(provider)) }
+        });
+        for key in ["old", "new"] {
+            let text = format!("[drill]\naws_access_key_id={key}\naws_secret_access_key=dummy\n");
+            std::fs::write(file.path(), text).unwrap();
+            let found = provider.provide_credentials().await.unwrap();
+            assert_eq!(found.access_key_id(), key);
+        }
     }
 
     #[tokio::test]
