@@ -73,7 +73,8 @@ fn saved_scenario(folder: &TempDir) -> Value {
 #[test]
 fn each_injected_script_bug_is_shrunk_to_one_cause_and_replayed() {
     // Each `mistake` is a bug in the example script: it ignores UnprocessedItems, fails when a retried restore finds its
-    // own table, backs up right after writing, assumes a five-minute restore lag, or takes its own lock for a foreign one.
+    // own table, backs up right after writing, assumes a five-minute restore lag, takes its own lock for a foreign one,
+    // reads one page of a Scan, or does not look at an export's status.
     for (mistake, cause) in [
         (
             "ignore-unprocessed",
@@ -86,6 +87,8 @@ fn each_injected_script_bug_is_shrunk_to_one_cause_and_replayed() {
         ("trust-last-minute", "(backup_cut)"),
         ("assume-lag", "(restorable_lag)"),
         ("disown-lock", "the answer to the 1st PutObject was lost"),
+        ("one-page", "Scan returned a short page"),
+        ("trust-export", "ended FAILED with S3AccessDenied"),
     ] {
         let folder = tempdir().unwrap();
         assert_output(
@@ -171,7 +174,11 @@ fn inconclusive_commands_exit_with_3() {
     for (code, text) in [
         ("advance_clock(1)", "without calling the server"),
         ("run or db.call('ListTables')", "without calling the server"),
-        ("sys.exit('broken')", "fails without faults"),
+        (
+            "exchange('POST /', {'X-Amz-Target': 'DynamoDB_20120810.ListTables'}, b'{}')",
+            "last call ListTables: MissingAuthenticationToken",
+        ),
+        ("sys.exit('broken')", "must create its own tables"),
         (
             "db.call('ListTables'); sys.exit(run == 0)",
             "does not repeat",
@@ -195,6 +202,61 @@ fn inconclusive_commands_exit_with_3() {
             3,
             text,
         );
+    }
+}
+
+/// Python that creates the table `orders` and waits for it, under any choices.
+const CREATE_ORDERS: &str = "from restore_orders import create, call_when_ready
+key = dict(AttributeName='k')
+create('CreateTable', 'orders', TableName='orders', BillingMode='PAY_PER_REQUEST', KeySchema=[dict(key, KeyType='HASH')], AttributeDefinitions=[dict(key, AttributeType='S')])
+";
+
+#[test]
+fn a_failure_without_faults_shows_its_own_cause() {
+    let code = format!("{CREATE_ORDERS}db.call('PutItem', TableName='orders', Item={{}})");
+    let output = run_to_end(&mut rehearse_python(&tempdir().unwrap(), "", &code));
+    assert_output(&output, 3, "last call PutItem: ValidationException: ");
+    assert!(!output.out.contains("hint"), "{}", output.out);
+}
+
+#[test]
+fn faults_start_where_the_command_says() {
+    // The set-up's single attempts would not survive any fault.
+    let code = "for _ in range(4): assert 'TableNames' in db.attempt('ListTables', {})
+exchange('POST /_lookback/faults/start', {}, b'')
+assert isinstance(db.attempt('DescribeLimits', {}), dict)";
+    let output = run_to_end(&mut rehearse_python(&tempdir().unwrap(), "", code));
+    assert_output(&output, 1, "the 1st DescribeLimits");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_waiter_that_gives_up_early_is_found_and_a_patient_one_passes() {
+    let code = |is_over: &str| {
+        format!(
+            "{CREATE_ORDERS}call_when_ready('UpdateContinuousBackups', TableName='orders', PointInTimeRecoverySpecification=dict(PointInTimeRecoveryEnabled=True))
+exchange('POST /_lookback/faults/start', {{}}, b'')
+db.call('RestoreTableToPointInTime', SourceTableName='orders', TargetTableName='copy', UseLatestRestorableTime=True)
+polls, wall, monotonic = 0, time.time(), time.monotonic()
+while db.call('DescribeTable', TableName='copy')['Table']['TableStatus'] != 'ACTIVE':
+    polls += 1
+    assert not {is_over}
+    time.sleep(20)
+# A timed wait still takes its own time, although both clocks are ahead.
+assert not __import__('threading').Event().wait(0.01)"
+        )
+    };
+    let options = "--seeds 4 --without RestoreTableToPointInTime,DescribeTable";
+    for (is_over, status, text) in [
+        ("polls > 25", 1, "(long_waits)"),
+        ("time.time() > wall + 900", 1, "(long_waits)"),
+        ("time.monotonic() > monotonic + 900", 1, "(long_waits)"),
+        ("time.monotonic() > monotonic + 4000", 0, "PASS  4 seeds"),
+    ] {
+        let folder = tempdir().unwrap();
+        let output = run_to_end(&mut rehearse_python(&folder, options, &code(is_over)));
+        assert_output(&output, status, text);
+        assert!(!output.out.contains("not tried"), "{}", output.out);
     }
 }
 
@@ -255,7 +317,7 @@ sys.exit(1)";
 }
 
 #[test]
-fn a_real_sleep_advances_the_server_clock() {
+fn a_sleep_advances_the_server_clock() {
     let folder = tempdir().unwrap();
     let code = "db.call('ListTables'); before = advance_clock(0); time.sleep(1); assert advance_clock(0) >= before + 1";
     assert_output(
@@ -294,7 +356,7 @@ fn a_hanging_command_is_stopped_with_its_children() {
     )
     .unwrap();
     // In a replay the child inherits the pipe, which the test reads to its end.
-    let hang = "trap '' TERM; (sleep 100; echo survived) & wait";
+    let hang = "trap '' TERM; (sleep 100; echo survived) & timeout 100 sh -c 'sleep 5; echo survived' & wait";
     let output =
         run_to_end(rehearse(&folder, "--timeout 1 --replay plain.json").args(["sh", "-c", hang]));
     assert_output(&output, 1, "did not end within 1 s");
@@ -305,7 +367,7 @@ fn a_hanging_command_is_stopped_with_its_children() {
 fn an_interrupt_keeps_the_failure_that_is_being_shrunk() {
     let folder = tempdir().unwrap();
     // Run 0, without faults, passes. Runs 1 and 2 fail, and run 3 hangs while that failure is being shrunk.
-    let code = "db.call('ListTables'); run = len(os.listdir()); open(str(run), 'w'); run < 3 or time.sleep(100); sys.exit(run > 0)";
+    let code = "db.call('ListTables'); run = len(os.listdir()); open(str(run), 'w'); run < 3 or __import__('signal').pause(); sys.exit(run > 0)";
     let mut process =
         Guarded::spawn(rehearse_python(&folder, "--save found.json", code).stdout(Stdio::piped()));
     while !folder.path().join("3").exists() && process.child().try_wait().unwrap().is_none() {

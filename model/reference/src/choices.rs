@@ -52,6 +52,9 @@ pub struct Choices {
     /// Whether an ExportTime after the latest restorable time is rejected until that time begins to move.
     #[doc(hidden)]
     pub rejects_early_export_time: bool,
+    /// Whether adversarial restores take up to the hour that users report, instead of the recorded 13 minutes.
+    #[doc(hidden)]
+    pub has_long_restores: bool,
 }
 
 impl Default for Choices {
@@ -74,6 +77,7 @@ impl Choices {
             exact_export_us: SECOND_US,
             restorable_lag_us: 300 * SECOND_US,
             rejects_early_export_time: false,
+            has_long_restores: false,
         }
     }
 
@@ -279,6 +283,19 @@ mod tests {
         };
         assert_eq!(instant_restores.restore_us(1, 5_000_000), 0);
         assert_eq!(choices.backup_read_tolerance_us(), 0);
+    }
+
+    #[test]
+    fn restores_reach_an_hour_only_on_request() {
+        let longest_minutes = |has_long_restores| {
+            let choices = Choices {
+                has_long_restores,
+                ..Choices::adversarial(1)
+            };
+            let minutes = (0..500).map(|serial| choices.restore_us(serial, 0) / (60 * SECOND_US));
+            minutes.max()
+        };
+        assert_eq!([false, true].map(longest_minutes), [Some(12), Some(59)]);
     }
 
     #[test]

@@ -124,8 +124,8 @@ impl Export {
         match &self.stage {
             ExportStage::Running | ExportStage::Writing(_) => self.describe_start(),
             ExportStage::Completed(totals) => self.describe_completed(*totals),
+            // It has no EndTime (record 4.25).
             ExportStage::Failed(failure) => ExportDescription {
-                end_time: Some(Timestamp(self.ends_us)),
                 failure_code: Some(failure.code.clone()),
                 failure_message: Some(failure.message.clone()),
                 ..self.describe_start()

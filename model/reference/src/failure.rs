@@ -17,4 +17,13 @@ impl Failure {
             message: message.into(),
         }
     }
+
+    /// The failure for want of a permission on the bucket (record 4.25).
+    #[doc(hidden)]
+    pub fn access_denied() -> Self {
+        Self::new(
+            "S3AccessDenied",
+            "Access Denied (Service: Amazon S3; Status Code: 403; Error Code: AccessDenied)",
+        )
+    }
 }

@@ -64,7 +64,8 @@ impl Service {
         }
     }
 
-    /// Like [`Service::answer`], but returns the second half of a batch as unprocessed, as a throttled service might.
+    /// Like [`Service::answer`], but does only a part of the work, as DynamoDB may. A batch returns its second half as
+    /// unprocessed, a page ends after one entry, and an export or import is accepted and later denied access to its bucket.
     pub fn answer_in_part(
         &mut self,
         now_us: i64,
@@ -72,9 +73,9 @@ impl Service {
         target: Option<&str>,
         body: &[u8],
     ) -> Answer {
-        self.forces_partial_batch = true;
+        self.answers_in_part = true;
         let answer = self.answer(now_us, caller, target, body);
-        self.forces_partial_batch = false;
+        self.answers_in_part = false;
         answer
     }
 

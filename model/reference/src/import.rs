@@ -61,6 +61,8 @@ pub(crate) struct Import {
     pub active_us: i64,
     /// When the import ends, shortly after its table becomes ACTIVE (IMPORT-009).
     pub ends_us: i64,
+    /// A failure that is known at the start, and that ends the import before it has a table.
+    pub pending_failure: Option<Failure>,
     pub stage: ImportStage,
 }
 

@@ -9,6 +9,7 @@ use lookback_protocol::wire::{Operation, Request, Response};
 use crate::arn::table_arn;
 use crate::caller::Caller;
 use crate::choices::Choices;
+use crate::failure::Failure;
 use crate::ids::table_id;
 use crate::op;
 use crate::promises::rate_limits::{Throttle, Throttling};
@@ -60,8 +61,8 @@ pub struct Service {
     pub(crate) buckets: Buckets,
     /// A cap on retained history. `None` keeps each table's full recovery period.
     pub(crate) history_us_max: Option<i64>,
-    /// Forces the current BatchGetItem or BatchWriteItem request to leave some of its items unprocessed.
-    pub(crate) forces_partial_batch: bool,
+    /// Whether the current request came through [`Service::answer_in_part`].
+    pub(crate) answers_in_part: bool,
     /// The resources of each account and region.
     pub(crate) tenants: BTreeMap<Caller, Tenant>,
     pub(crate) storage: Storage,
@@ -206,6 +207,16 @@ impl Service {
             .range(now_us.saturating_add(1)..)
             .next()
             .copied()
+    }
+
+    /// How many entries the current page may have, if the request allows `limit`.
+    pub(crate) fn page_size(&self, limit: usize) -> usize {
+        if self.answers_in_part { 1 } else { limit }
+    }
+
+    /// Why the export or import that is being accepted is going to fail, if it is to be carried out only in part.
+    pub(crate) fn forced_failure(&self) -> Option<Failure> {
+        self.answers_in_part.then(Failure::access_denied)
     }
 
     /// Which rates and quotas are enforced.

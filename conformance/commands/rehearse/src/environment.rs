@@ -45,6 +45,7 @@ pub(crate) fn isolate(command: &mut Command, endpoint: &str) {
         ("AWS_ENDPOINT_URL_DYNAMODB", endpoint),
         ("AWS_ENDPOINT_URL_S3", endpoint),
         ("AWS_ENDPOINT_URL_STS", endpoint),
+        ("AWS_ENDPOINT_URL_RESOURCE_GROUPS_TAGGING_API", endpoint),
         ("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "false"),
         ("AWS_ACCESS_KEY_ID", ACCOUNT),
         ("AWS_SECRET_ACCESS_KEY", "lookback"),

@@ -10,6 +10,7 @@ mod report;
 mod runner;
 mod search;
 mod shrink;
+mod strays;
 
 pub use process::Ending;
 pub use runner::{Run, Runner};

@@ -9,6 +9,8 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
 
+use crate::strays::Strays;
+
 /// How much of the end of each output stream is kept.
 const TAIL_BYTES: usize = 4 * 1024;
 /// How long a process may take to exit after SIGTERM, and its pipes to close.
@@ -34,18 +36,19 @@ pub(crate) async fn run(
     cancelled: impl Future<Output = ()>,
 ) -> io::Result<(Ending, [String; 2])> {
     ProcessGroup::separate(command.as_std_mut());
+    let strays = Strays::mark(&mut command);
     let mut child = command.stdin(Stdio::null()).kill_on_drop(true).spawn()?;
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let ending = {
         let reading =
             futures::future::join(read_tail(stdout, &mut out), read_tail(stderr, &mut err));
-        let supervising = supervise(child, limit, cancelled);
+        let supervising = supervise(child, strays, limit, cancelled);
         tokio::pin!(reading, supervising);
         tokio::select! {
             _ = &mut reading => supervising.await,
             ending = &mut supervising => {
-                // A daemon that has left the process group may hold the pipes for ever.
+                // A daemon that was not found may hold the pipes for ever.
                 let _ = timeout(GRACE, reading).await;
                 ending
             }
@@ -59,6 +62,7 @@ pub(crate) async fn run(
 
 async fn supervise(
     mut child: Child,
+    _strays: Strays,
     limit: Duration,
     cancelled: impl Future<Output = ()>,
 ) -> io::Result<Ending> {

@@ -3,6 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use lookback_command::{INTERRUPTED, counted};
+use lookback_faults::{Fault, PlacedFault};
 use lookback_reference_server::scenario::Scenario;
 use lookback_reference_server::server::clock::ClockKind;
 
@@ -40,7 +41,18 @@ impl Verdict {
 impl Display for Verdict {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Passed(totals) => writeln!(f, "PASS  {totals}"),
+            Self::Passed(totals) => {
+                writeln!(f, "PASS  {totals}")?;
+                let untested = [
+                    "long_waits: the command waited in real time, so it may still give up too early on AWS",
+                    "(`Patience` in docs/rehearse.md)",
+                ];
+                write_field(
+                    f,
+                    "not tried",
+                    untested.iter().filter(|_| totals.is_wait_cut_short),
+                )
+            }
             Self::Failed(finding) => {
                 write_failure(f, &finding.run)?;
                 let runs = counted(finding.shrink_runs, "run");
@@ -67,14 +79,7 @@ impl Display for Verdict {
                     run.ending
                 )?;
                 write_output_and_hints(f, run)?;
-                write_field(
-                    f,
-                    "hint",
-                    [
-                        "each run gets an empty server and no AWS profiles: the command must create its own tables",
-                        "all tests of one command share that server: rehearse one test at a time",
-                    ],
-                )
+                write_field(f, "hint", hints_without_faults(run))
             }
             Self::NotRepeatable(run) => {
                 writeln!(
@@ -87,6 +92,16 @@ impl Display for Verdict {
                     "hint",
                     ["look for random keys, threads, and files that are shared between runs"],
                 )
+            }
+            Self::NoCalls(run) if run.activity.last_rejection.is_some() => {
+                writeln!(
+                    f,
+                    "NOT JUDGED  the command succeeded, but the server accepted none of its requests"
+                )?;
+                write_output_and_hints(f, run)?;
+                let hint =
+                    "requests must be signed, with any keys, as an SDK or `curl --aws-sigv4` does";
+                write_field(f, "hint", [hint])
             }
             Self::NoCalls(run) => {
                 writeln!(
@@ -148,6 +163,27 @@ impl Display for Ending {
     }
 }
 
+/// The ways in which a rehearsal differs from the command's usual surroundings, as far as this run has met them.
+fn hints_without_faults(run: &Run) -> impl Iterator<Item = &'static str> {
+    let activity = &run.activity;
+    let rejection = activity.last_rejection.as_deref().unwrap_or_default();
+    let hints = [
+        (
+            !activity.has_created_table,
+            "each run gets an empty server and no AWS profiles: the command must create its own tables",
+        ),
+        (
+            rejection.starts_with("CreateTable: ResourceInUseException"),
+            "all tests of one command share a server: rehearse one test at a time",
+        ),
+        (
+            !activity.skipped.is_zero(),
+            "sleeps after calls were skipped. If one waits for something else, put `env -u LD_PRELOAD` before the command",
+        ),
+    ];
+    hints.into_iter().filter(|it| it.0).map(|it| it.1)
+}
+
 fn write_failure(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {
     let scenario = &run.activity.scenario;
     writeln!(
@@ -165,7 +201,14 @@ fn write_failure(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {
             ],
         )?;
     }
-    write_output_and_hints(f, run)
+    write_output_and_hints(f, run)?;
+    let denies_access = |it: &PlacedFault| it.fault == Fault::AccessDenied;
+    let hint = "one more try would succeed. If the command is meant to stop here, add --without access_denied";
+    write_field(
+        f,
+        "hint",
+        scenario.faults.iter().any(denies_access).then_some(hint),
+    )
 }
 
 fn write_unconfirmed_failure(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {
@@ -189,6 +232,7 @@ fn write_output_and_hints(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {
         let skipped = lines.clone().count().saturating_sub(TAIL_LINES);
         write_field(f, label, lines.skip(skipped))?;
     }
+    write_field(f, "last call", &run.activity.last_rejection)?;
     if matches!(run.ending, Ending::TimedOut(_)) {
         write_field(f, "hint", ["if the command is only slow, raise --timeout"])?;
     }

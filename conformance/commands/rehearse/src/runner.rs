@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_command::CommandError;
+use lookback_launch::PreloadedClock;
 use lookback_reference_server::scenario::{Activity, Session};
 use lookback_reference_server::server::clock::ClockKind;
 use tokio::process::Command;
@@ -18,7 +19,7 @@ use crate::{Ending, environment, process};
 pub struct Runner {
     argv: Vec<OsString>,
     timeout: Duration,
-    clock: ClockKind,
+    pub(crate) clock: ClockKind,
     pub(crate) captures_output: bool,
     interrupted: watch::Sender<bool>,
 }
@@ -84,6 +85,15 @@ impl Runner {
         let mut command = Command::new(program);
         command.args(arguments);
         environment::isolate(&mut command, &server.url());
+        // Without the clock library, sleeps are real, and the session notices that.
+        let library = (self.clock == ClockKind::Auto).then(PreloadedClock::new);
+        if let Some(Ok(library)) = &library
+            && let Ok(file) = session.skip_sleeps()
+        {
+            command
+                .envs(library.environment())
+                .env("LOOKBACK_SLEEPS_FILE", file);
+        }
         if self.captures_output {
             command.stdout(Stdio::piped()).stderr(Stdio::piped());
         }

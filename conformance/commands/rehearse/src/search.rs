@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use futures::{StreamExt, stream};
 use lookback_command::CommandError;
 use lookback_reference_server::scenario::{Exclusion, Scenario, Session};
+use lookback_reference_server::server::clock::ClockKind;
 use tokio::runtime::Handle;
 
 use crate::shrink::shrink;
@@ -59,6 +60,8 @@ pub struct Totals {
     pub calls: u64,
     /// The number of injected faults.
     pub faults: u64,
+    /// Whether the command has waited in real time, after which the seeds had no long waits.
+    pub(crate) is_wait_cut_short: bool,
 }
 
 /// A failure of the command, with the smallest scenario found that causes it.
@@ -113,7 +116,8 @@ impl Search {
         let (totals, not_passed) = if baseline_did_not_pass {
             (Totals::default(), Some(first))
         } else {
-            self.try_seeds(runner, &on_progress).await?
+            let spares_set_up = first.activity.has_ended_set_up;
+            self.try_seeds(runner, spares_set_up, &on_progress).await?
         };
         let run = match not_passed {
             None => return Ok(Verdict::Passed(totals)),
@@ -147,11 +151,35 @@ impl Search {
     async fn try_seeds(
         &self,
         runner: &Runner,
+        spares_set_up: bool,
         on_progress: &impl Fn(Event<'_>),
     ) -> Result<(Totals, Option<Run>), CommandError> {
         let should_stop = Cell::new(false);
         let seeds = self.seeds.clone().take_while(|_| !should_stop.get());
-        let runs = seeds.map(|seed| runner.run(Session::random(seed, &self.without)));
+        let is_wait_cut_short = Cell::new(false);
+        let session = |seed| {
+            let mut without = self.without.clone();
+            if is_wait_cut_short.get() || runner.clock != ClockKind::Auto {
+                without.push(Exclusion::long_waits());
+            }
+            let session = Session::random(seed, &without);
+            if spares_set_up {
+                session.spare_set_up();
+            }
+            session
+        };
+        let try_seed = async |seed| {
+            let run = runner.run(session(seed)).await?;
+            if run.activity.is_wait_cut_short {
+                is_wait_cut_short.set(true);
+                // The real wait may have caused the failure, for example by a test runner's time limit.
+                if !run.passed() {
+                    return runner.run(session(seed)).await;
+                }
+            }
+            Ok(run)
+        };
+        let runs = seeds.map(&try_seed);
         let mut runs = stream::iter(runs).buffer_unordered(self.jobs.max(1));
         let (mut totals, mut not_passed) = (Totals::default(), Vec::new());
         // Runs in progress are allowed to finish: killing them could leave files behind that disturb the shrinking.
@@ -164,6 +192,7 @@ impl Search {
                 not_passed.push(run);
             }
         }
+        totals.is_wait_cut_short = is_wait_cut_short.get();
         let order = |run: &Run| (run.ending == Ending::Cancelled, run.activity.scenario.seed);
         Ok((totals, not_passed.into_iter().min_by_key(order)))
     }
@@ -266,6 +295,7 @@ pub async fn replay(runner: &Runner, scenario: &Scenario) -> Result<Verdict, Com
         Verdict::FaultsNotReached(unreached)
     } else {
         totals.add(&run);
+        totals.is_wait_cut_short = run.activity.is_wait_cut_short;
         Verdict::Passed(totals)
     })
 }

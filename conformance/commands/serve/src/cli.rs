@@ -133,6 +133,9 @@ pub struct MoreArgs {
     /// Reject an ExportTime after LatestRestorableDateTime in the first five minutes of a table's recovery; AWS accepts it
     #[arg(long, help_heading = LIMITS_HEADING)]
     pub reject_early_export_time: bool,
+    /// Under --clock auto, polls do not skip what takes minutes: the client has to move the clock. Adversarial restores take up to an hour
+    #[arg(long, conflicts_with = "replay", help_heading = LIMITS_HEADING)]
+    pub long_waits: bool,
     /// Which access keys share an account.
     #[command(flatten)]
     pub accounts: Accounts,
@@ -212,8 +215,10 @@ pub async fn run_with(args: &Args, more: &MoreArgs) -> ExitCode {
     };
     let mut config = Config {
         accounts: more.accounts.clone(),
+        has_long_waits: more.long_waits,
         ..args.config()
     };
+    config.settings.choices.has_long_restores = more.long_waits;
     // A session injects the faults and worst-case behaviours of a saved scenario.
     let session = match more.replay.as_deref().map(Scenario::load).transpose() {
         Ok(scenario) => scenario.as_ref().map(Session::replay),

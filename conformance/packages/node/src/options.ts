@@ -4,7 +4,15 @@ export const ACCOUNT = "111122223333";
 
 /** Makes the `nth` call from now fail, or each call with the probability `rate`. */
 export interface Fault {
-  kind: "lose_request" | "lose_answer" | "throttle" | "server_error" | "unprocessed" | "delay";
+  kind:
+    | "lose_request"
+    | "lose_answer"
+    | "throttle"
+    | "server_error"
+    | "unprocessed"
+    | "short_page"
+    | "access_denied"
+    | "delay";
   /** Such as `PutItem`; default: any operation. */
   operation?: string;
   nth?: number;

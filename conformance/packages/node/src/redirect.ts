@@ -1,4 +1,4 @@
-// Sends DynamoDB, S3 and STS calls without an explicit endpoint to the active server.
+// Sends DynamoDB, S3, STS and tagging calls without an explicit endpoint to the active server.
 //
 // A client keeps the endpoint of its first call, and a project may hold several copies of the SDK. So calls are
 // intercepted below the SDK, in Node's HTTP agent, and recognised by their signature and destination.
@@ -55,7 +55,7 @@ export function isDefaultHost(host: string): boolean {
 
 function isServed(header: (name: string) => unknown): boolean {
   return (
-    /\/(dynamodb|s3|s3express|sts)\/aws4_request/.test(String(header("authorization"))) ||
+    /\/(dynamodb|s3|s3express|sts|tagging)\/aws4_request/.test(String(header("authorization"))) ||
     /\bapi\/(dynamodb|s3|sts)#/.test(String(header("user-agent")))
   );
 }

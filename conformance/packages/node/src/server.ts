@@ -78,7 +78,7 @@ export class Server {
   /** The variables by which any AWS SDK or the AWS CLI reaches this server. */
   get environment(): Record<string, string> {
     const { region, credentials } = this.client;
-    const services = ["DYNAMODB", "DYNAMODB_STREAMS", "S3", "STS"];
+    const services = ["DYNAMODB", "DYNAMODB_STREAMS", "S3", "STS", "RESOURCE_GROUPS_TAGGING_API"];
     return {
       ...Object.fromEntries(services.map((service) => [`AWS_ENDPOINT_URL_${service}`, this.endpoint])),
       AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: "false",
@@ -135,6 +135,11 @@ export class Server {
   /** Makes calls fail: `addFaults({ operation: "PutItem", nth: 1, kind: "lose_answer" })`. */
   async addFaults(...faults: Fault[]): Promise<void> {
     await this.control("POST", "faults", faults);
+  }
+
+  /** Says that the set-up is complete. `lookback rehearse` then injects no fault before this point. */
+  async startFaults(): Promise<void> {
+    await this.control("POST", "faults/start");
   }
 
   /** Removes all pending faults. */

@@ -8,6 +8,7 @@ from time import sleep
 import boto3
 import pytest
 import shop
+from botocore.exceptions import WaiterError
 from moto import mock_aws
 
 both_clocks = pytest.mark.lookback(sync_clock=True)
@@ -129,3 +130,24 @@ def test_a_write_just_after_the_enabling_is_not_restorable_yet(lookback):
     shop.deploy()
     shop.write("good")
     assert shop.restore() == []
+
+
+@pytest.mark.lookback(sync_clock=True, choices="adversarial", seed=1)
+def test_the_default_waiter_gives_up_on_a_long_restore(lookback):
+    shop.deploy()
+    shop.db.restore_table_to_point_in_time(SourceTableName="orders", TargetTableName="copy", UseLatestRestorableTime=True)
+    waiter = shop.db.get_waiter("table_exists")
+    with pytest.raises(WaiterError, match="Max attempts exceeded"):
+        waiter.wait(TableName="copy")
+    waiter.wait(TableName="copy", WaiterConfig={"Delay": 60, "MaxAttempts": 120})
+
+
+def test_the_tags_of_tables_come_from_the_server_inside_moto(lookback):
+    arn = shop.deploy()
+    shop.db.tag_resource(ResourceArn=arn, Tags=[{"Key": "team", "Value": "shop"}])
+    with mock_aws(config={"core": {"reset_boto3_session": False}}):
+        SESSION.client("sqs").create_queue(QueueName="alerts", tags={"team": "shop"})
+        tagging = SESSION.client("resourcegroupstaggingapi")
+        for resource_type, name in [("dynamodb:table", "orders"), ("sqs", "alerts")]:
+            [found] = tagging.get_resources(ResourceTypeFilters=[resource_type])["ResourceTagMappingList"]
+            assert found["ResourceARN"].endswith(name)

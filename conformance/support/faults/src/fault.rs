@@ -21,14 +21,33 @@ pub enum Fault {
     Slow(Duration),
     /// Part of a batch is returned in UnprocessedItems or UnprocessedKeys. Other operations and one-item batches are unaffected.
     Unprocessed,
+    /// A page of a Scan, a Query or a listing ends after its first entry, with a cursor. If a filter rejects that item, the page
+    /// is empty. Other operations are unaffected.
+    ShortPage,
+    /// An export or import is accepted, and ends FAILED with S3AccessDenied. Other operations are unaffected.
+    AccessDenied,
 }
+
+/// The operations of DynamoDB and S3 whose results come in pages.
+const PAGED: [&str; 10] = [
+    "Scan",
+    "Query",
+    "ListTables",
+    "ListBackups",
+    "ListExports",
+    "ListImports",
+    "ListTagsOfResource",
+    "ListContributorInsights",
+    "ListObjects",
+    "ListObjectsV2",
+];
 
 /// How much of a request the service executes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Extent {
     /// The whole request.
     Whole,
-    /// Only part of a batch.
+    /// Only part of a batch, a page, an export or an import.
     Part,
 }
 
@@ -42,9 +61,27 @@ impl Fault {
                 ErrorCode::InternalServerError,
                 "Internal server error",
             ))),
-            Self::LoseAnswer | Self::Slow(_) => Some(execute(Extent::Whole)),
-            Self::Unprocessed => Some(execute(Extent::Part)),
+            _ if Self::partial(operation).as_ref() == Some(self) => Some(execute(Extent::Part)),
+            _ => Some(execute(Extent::Whole)),
         }
+    }
+
+    /// The fault by which this operation does only a part of its work, if it has one.
+    pub(crate) fn partial(operation: &str) -> Option<Self> {
+        match operation {
+            "BatchWriteItem" | "BatchGetItem" => Some(Self::Unprocessed),
+            "ExportTableToPointInTime" | "ImportTable" => Some(Self::AccessDenied),
+            _ => PAGED.contains(&operation).then_some(Self::ShortPage),
+        }
+    }
+
+    /// Whether the fault has an effect on calls of this operation.
+    #[doc(hidden)]
+    pub fn affects(&self, operation: &str) -> bool {
+        !matches!(
+            self,
+            Self::Unprocessed | Self::ShortPage | Self::AccessDenied
+        ) || Self::partial(operation).as_ref() == Some(self)
     }
 
     /// Whether the connection is closed without a response.

@@ -46,9 +46,10 @@ impl PlacedFault {
             .fold(seed, |key, byte| seeded_rng(key, byte.into()).rand_u64());
         let mut rng = seeded_rng(key, nth);
         let decay = (FULL_RATE_CALLS / nth as f64).min(1.0);
-        let is_batch = matches!(operation, "BatchWriteItem" | "BatchGetItem");
-        let fault = if is_batch && rng.rand_float() < rate * decay {
-            Fault::Unprocessed
+        // Only the first transfer fails, so that one more try is enough.
+        let partial = Fault::partial(operation).filter(|it| *it != Fault::AccessDenied || nth == 1);
+        let fault = if let Some(partial) = partial.filter(|_| rng.rand_float() < rate * decay) {
+            partial
         } else if rng.rand_float() < rate * decay {
             match rng.rand_range(0..6) {
                 0 => Fault::LoseRequest,
@@ -89,6 +90,8 @@ impl fmt::Display for PlacedFault {
                 write!(f, "{call} returned UnprocessedKeys")
             }
             Fault::Unprocessed => write!(f, "{call} returned UnprocessedItems"),
+            Fault::ShortPage => write!(f, "{call} returned a short page"),
+            Fault::AccessDenied => write!(f, "{call} ended FAILED with S3AccessDenied"),
         }
     }
 }
@@ -113,7 +116,13 @@ mod tests {
 
     #[test]
     fn two_hundred_seeds_cover_every_fault_kind_on_the_first_call() {
-        for operation in ["CreateBackup", "GetObject", "BatchWriteItem"] {
+        for operation in [
+            "CreateBackup",
+            "GetObject",
+            "BatchWriteItem",
+            "Scan",
+            "ImportTable",
+        ] {
             let faults: Vec<Fault> = (1..=200)
                 .filter_map(|seed| Some(PlacedFault::draw(seed, operation, 1)?.fault))
                 .collect();
@@ -125,10 +134,13 @@ mod tests {
             ] {
                 assert!(faults.contains(&fault), "{operation}: {fault:?}");
             }
-            assert_eq!(
-                faults.contains(&Fault::Unprocessed),
-                operation == "BatchWriteItem"
-            );
+            for (fault, affected) in [
+                (Fault::Unprocessed, "BatchWriteItem"),
+                (Fault::ShortPage, "Scan"),
+                (Fault::AccessDenied, "ImportTable"),
+            ] {
+                assert_eq!(faults.contains(&fault), operation == affected, "{fault:?}");
+            }
         }
     }
 

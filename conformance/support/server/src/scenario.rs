@@ -6,16 +6,19 @@
 
 mod choice;
 mod session;
+mod sleeps;
 
 use std::path::Path;
 
 use lookback_command::CommandError;
-use lookback_faults::{Fault, PlacedFault, Rule, When};
+use lookback_faults::{PlacedFault, Rule, When};
 use lookback_reference::Choices;
 use serde::{Deserialize, Serialize};
 
 use crate::server::faults::{self, Entry};
 pub use choice::Choice;
+use choice::LONG_WAITS;
+pub(crate) use session::skip_to_awaited_event;
 pub use session::{Activity, Session};
 
 /// The account of assumed roles and of all access keys that are not account numbers.
@@ -57,6 +60,12 @@ impl std::str::FromStr for Exclusion {
 }
 
 impl Exclusion {
+    /// Leaves out the choice under which the client has to sleep through what takes minutes.
+    #[doc(hidden)]
+    pub fn long_waits() -> Self {
+        Self(LONG_WAITS.to_owned())
+    }
+
     /// The name of the excluded operation, kind of fault or choice.
     pub fn name(&self) -> &str {
         &self.0
@@ -99,9 +108,10 @@ impl TryFrom<Entry> for ValidFault {
         else {
             return Err("a fault needs \"operation\" and \"nth\"".to_owned());
         };
-        if fault == Fault::Unprocessed && !operation.starts_with("Batch") {
+        if !fault.affects(&operation) {
             return Err(format!(
-                "\"unprocessed\" needs a batch operation, not {operation}"
+                "this fault has no effect on {operation}: \"unprocessed\" needs a batch operation, \"short_page\" one with \
+                 pages, and \"access_denied\" an export or import"
             ));
         }
         Ok(Self(PlacedFault::new(&operation, nth, fault)))
@@ -189,11 +199,18 @@ impl Scenario {
         self.choices.len() + self.faults.len()
     }
 
+    /// Whether the client has to sleep through what takes minutes.
+    #[doc(hidden)]
+    pub fn has_long_waits(&self) -> bool {
+        self.choices.iter().any(|it| it.name == LONG_WAITS)
+    }
+
     /// The reference model's configuration for this scenario.
     pub(crate) fn model_choices(&self) -> Choices {
         Choices {
             // Only these kinds of behaviour are adversarial; the others stay exact.
             applies_to: self.choices.iter().map(|choice| choice.kind).collect(),
+            has_long_restores: self.has_long_waits(),
             ..Choices::adversarial(self.seed)
         }
     }
@@ -201,6 +218,8 @@ impl Scenario {
 
 #[cfg(test)]
 mod tests {
+    use lookback_faults::Fault;
+
     use super::*;
 
     #[test]

@@ -5,6 +5,7 @@
 //!                       ├── faults                    GET/POST/DELETE /_lookback/faults
 //!                       ├── health                    GET /_lookback/health
 //!                       ├── s3_api ── storage         signed for s3, no X-Amz-Target
+//!                       ├── tagging                   GetResources of the tagging service
 //!                       └── operation ── backend      POST /
 //! ```
 //!
@@ -29,10 +30,12 @@ pub mod http;
 mod operation;
 mod origin;
 mod other_services;
+pub(crate) mod patience;
 pub mod s3_api;
 mod s3_faults;
 pub(crate) mod scheduler;
 mod sts;
+mod tagging;
 #[cfg(test)]
 mod tests;
 #[doc(hidden)]
@@ -77,6 +80,9 @@ pub struct Config {
     pub s3: Location,
     /// Which access keys share an account. Default: none.
     pub accounts: Accounts,
+    /// Whether the client has to sleep through what takes minutes, although the clock is automatic. Default: no.
+    #[doc(hidden)]
+    pub has_long_waits: bool,
 }
 
 impl Default for Config {
@@ -88,6 +94,7 @@ impl Default for Config {
             start_us: None,
             s3: Location::default(),
             accounts: Accounts::default(),
+            has_long_waits: false,
         }
     }
 }
@@ -183,6 +190,8 @@ impl Server {
         let addr = listener
             .local_addr()
             .map_err(|error| Error::listen(config.listen, error))?;
+        let patience = (config.has_long_waits && config.clock == ClockKind::Auto)
+            .then(|| session.as_ref().map(|it| it.patience()).unwrap_or_default());
         let state = Arc::new(
             http::State::new(
                 Clock::new(config.clock, config.start_us),
@@ -190,7 +199,7 @@ impl Server {
                 Arc::new(Store::open(&config.s3)?),
             )
             .with_accounts(config.accounts)
-            .with_session(session),
+            .with_session(session, patience),
         );
         tokio::spawn(scheduler::run_background_work(Arc::downgrade(
             &state.scheduler,

@@ -12,6 +12,7 @@ import zlib
 from transport import Client, ServiceError, advance_clock
 
 MISTAKES = {"ignore-unprocessed", "repeat-restore", "trust-last-minute", "assume-lag", "disown-lock"}
+MISTAKES |= {"one-page", "trust-export"}
 ORDERS = {f"order-{number}": "paid" for number in range(30)}
 BUCKET = "recovery"
 
@@ -54,6 +55,16 @@ def write(orders: dict[str, str]) -> None:
                 break
 
 
+def scan(table: str) -> list[dict]:
+    items, position = [], {}
+    while True:
+        page = db.call("Scan", TableName=table, ConsistentRead=True, **position)
+        items += page["Items"]
+        if "LastEvaluatedKey" not in page or "one-page" in planted:
+            return items
+        position = {"ExclusiveStartKey": page["LastEvaluatedKey"]}
+
+
 def compare(source: str, items: list[dict], expected: dict[str, str]) -> None:
     found = {item["id"]["S"]: item["state"]["S"] for item in items}
     if found != expected:
@@ -67,7 +78,7 @@ def take_lock() -> None:
         if error.code != "PreconditionFailed":
             raise
         # After a lost answer, the lock in the way is this run's own.
-        if "disown-lock" in planted or s3.call("GetObject", Bucket=BUCKET, Key="lock")["Body"].read() != b"runbook":
+        if "disown-lock" in planted or read("lock") != b"runbook":
             sys.exit("another recovery holds the lock")
 
 
@@ -78,7 +89,7 @@ def recover_from_backup() -> None:
     while db.call("DescribeBackup", BackupArn=arn)["BackupDescription"]["BackupDetails"]["BackupStatus"] == "CREATING":
         pass
     create("RestoreTableFromBackup", "from-backup", TargetTableName="from-backup", BackupArn=arn)
-    compare("backup", db.call("Scan", TableName="from-backup", ConsistentRead=True)["Items"], ORDERS)
+    compare("backup", scan("from-backup"), ORDERS)
 
 
 def latest_restorable_s() -> float:
@@ -96,25 +107,31 @@ def recover_latest(expected: dict[str, str]) -> None:
             pass
     request = {"SourceTableName": "orders", "TargetTableName": "latest", "UseLatestRestorableTime": True}
     create("RestoreTableToPointInTime", "latest", **request)
-    compare("point in time", db.call("Scan", TableName="latest", ConsistentRead=True)["Items"], expected)
+    compare("point in time", scan("latest"), expected)
 
 
-def read_when_written(key: str) -> bytes:
-    while True:
-        try:
-            return s3.call("GetObject", Bucket=BUCKET, Key=key)["Body"].read()
-        except ServiceError as error:
-            if error.code != "NoSuchKey":
-                raise
+def read(key: str) -> bytes:
+    return s3.call("GetObject", Bucket=BUCKET, Key=key)["Body"].read()
+
+
+def export() -> str:
+    """Export the table, and return the export's id."""
+    table_arn = db.call("DescribeTable", TableName="orders")["Table"]["TableArn"]
+    # A repeated token would return the failed export again.
+    for token in ("nightly", "nightly-again"):
+        request = {"TableArn": table_arn, "S3Bucket": BUCKET, "ClientToken": token}
+        job = db.call("ExportTableToPointInTime", **request)["ExportDescription"]
+        while job["ExportStatus"] == "IN_PROGRESS":
+            job = db.call("DescribeExport", ExportArn=job["ExportArn"])["ExportDescription"]
+        if job["ExportStatus"] == "COMPLETED" or "trust-export" in planted:
+            return job["ExportArn"].rpartition("/")[2]
+    sys.exit(f"the export failed: {job['FailureMessage']}")
 
 
 def recover_from_export(expected: dict[str, str]) -> None:
-    table_arn = db.call("DescribeTable", TableName="orders")["Table"]["TableArn"]
-    export = db.call("ExportTableToPointInTime", TableArn=table_arn, S3Bucket=BUCKET, ClientToken="nightly")
-    export_id = export["ExportDescription"]["ExportArn"].rpartition("/")[2]
     items = []
-    for entry in read_when_written(f"AWSDynamoDB/{export_id}/manifest-files.json").splitlines():
-        data = zlib.decompress(read_when_written(json.loads(entry)["dataFileS3Key"]), wbits=31)
+    for entry in read(f"AWSDynamoDB/{export()}/manifest-files.json").splitlines():
+        data = zlib.decompress(read(json.loads(entry)["dataFileS3Key"]), wbits=31)
         items += [json.loads(line)["Item"] for line in data.splitlines()]
     compare("export", items, expected)
 

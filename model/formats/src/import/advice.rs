@@ -1,8 +1,8 @@
-//! Explains why the items of an object lack a key attribute. DynamoDB's own error names only the attribute.
+//! Explains why an object cannot be imported. DynamoDB's own error names only the symptom, such as a missing key attribute.
 
 use std::io::{BufRead, Read};
 
-use super::{ImportSource, SourceFormat};
+use super::{Compression, ImportSource, SourceFormat};
 
 /// How much of an object's text is examined.
 const SAMPLE_BYTES: u64 = 16 * 1024;
@@ -11,9 +11,12 @@ const SAMPLE_BYTES: u64 = 16 * 1024;
 const DELIMITERS: [char; 6] = [',', ';', '\t', '|', ':', ' '];
 
 impl ImportSource {
-    /// The likely mistake, and what to do about it, if the beginning of the object shows that its items lack a key attribute.
+    /// The likely mistake, and what to do about it, if the beginning of the object shows one.
     #[doc(hidden)]
-    pub fn likely_cause(&self, object: impl BufRead + Send) -> Option<String> {
+    pub fn likely_cause(&self, mut object: impl BufRead + Send) -> Option<String> {
+        if let Some(cause) = compression_cause(self.compression, object.fill_buf().ok()?) {
+            return Some(cause);
+        }
         let mut sample = Vec::new();
         let input = self.compression.decompressed(object).ok()?;
         input.take(SAMPLE_BYTES).read_to_end(&mut sample).ok()?;
@@ -38,6 +41,24 @@ impl ImportSource {
             }
         })
     }
+}
+
+/// The advice for an object whose first bytes show another compression than the `declared` one.
+fn compression_cause(declared: Compression, start: &[u8]) -> Option<String> {
+    let name = match start {
+        [0x1f, 0x8b, ..] => "GZIP",
+        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => "ZSTD",
+        [b'P', b'K', 3, 4, ..]
+        | [0xfd, b'7', b'z', b'X', b'Z', ..]
+        | [b'B', b'Z', b'h', _, b'1', b'A', b'Y', ..] => {
+            let advice = "the object is a ZIP, XZ or bzip2 file: unpack it, or use GZIP or ZSTD";
+            return Some(advice.to_owned());
+        }
+        [_, _, _, _, ..] => "NONE",
+        _ => return None,
+    };
+    (Compression::from_name(name) != Some(declared))
+        .then(|| format!("the object's compression is {name}: set InputCompressionType to it"))
 }
 
 fn header_line_cause(key: &str, text: &str, delimiter: char) -> Option<String> {
@@ -101,4 +122,26 @@ fn misspelling<'n>(key: &str, mut names: impl Iterator<Item = &'n str> + Clone) 
 fn other_delimiter(used: char) -> String {
     let used = used.to_string();
     format!("the columns are separated by {used:?}: set InputFormatOptions.Csv.Delimiter to it")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn another_compression_than_the_declared_one_is_named() {
+        for (declared, start, expected) in [
+            (Compression::None, &b"\x1f\x8b\x08\0"[..], Some("is GZIP")),
+            (Compression::Gzip, b"\x28\xb5\x2f\xfd", Some("is ZSTD")),
+            (Compression::Zstd, b"{\"Item\"", Some("is NONE")),
+            (Compression::None, b"PK\x03\x04", Some("unpack it")),
+            (Compression::Gzip, b"\x1f\x8b\x08\0", None),
+            (Compression::None, b"PK,SK\n", None),
+        ] {
+            match (compression_cause(declared, start), expected) {
+                (Some(cause), Some(expected)) => assert!(cause.contains(expected), "{cause}"),
+                (cause, expected) => assert_eq!(cause.as_deref(), expected),
+            }
+        }
+    }
 }

@@ -142,7 +142,8 @@ impl Choices {
     /// A restore takes at least a microsecond per item, which leaves time to copy the items in the background. A
     /// configured duration below one second is used unchanged.
     pub(crate) fn restore_us(&self, serial: u64, items: u64) -> i64 {
-        let permitted_us = (SECOND_US, 767 * SECOND_US);
+        let longest_s = if self.has_long_restores { 3_600 } else { 767 };
+        let permitted_us = (SECOND_US, longest_s * SECOND_US);
         let chosen_us = self.choose(
             "restore",
             serial,

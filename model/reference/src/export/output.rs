@@ -120,7 +120,9 @@ impl Service {
     pub fn next_begun_export(&mut self) -> Option<BegunExport> {
         loop {
             let arn = self.exports_awaiting_start_marker.pop_front()?;
-            let Some(export) = self.export_mut(&arn) else {
+            // The marker is the first write that a bucket denies.
+            let is_denied = |it: &&mut Export| it.pending_failure == Some(Failure::access_denied());
+            let Some(export) = self.export_mut(&arn).filter(|it| !is_denied(it)) else {
                 continue;
             };
             return Some(BegunExport {

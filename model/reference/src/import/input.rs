@@ -40,7 +40,7 @@ impl Service {
     }
 
     /// Creates the import's table in the CREATING state. Returns `false` if nothing should be read: the import is not
-    /// waiting, or it has failed because another table took the name (IMPORT-038).
+    /// waiting, or it has failed, for example because another table took the name (IMPORT-038).
     pub fn open_import(&mut self, arn: &str) -> bool {
         let Some(caller) = owner_of(arn) else {
             return false;
@@ -50,6 +50,10 @@ impl Service {
             return false;
         };
         if import.stage != ImportStage::Waiting {
+            return false;
+        }
+        if let Some(failure) = import.pending_failure.take() {
+            self.end_import(arn, Counts::default(), Some(failure));
             return false;
         }
         let name = import.table_name().to_owned();

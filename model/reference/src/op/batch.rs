@@ -241,7 +241,7 @@ pub(crate) fn batch_get_item(
 
 /// The number of leading requests of this batch that are processed.
 fn processed_count(service: &mut Service, request_count: usize) -> usize {
-    if service.forces_partial_batch {
+    if service.answers_in_part {
         return request_count.div_ceil(2);
     }
     let call_serial = service.allocate_commit_position().sequence;

@@ -126,6 +126,7 @@ pub(crate) fn list(
         Some(limit) => usize::try_from(limit)
             .map_err(|_| ServiceError::validation("MaxResults must not be negative"))?,
     };
+    let limit = service.page_size(limit);
     let tenant = service.tenant(call.caller);
     let tables: Vec<&Table> = match name {
         Some(name) => vec![tenant.table_for_settings(name, call.now_us)?],

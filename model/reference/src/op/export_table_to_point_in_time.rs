@@ -132,6 +132,8 @@ pub(crate) fn export_table_to_point_in_time(
             break id;
         }
     };
+    let pending_failure =
+        missing_kms_key_failure(input, call.caller).or_else(|| service.forced_failure());
     let exports = &mut service.tenant(call.caller).exports;
     let export = Export {
         arn: export_arn(&table_arn, &id),
@@ -145,7 +147,7 @@ pub(crate) fn export_table_to_point_in_time(
         export_time_us,
         table_bytes: totals.bytes,
         ends_us,
-        pending_failure: missing_kms_key_failure(input, call.caller),
+        pending_failure,
         store,
         content,
         stage: ExportStage::Running,

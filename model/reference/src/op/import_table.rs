@@ -85,6 +85,7 @@ pub(crate) fn import_table(
     request
         .input_compression_type
         .get_or_insert_with(|| "NONE".to_owned());
+    let pending_failure = service.forced_failure();
     let imports = &mut service.tenant(call.caller).imports;
     let id = imports.ids.next(seed, serial, started_us);
     let import = Import {
@@ -99,6 +100,7 @@ pub(crate) fn import_table(
         appears_us: call.now_us + times.appears_us,
         active_us: call.now_us + times.active_us,
         ends_us: call.now_us + times.ends_us,
+        pending_failure,
         stage: ImportStage::Waiting,
     };
     let arn = import.arn.clone();

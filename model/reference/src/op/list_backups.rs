@@ -45,6 +45,7 @@ pub(crate) fn list_backups(
     let limit = input
         .limit
         .map_or(PAGE_MAX, |limit| usize::try_from(limit).unwrap_or(PAGE_MAX));
+    let limit = service.page_size(limit);
     let tenant = service.tenant(call.caller);
     let mut found = tenant
         .listing

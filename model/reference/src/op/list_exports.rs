@@ -30,6 +30,7 @@ pub(crate) fn list_exports(
         .max_results
         .and_then(|max_results| usize::try_from(max_results).ok())
         .unwrap_or(PAGE_SIZE_DEFAULT);
+    let limit = service.page_size(limit);
     let tenant = service.tenant(call.caller);
     // Exports of an earlier table with the same name are not listed (EXPORT-API-016, SURVIVAL-009).
     let table_arn_and_id = match &table {

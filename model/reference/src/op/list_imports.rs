@@ -30,6 +30,7 @@ pub(crate) fn list_imports(
         .page_size
         .and_then(|page_size| usize::try_from(page_size).ok())
         .unwrap_or(PAGE_SIZE_DEFAULT);
+    let limit = service.page_size(limit);
     let imports = &service.tenant(call.caller).imports;
     let belongs_to_table = |import: &&Import| {
         table.as_ref().is_none_or(|table| {

@@ -18,6 +18,7 @@ pub(crate) fn list_tables(
     let limit = input
         .limit
         .map_or(PAGE_MAX, |limit| usize::try_from(limit).unwrap_or(PAGE_MAX));
+    let limit = service.page_size(limit);
     let start = input
         .exclusive_start_table_name
         .as_deref()

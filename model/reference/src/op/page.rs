@@ -11,6 +11,7 @@ use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::capacity::ConsumedCapacity;
 
 use super::capacity::{CapacityDetail, Consumption, ReadMode, RequestKind, entry_size_bytes};
+use crate::service::Service;
 use crate::table::{Definition, Index};
 
 /// The page size limit. The item that exceeds it is the last one of the page.
@@ -246,18 +247,21 @@ pub(super) struct CapacityOptions<'a> {
     pub partitions: u8,
 }
 
+/// How many items a page may evaluate, given the request's Limit.
+pub(super) fn page_limit(service: &Service, limit: Option<i32>) -> usize {
+    let limit = limit.and_then(|limit| usize::try_from(limit).ok());
+    service.page_size(limit.unwrap_or(usize::MAX))
+}
+
 /// Reads a page: `limit` counts items before the filter (ITEM-022).
 pub(super) fn read_page<'s>(
     items: impl Iterator<Item = &'s Arc<Item>>,
     source: TableOrIndex<'_>,
     filter: Option<&Condition<'_>>,
     selection: &Selection<'_>,
-    limit: Option<i32>,
+    limit: usize,
     capacity: &CapacityOptions<'_>,
 ) -> Page {
-    let limit = limit
-        .and_then(|limit| usize::try_from(limit).ok())
-        .unwrap_or(usize::MAX);
     let mut page = Page {
         items: None,
         count: 0,

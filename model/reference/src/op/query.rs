@@ -11,7 +11,8 @@ use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
 use super::item_call::{reject_unused_placeholders, values_from_wire};
 use super::page::{
-    CapacityOptions, Filtering, FilteringInput, Page, Selection, TableOrIndex, read_page,
+    CapacityOptions, Filtering, FilteringInput, Page, Selection, TableOrIndex, page_limit,
+    read_page,
 };
 use super::query_range::QueryRange;
 use crate::service::{Call, Service, internal_error};
@@ -110,6 +111,7 @@ pub(crate) fn query(
         check_filter_is_projected(source, &index.name, filter)?;
     }
     let selection = Selection::new(source, input.select.as_deref(), requested)?;
+    let limit = page_limit(service, input.limit);
     let store = service.storage.store_mut(store);
     if let Some(index) = source.index {
         store.catch_up_index(&index.name, call.now_us);
@@ -128,14 +130,7 @@ pub(crate) fn query(
         scanned_count,
         consumed_capacity,
         last_evaluated_key,
-    } = read_page(
-        items,
-        source,
-        filter.as_ref(),
-        &selection,
-        input.limit,
-        &capacity,
-    );
+    } = read_page(items, source, filter.as_ref(), &selection, limit, &capacity);
     Ok(QueryOutput {
         items,
         count: Some(count),

@@ -129,7 +129,7 @@ pub(crate) fn restore_table_to_point_in_time(
 fn source(input: &RestoreTableToPointInTimeInput, caller: &Caller) -> Result<Source, ServiceError> {
     match (&input.source_table_name, &input.source_table_arn) {
         (Some(_), Some(_)) => Err(ServiceError::validation(
-            "Must provide exactly one of: sourceTableArn, sourceTableName",
+            "Invalid Request: Must provide exactly one of: sourceTableArn, sourceTableName",
         )),
         (None, None) => Err(ServiceError::validation(
             "The parameter 'TableName' is required but was not present in the request",

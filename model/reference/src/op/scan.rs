@@ -13,7 +13,8 @@ use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
 use super::item_call::{reject_unused_placeholders, values_from_wire};
 use super::page::{
-    CapacityOptions, Filtering, FilteringInput, Page, Selection, TableOrIndex, read_page,
+    CapacityOptions, Filtering, FilteringInput, Page, Selection, TableOrIndex, page_limit,
+    read_page,
 };
 use super::query::items_in_range;
 use crate::seeded_random::seeded_hash;
@@ -93,6 +94,7 @@ pub(crate) fn scan(
     if let (Some(segment), Some(cursor)) = (segment, &cursor) {
         segment.validate_start_key(cursor, source.schema().hash)?;
     }
+    let limit = page_limit(service, input.limit);
     let store = service.storage.store_mut(store);
     if let Some(index) = source.index {
         store.catch_up_index(&index.name, call.now_us);
@@ -118,14 +120,7 @@ pub(crate) fn scan(
         scanned_count,
         consumed_capacity,
         last_evaluated_key,
-    } = read_page(
-        items,
-        source,
-        filter.as_ref(),
-        &selection,
-        input.limit,
-        &capacity,
-    );
+    } = read_page(items, source, filter.as_ref(), &selection, limit, &capacity);
     Ok(ScanOutput {
         items,
         count: Some(count),

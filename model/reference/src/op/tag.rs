@@ -8,7 +8,9 @@ use lookback_protocol::wire::tag::{
     ListTagsOfResourceInput, ListTagsOfResourceOutput, Tag, TagResourceInput, UntagResourceInput,
 };
 
+use super::next_token::NextTokens;
 use crate::arn::Arn;
+use crate::caller::Caller;
 use crate::service::{Call, Service};
 use crate::table::Tags;
 use crate::tenant::access_denied;
@@ -50,19 +52,40 @@ pub(crate) fn list_tags_of_resource(
     call: &Call<'_>,
     input: &ListTagsOfResourceInput,
 ) -> Result<ListTagsOfResourceOutput, ServiceError> {
+    let tokens = NextTokens::new(service.choices.seed, "ListTagsOfResource");
+    // What DynamoDB does with a token that it has not issued is not recorded.
+    let start = input.next_token.as_deref();
+    let start = start.and_then(|token| tokens.decode(token).ok());
+    let limit = service.page_size(usize::MAX);
     let resource_tags = tags_of(service, call, &input.resource_arn)?;
     let visible = resource_tags.visible(call.now_us);
-    let tags = visible
-        .iter()
-        .map(|(key, value)| Tag {
-            key: key.clone(),
-            value: value.clone(),
-        })
-        .collect();
+    let mut rest = visible.range(start.unwrap_or_default()..);
+    let tags = rest.by_ref().take(limit).map(|(key, value)| Tag {
+        key: key.clone(),
+        value: value.clone(),
+    });
     Ok(ListTagsOfResourceOutput {
-        tags: Some(tags),
-        next_token: None,
+        tags: Some(tags.collect()),
+        next_token: rest.next().map(|(key, _)| tokens.encode(key)),
     })
+}
+
+impl Service {
+    /// The visible tags of each of the caller's tables that has some, by its ARN. The tagging service lists these.
+    #[doc(hidden)]
+    pub fn tagged_tables(
+        &mut self,
+        now_us: i64,
+        caller: &Caller,
+    ) -> BTreeMap<String, BTreeMap<String, String>> {
+        let now_us = self.advance_to(now_us);
+        self.apply_due_changes(caller);
+        let tables = self.tenant(caller).tables.values();
+        tables
+            .map(|table| (table.arn.clone(), table.tags.visible(now_us).clone()))
+            .filter(|(_, tags)| !tags.is_empty())
+            .collect()
+    }
 }
 
 /// Validates the added tags and returns the combined set (TAG-002).

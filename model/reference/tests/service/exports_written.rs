@@ -60,8 +60,7 @@ fn an_export_that_cannot_be_written_fails_and_says_why() {
         description["FailureMessage"],
         "The specified bucket does not exist"
     );
-    assert!(description.get("EndTime").is_some());
-    for absent in ["ItemCount", "BilledSizeBytes", "ExportManifest"] {
+    for absent in ["EndTime", "ItemCount", "BilledSizeBytes", "ExportManifest"] {
         assert_eq!(description.get(absent), None, "{absent}");
     }
 }
@@ -180,7 +179,7 @@ fn an_unwritable_start_marker_fails_the_export_when_due() {
     let description = aws.describe_export(&arn);
     assert_eq!(description["ExportStatus"], "FAILED");
     assert_eq!(description["FailureCode"], "S3NoSuchBucket");
-    assert!(description.get("EndTime").is_some());
+    assert_eq!(description.get("EndTime"), None);
 }
 
 /// EXPORT-FULL-013, AWS record 4.6 in `corpus/records`.

@@ -164,6 +164,12 @@ fn a_point_in_time_restore_checks_its_source_before_a_missing_time() {
             error_response("TableNotFoundException", "Table not found: gone"),
         ),
         (
+            json!({"SourceTableName": "gone", "SourceTableArn": table_arn("gone")}),
+            validation_error(
+                "Invalid Request: Must provide exactly one of: sourceTableArn, sourceTableName",
+            ),
+        ),
+        (
             json!({"SourceTableArn": table_arn("gone/index/by-genre")}),
             validation_error("Invalid Request: Table ARN is invalid."),
         ),

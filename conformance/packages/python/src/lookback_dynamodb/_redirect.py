@@ -15,11 +15,15 @@ import re
 import sys
 from collections import ChainMap
 from collections.abc import Callable, Mapping
+from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
 from weakref import WeakKeyDictionary
 
 DATA_SERVICES = {"dynamodb", "dynamodbstreams", "s3"}
+_TAGGING = "resourcegroupstaggingapi"
+_names_dynamodb = ContextVar("names_dynamodb", default=False)
+"""Whether the current call of the tagging service asks about DynamoDB's resources."""
 _MOTO_KEY = "FOOBARKEY"
 """The key that `mock_aws()` puts into the environment."""
 _role_keys: set[str] = set()
@@ -106,6 +110,8 @@ class _Handlers:
         # Older versions of botocore have no event by which a single request gets other credentials.
         self._signer.get_auth_instance = self._get_auth_instance
         self._events = events = client.meta.events
+        if self._service == _TAGGING:
+            events.register_last("before-parameter-build", self._note_resources)
         events.register_last("before-endpoint-resolution", self._set_endpoint)
         events.register_first("before-send", self._check_destination)
         events.register_last("after-call", self._after_call)
@@ -114,8 +120,13 @@ class _Handlers:
     def route(self) -> Route | None:
         if self._is_explicit or not routes:
             return None
-        yields = self._service == "sts" or routes[-1].yields_to_moto
+        is_shared = self._service == "sts" or (self._service == _TAGGING and not _names_dynamodb.get())
+        yields = is_shared or routes[-1].yields_to_moto
         return None if yields and self._is_mocked_by_moto() else routes[-1]
+
+    def _note_resources(self, params: Mapping[str, Any], **_: object) -> None:
+        names = [*params.get("ResourceTypeFilters", ()), *params.get("ResourceARNList", ())]
+        _names_dynamodb.set(any("dynamodb" in name.split(":")[:3] for name in names))
 
     def _is_mocked_by_moto(self) -> bool:
         stubber = _moto_stubber()
@@ -170,7 +181,7 @@ class _Handlers:
 
 
 def _attach(client: Any) -> None:
-    if client.meta.service_model.service_name in {*DATA_SERVICES, "sts"}:
+    if client.meta.service_model.service_name in {*DATA_SERVICES, "sts", _TAGGING}:
         client.meta._lookback = _Handlers(client)
 
 

@@ -93,6 +93,9 @@ class Server:
             if "replay" not in options and options.get("choices") != "adversarial":
                 # A released default, on which tests rely.
                 options.setdefault("reject_early_export_time", True)
+            elif "replay" not in options and self._syncs_clock:
+                # Only sleeps that move the clock can outlast a restore.
+                options.setdefault("long_waits", True)
             self._process = Process(options)
             self.endpoint_url = self._process.url
         try:
@@ -159,6 +162,7 @@ class Server:
             "AWS_ENDPOINT_URL_DYNAMODB_STREAMS": self.endpoint_url,
             "AWS_ENDPOINT_URL_S3": self.endpoint_url,
             "AWS_ENDPOINT_URL_STS": self.endpoint_url,
+            "AWS_ENDPOINT_URL_RESOURCE_GROUPS_TAGGING_API": self.endpoint_url,
             "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS": "false",
             "AWS_ACCESS_KEY_ID": self._account,
             "AWS_SECRET_ACCESS_KEY": "lookback",
@@ -206,6 +210,10 @@ class Server:
     def add_faults(self, *faults: Mapping[str, object]) -> None:
         """Make calls fail: `add_faults({"operation": "PutItem", "nth": 1, "kind": "lose_answer"})`."""
         self._control("POST", "faults", [dict(fault) for fault in faults])
+
+    def start_faults(self) -> None:
+        """Say that the set-up is complete. `lookback rehearse` then injects no fault before this point."""
+        self._control("POST", "faults/start", None)
 
     def clear_faults(self) -> None:
         """Remove all pending faults."""

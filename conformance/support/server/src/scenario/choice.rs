@@ -14,10 +14,13 @@ pub struct Choice {
     description: &'static str,
 }
 
+/// The name of the choice that tests a client's patience.
+pub(super) const LONG_WAITS: &str = "long_waits";
+
 /// Each choice's kind, name and description. Partial batch results are not listed: they are injected as faults, which
 /// identify the affected call.
 #[rustfmt::skip]
-const CHOICES: [(Kind, &str, &str); 18] = [
+const CHOICES: [(Kind, &str, &str); 19] = [
     (Kind::BackupCut, "backup_cut", "backups and exports read each item up to a minute before or after the request"),
     (Kind::BackupTime, "backup_time", "backups took 1 to 5 minutes"),
     (Kind::BackupSettings, "backup_settings", "backups recorded an OnDemandThroughput that was up to 5 minutes old"),
@@ -36,6 +39,7 @@ const CHOICES: [(Kind, &str, &str); 18] = [
     (Kind::Statistics, "statistics", "item counts and sizes were anywhere from current to 6 hours old"),
     (Kind::Expiry, "expiry", "expired items were deleted at any time within 2 days"),
     (Kind::IndexLag, "index_lag", "global indexes were up to 10 seconds behind"),
+    (Kind::RestoreTime, LONG_WAITS, "restores took up to an hour, and polling did not shorten a wait"),
 ];
 
 impl Choice {

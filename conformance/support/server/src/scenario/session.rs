@@ -1,17 +1,19 @@
 //! Runs a scenario on one server: selects and records the faults, and advances the clock for a client that waits.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use lookback_faults::{Fault, PlacedFault};
-use lookback_protocol::time::{HOUR_US, MINUTE_US, SECOND_US};
+use lookback_protocol::time::{MINUTE_US, SECOND_US};
 
+use super::sleeps::Sleeps;
 use super::{ACCOUNT, Choice, Exclusion, Scenario};
 use crate::server::clock::{ClockKind, machine_us};
-use crate::server::scheduler::Scheduler;
-use crate::server::{Config, Error, Running, Server, faults, new_service};
+use crate::server::patience::{Patience, is_read, request_hash};
+use crate::server::scheduler::Model;
+use crate::server::{Config, Error, Running, Server, new_service};
 
 /// The maximum number of random faults for one request and its retries. SDKs make three attempts by default, and a correct
 /// program must not run out of attempts.
@@ -38,6 +40,21 @@ pub struct Activity {
     pub sent_machine_time: bool,
     /// Whether a client read or moved the server's clock.
     pub used_server_clock: bool,
+    /// The sum of the client's sleeps that took no real time.
+    #[doc(hidden)]
+    pub skipped: Duration,
+    /// Whether the client has waited in real time, so that long waits did not test its patience.
+    #[doc(hidden)]
+    pub is_wait_cut_short: bool,
+    /// Whether the client has said that its set-up is complete.
+    #[doc(hidden)]
+    pub has_ended_set_up: bool,
+    /// Whether the client has tried to create or import a table.
+    #[doc(hidden)]
+    pub has_created_table: bool,
+    /// The operation, error and message of the last request other than to S3, if the server has rejected it.
+    #[doc(hidden)]
+    pub last_rejection: Option<String>,
 }
 
 /// One run of a scenario.
@@ -45,6 +62,7 @@ pub struct Activity {
 pub struct Session {
     source: FaultSource,
     state: Mutex<State>,
+    patience: Arc<Patience>,
 }
 
 #[derive(Debug)]
@@ -57,6 +75,9 @@ enum FaultSource {
 struct State {
     activity: Activity,
     calls_by_operation: BTreeMap<String, u64>,
+    /// How many of those calls belong to the client's set-up, which gets no random faults. `None` while it lasts.
+    set_up_calls: Option<BTreeMap<String, u64>>,
+    sleeps: Option<Sleeps>,
     /// The number of faults injected so far, by the hash of the request's operation and content.
     faults_by_request: BTreeMap<u64, u8>,
     /// The hashes of the reads that were served since the last write.
@@ -101,12 +122,18 @@ impl Session {
                 ..Activity::default()
             },
             calls_by_operation: BTreeMap::new(),
+            set_up_calls: Some(BTreeMap::new()),
+            sleeps: None,
             faults_by_request: BTreeMap::new(),
             reads: BTreeSet::new(),
             clock_synced_at: Instant::now(),
             call_times_us: BTreeSet::new(),
         });
-        Arc::new(Self { source, state })
+        Arc::new(Self {
+            source,
+            state,
+            patience: Arc::default(),
+        })
     }
 
     /// Starts an empty server for this session on a free loopback port.
@@ -126,7 +153,9 @@ impl Session {
     /// Applies the scenario's behaviours to `config`, and the default account and start time of `lookback rehearse`.
     #[doc(hidden)]
     pub fn configure(&self, config: &mut Config) {
-        config.settings.choices = self.state().activity.scenario.model_choices();
+        let scenario = self.state().activity.scenario.clone();
+        config.settings.choices = scenario.model_choices();
+        config.has_long_waits = scenario.has_long_waits();
         config
             .accounts
             .account
@@ -141,7 +170,10 @@ impl Session {
 
     /// What has happened so far.
     pub fn activity(&self) -> Activity {
-        self.state().activity.clone()
+        let mut state = self.state();
+        self.take_skipped(&mut state);
+        state.activity.is_wait_cut_short = self.patience.is_cut_short();
+        state.activity.clone()
     }
 
     /// The faults of a replay that no call has reached yet.
@@ -151,47 +183,76 @@ impl Session {
         };
         let injected = &self.state().activity.scenario.faults;
         let unreached = faults.iter().filter(|fault| !injected.contains(fault));
-        unreached.map(ToString::to_string).collect()
+        let untested_wait = self.patience.is_cut_short().then(|| {
+            "long_waits, which needs sleeps that move the server's clock (sync_clock)".to_owned()
+        });
+        unreached
+            .map(ToString::to_string)
+            .chain(untested_wait)
+            .collect()
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Counts a call, advances the automatic clock and returns the fault to inject, if any. `content` (the body, or the URI of an
-    /// S3 call) identifies retries of the same request.
-    pub(crate) async fn before_call(
-        &self,
-        scheduler: &Scheduler,
-        operation: &str,
-        content: &[u8],
-    ) -> Option<Fault> {
-        if !faults::is_operation(operation) {
-            return None;
-        }
-        let (fault, is_poll) = self.record(operation, content);
-        self.advance_auto_clock(scheduler, is_poll.then_some(operation))
-            .await;
-        let now_us = scheduler.lock().await.clock.now_us();
-        self.record_times(now_us, timestamps_us(operation, content));
-        fault
+    pub(crate) fn patience(&self) -> Arc<Patience> {
+        Arc::clone(&self.patience)
     }
 
-    /// Records that a client uses the clock route, and first adds the elapsed real time to the automatic clock.
-    pub(crate) async fn before_clock_request(&self, scheduler: &Scheduler, body: &[u8]) {
+    /// Makes the file through which the clock library reports the sleeps that it skips, and returns its path.
+    ///
+    /// # Errors
+    /// The file cannot be made.
+    #[doc(hidden)]
+    pub fn skip_sleeps(&self) -> std::io::Result<PathBuf> {
+        let sleeps = Sleeps::new()?;
+        let path = sleeps.path().to_owned();
+        self.state().sleeps = Some(sleeps);
+        Ok(path)
+    }
+
+    /// Draws no faults until the client says that its set-up is complete.
+    #[doc(hidden)]
+    pub fn spare_set_up(&self) {
+        self.state().set_up_calls = None;
+    }
+
+    /// Notes that the client's set-up is complete. Only the first such note counts.
+    pub(crate) fn end_set_up(&self) {
+        let state = &mut *self.state();
+        state.activity.has_ended_set_up = true;
+        state
+            .set_up_calls
+            .get_or_insert_with(|| state.calls_by_operation.clone());
+    }
+
+    /// Records that a client uses the clock route, and first adds the elapsed time to the automatic clock.
+    pub(crate) fn before_clock_request(&self, model: &mut Model, body: &[u8]) {
         self.state().activity.used_server_clock = true;
         // Advancing the clock now could take it past the time that the client is about to set.
         if !String::from_utf8_lossy(body).contains("\"set\"") {
-            self.advance_auto_clock(scheduler, None).await;
+            self.add_elapsed_time(model);
         }
     }
 
+    /// Notes the response to a call: the body of its `rejection`, unless it was accepted or had a fault.
+    pub(crate) fn record_response(&self, operation: &str, rejection: Option<&[u8]>) {
+        self.state().activity.last_rejection = rejection.map(|body| {
+            let error: serde_json::Value = serde_json::from_slice(body).unwrap_or_default();
+            let text = |name: &str| error.get(name).and_then(|it| it.as_str());
+            let code = text("__type").and_then(|it| it.rsplit('#').next());
+            let parts = [Some(operation), code, text("message").or(text("Message"))];
+            Vec::from_iter(parts.into_iter().flatten().filter(|it| !it.is_empty())).join(": ")
+        });
+    }
+
     /// Notes the server's time at a call, and the timestamps that the call has sent.
-    fn record_times(&self, now_us: i64, sent_us: Vec<i64>) {
+    pub(crate) fn record_times(&self, now_us: i64, operation: &str, body: &[u8]) {
         let state = &mut *self.state();
         state.call_times_us.insert(now_us);
-        let machine_us_max = machine_us() + SECOND_US;
-        for sent_us in sent_us {
+        let machine_us_max = machine_us() + state.activity.skipped.as_micros() as i64 + SECOND_US;
+        for sent_us in timestamps_us(operation, body) {
             // SDKs keep milliseconds.
             let mut told = state
                 .call_times_us
@@ -203,12 +264,11 @@ impl Session {
     }
 
     /// Counts a call. Returns its fault, and whether it repeats a read that was served.
-    fn record(&self, operation: &str, content: &[u8]) -> (Option<Fault>, bool) {
-        let mut hasher = DefaultHasher::new();
-        (operation, content).hash(&mut hasher);
-        let request = hasher.finish();
+    pub(crate) fn record(&self, operation: &str, content: &[u8]) -> (Option<Fault>, bool) {
+        let request = request_hash(operation, content);
         let state = &mut *self.state();
         state.activity.calls += 1;
+        state.activity.has_created_table |= matches!(operation, "CreateTable" | "ImportTable");
         let nth = state
             .calls_by_operation
             .entry(operation.to_owned())
@@ -222,7 +282,11 @@ impl Session {
                 .cloned(),
             FaultSource::Random { .. } if earlier_faults >= FAULTS_PER_REQUEST_MAX => None,
             FaultSource::Random { exclusions } => {
-                PlacedFault::draw(state.activity.scenario.seed, operation, *nth)
+                let set_up_calls = state.set_up_calls.as_ref();
+                set_up_calls
+                    .map(|calls| *nth - calls.get(operation).unwrap_or(&0))
+                    .and_then(|nth| PlacedFault::draw(state.activity.scenario.seed, operation, nth))
+                    .map(|drawn| PlacedFault::new(operation, *nth, drawn.fault))
                     .filter(|planned_fault| !exclusions.iter().any(|it| it.covers(planned_fault)))
             }
         };
@@ -243,46 +307,47 @@ impl Session {
         )
     }
 
-    /// Adds to the automatic clock ([`ClockKind::Auto`]) the real time that has elapsed, once that reaches [`REAL_STEP_MIN`].
-    /// If the call is a poll (`polled_operation`), also skips ahead to the event that the client is probably waiting for.
-    async fn advance_auto_clock(&self, scheduler: &Scheduler, polled_operation: Option<&str>) {
-        let mut model = scheduler.lock().await;
+    /// Adds to the automatic clock ([`ClockKind::Auto`]) the sleeps that were skipped, and the real time that has elapsed, once
+    /// that reaches [`REAL_STEP_MIN`].
+    pub(crate) fn add_elapsed_time(&self, model: &mut Model) {
         if model.clock.kind() != ClockKind::Auto {
             return;
         }
         let mut state = self.state();
+        let mut passed = self.take_skipped(&mut state);
         let elapsed = state.clock_synced_at.elapsed();
-        let mut now_us = model.clock.now_us();
         if elapsed >= REAL_STEP_MIN {
             state.clock_synced_at += elapsed;
-            now_us += elapsed.as_micros() as i64;
+            passed += elapsed;
         }
-        let awaited_us = match polled_operation {
-            Some("DescribeContinuousBackups") => Some(now_us + RESTORABLE_STEP_US),
-            // Events more than an hour away are expiries (of backups, for example), which polling must not trigger.
-            Some(_) => model
-                .backend
-                .next_due(now_us)
-                .filter(|due_us| due_us - now_us <= HOUR_US),
-            None => None,
-        };
         // This fails only beyond the clock's maximum time, and then leaves the clock unchanged.
-        let _ = model.clock.set(awaited_us.unwrap_or(now_us));
+        let _ = model.clock.advance(passed.as_micros() as u64);
+    }
+
+    /// The time that the client has skipped since this was last asked.
+    fn take_skipped(&self, state: &mut State) -> Duration {
+        let skipped = state.sleeps.as_mut().and_then(|it| it.take_skipped().ok());
+        let skipped = skipped.unwrap_or_default();
+        if !skipped.is_zero() {
+            state.activity.skipped += skipped;
+            self.patience.note_sleep();
+        }
+        skipped
     }
 }
 
-fn is_read(operation: &str) -> bool {
-    let verbs = [
-        "Describe",
-        "List",
-        "Get",
-        "Head",
-        "Query",
-        "Scan",
-        "BatchGet",
-        "TransactGet",
-    ];
-    verbs.iter().any(|verb| operation.starts_with(verb))
+/// Moves the automatic clock to the event that a client which repeats a read is probably waiting for.
+pub(crate) fn skip_to_awaited_event(model: &mut Model, operation: &str, jump_us_max: i64) {
+    let now_us = model.clock.now_us();
+    let awaited_us = match operation {
+        "DescribeContinuousBackups" => Some(now_us + RESTORABLE_STEP_US),
+        _ => model.backend.next_due(now_us),
+    };
+    if let Some(awaited_us) = awaited_us.filter(|it| it - now_us <= jump_us_max)
+        && model.clock.kind() == ClockKind::Auto
+    {
+        let _ = model.clock.set(awaited_us);
+    }
 }
 
 /// The points in time that a request names.
@@ -317,6 +382,23 @@ mod tests {
                 .count()
         };
         assert_eq!((0..200).map(faults).max(), Some(2));
+    }
+
+    #[test]
+    fn a_set_up_gets_no_faults_and_does_not_lower_the_rate_after_it() {
+        let faults_after = |set_up_calls: u64, seed| {
+            let session = Session::random(seed, &[]);
+            session.spare_set_up();
+            for number in 0..set_up_calls {
+                assert_eq!(session.record("PutItem", &number.to_le_bytes()).0, None);
+            }
+            session.end_set_up();
+            session.record("PutItem", b"");
+            let faults = session.activity().scenario.faults.into_iter();
+            Vec::from_iter(faults.map(|it| (it.nth - set_up_calls, it.fault)))
+        };
+        assert!((0..50).all(|seed| faults_after(0, seed) == faults_after(100, seed)));
+        assert!((0..50).any(|seed| !faults_after(100, seed).is_empty()));
     }
 
     #[test]

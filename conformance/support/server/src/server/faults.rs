@@ -19,12 +19,15 @@ use serde::{Deserialize, Serialize};
 /// The route's path.
 pub const PATH: &str = "/_lookback/faults";
 
+/// The route by which a command under `lookback rehearse` says that its set-up is complete. Any other server only responds.
+pub(crate) const START_PATH: &str = "/_lookback/faults/start";
+
 /// The largest body that is read, in bytes.
 pub const BODY_BYTES_MAX: usize = 64 * 1024;
 
 const USAGE: &str = "send a list of {\"operation\": \"PutItem\", \"nth\": 1, \"kind\": \"lose_answer\"}; without \"operation\" \
                    any; \"rate\": 0.1 with \"seed\": 7 instead of \"nth\"; kinds: lose_request, lose_answer, throttle, \
-                   server_error, unprocessed, delay (with \"delay_ms\")";
+                   server_error, unprocessed, short_page, access_denied, delay (with \"delay_ms\")";
 
 /// The JSON form of a [`Rule`].
 #[derive(Debug, Serialize, Deserialize)]
@@ -47,12 +50,14 @@ pub(crate) struct Entry {
 const DELAY: &str = "delay";
 
 /// The `kind` of each fault that has no parameter.
-pub(crate) const KINDS: [(&str, Fault); 5] = [
+pub(crate) const KINDS: [(&str, Fault); 7] = [
     ("lose_request", Fault::LoseRequest),
     ("lose_answer", Fault::LoseAnswer),
     ("throttle", Fault::Throttle),
     ("server_error", Fault::ServerError),
     ("unprocessed", Fault::Unprocessed),
+    ("short_page", Fault::ShortPage),
+    ("access_denied", Fault::AccessDenied),
 ];
 
 /// Responds to `GET`.

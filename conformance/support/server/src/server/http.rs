@@ -22,11 +22,12 @@ use super::backend::Backend;
 use super::body::read;
 use super::clock::{Clock, ClockKind};
 use super::connections::ConnectionDropped;
+use super::patience::{JUMP_US_MAX, Patience};
 use super::s3_api::S3Api;
 use super::s3_api::request::is_s3;
 use super::scheduler::Scheduler;
-use super::{control, faults, health, origin, other_services, s3_faults};
-use crate::scenario::Session;
+use super::{control, faults, health, operation, origin, other_services, s3_faults, tagging};
+use crate::scenario::{Session, skip_to_awaited_event};
 use crate::storage::Store;
 use call::{caller, handle_operation};
 use reply::{Reply, json_reply};
@@ -37,6 +38,9 @@ pub const BODY_BYTES_MAX: usize = lookback_reference::BODY_BYTES_MAX;
 /// The largest header block and the longest request line, in bytes: 16 KB each (WIRE-015).
 pub const HEAD_BYTES_MAX: usize = 16 * 1024;
 
+/// A move of the clock by this much stands for a sleep. The fixtures round a second to milliseconds.
+const SLEEP_US_MIN: i64 = 990_000;
+
 /// State shared by all request handlers.
 pub struct State {
     pub(super) scheduler: Arc<Scheduler>,
@@ -44,6 +48,8 @@ pub struct State {
     plan: std::sync::Mutex<Plan>,
     /// The `lookback rehearse` scenario being run, whose faults apply in addition to `plan`.
     session: Option<Arc<Session>>,
+    /// Present if the client has to sleep through long waits.
+    patience: Option<Arc<Patience>>,
     /// The seed of request ids, chosen to differ between servers.
     request_id_seed: u64,
     request_count: AtomicU64,
@@ -68,11 +74,20 @@ impl State {
             scheduler: Scheduler::new(clock, backend, store),
             plan: std::sync::Mutex::default(),
             session: None,
+            patience: None,
         }
     }
 
-    pub(super) fn with_session(self, session: Option<Arc<Session>>) -> Self {
-        Self { session, ..self }
+    pub(super) fn with_session(
+        self,
+        session: Option<Arc<Session>>,
+        patience: Option<Arc<Patience>>,
+    ) -> Self {
+        Self {
+            session,
+            patience,
+            ..self
+        }
     }
 }
 
@@ -130,10 +145,21 @@ pub(super) async fn respond(
         ))
         .await;
     }
+    if let Some(caller) = tagging::caller(&parts) {
+        return Ok(state.to_response(Box::pin(state.tagging_reply(&caller, body)).await));
+    }
     if let Some(service) = other_services::service(&parts) {
         return Ok(Box::pin(other_services::reject(&service, &parts, body)).await);
     }
-    let reply = handle(state, parts, body).await;
+    let reply = handle(state, &parts, body).await;
+    if let Some(session) = &state.session
+        && !parts.uri.path().starts_with(control::PREFIX)
+    {
+        let target = parts.headers.get("x-amz-target");
+        let name = operation::name(target.and_then(|it| it.to_str().ok()));
+        let is_rejected = reply.status.is_client_error() && reply.fault.is_none();
+        session.record_response(name, is_rejected.then_some(&reply.body[..]));
+    }
     if let Some(fault) = &reply.fault {
         if fault.breaks_connection() {
             return Err(ConnectionDropped);
@@ -143,15 +169,15 @@ pub(super) async fn respond(
     Ok(state.to_response(reply))
 }
 
-async fn handle(state: &State, parts: Parts, body: Body) -> Reply {
-    if let Err(text) = check_head(&parts) {
+async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
+    if let Err(text) = check_head(parts) {
         return state
             .error_reply(StatusCode::BAD_REQUEST, &ServiceError::validation(text))
             .await;
     }
     match (&parts.method, parts.uri.path()) {
-        (&Method::POST, "/") => handle_operation(state, &parts, body).await,
-        (&Method::GET, "/") => state.health_reply(&parts).await,
+        (&Method::POST, "/") => handle_operation(state, parts, body).await,
+        (&Method::GET, "/") => state.health_reply(parts).await,
         (_, "/") => state.wrong_method_reply("GET, POST").await,
         (&Method::GET, control::PATH) => {
             state.before_clock_request(&[]).await;
@@ -161,7 +187,7 @@ async fn handle(state: &State, parts: Parts, body: Body) -> Reply {
             Ok(body) => {
                 state.before_clock_request(&body).await;
                 let reply = state
-                    .clock_reply(|clock| control::apply(clock, &body))
+                    .clock_reply(|clock| state.move_clock(clock, &body))
                     .await;
                 // A client that moves the clock expects the files of all exports that became due.
                 state.scheduler.wait_for_all_transfers().await;
@@ -190,6 +216,13 @@ async fn handle(state: &State, parts: Parts, body: Body) -> Reply {
             };
             state.faults_reply(clear).await
         }
+        (&Method::POST, faults::START_PATH) => {
+            if let Some(session) = &state.session {
+                session.end_set_up();
+            }
+            state.faults_reply(|plan| Ok(faults::show(plan))).await
+        }
+        (_, faults::START_PATH) => state.wrong_method_reply("POST").await,
         (_, faults::PATH) => state.wrong_method_reply("GET, POST, DELETE").await,
         (_, health::PATH) => state.wrong_method_reply("GET").await,
         (_, path) => {
@@ -291,22 +324,78 @@ impl State {
     async fn next_s3_fault(&self, parts: &Parts) -> Option<Fault> {
         let operation = s3_faults::operation(parts)?;
         let fault = self.plan().next_named_fault(operation);
-        self.session_fault(operation, parts.uri.to_string().as_bytes())
-            .await
-            .or(fault)
+        let uri = parts.uri.to_string();
+        self.before_call(operation, uri.as_bytes(), fault).await.0
     }
 
-    /// The fault that the `lookback rehearse` scenario, if there is one, injects into this call.
-    async fn session_fault(&self, operation: &str, content: &[u8]) -> Option<Fault> {
-        self.session
-            .as_ref()?
-            .before_call(&self.scheduler, operation, content)
-            .await
+    /// Returns the fault to inject, which is the scenario's or else the `planned` one, and how far the call may move the
+    /// automatic clock. `content` (the body, or the URI of an S3 call) identifies repetitions of a request.
+    async fn before_call(
+        &self,
+        operation: &str,
+        content: &[u8],
+        planned: Option<Fault>,
+    ) -> (Option<Fault>, i64) {
+        if (self.session.is_none() && self.patience.is_none()) || !faults::is_operation(operation) {
+            return (planned, JUMP_US_MAX);
+        }
+        let mut model = self.scheduler.lock().await;
+        let session = self.session.as_deref();
+        let (drawn, is_poll) = session.map_or((None, false), |session| {
+            session.add_elapsed_time(&mut model);
+            session.record(operation, content)
+        });
+        let fault = drawn.or(planned);
+        let jump_us_max = self.patience.as_ref().map_or(JUMP_US_MAX, |patience| {
+            patience.jump_us_max(&mut model, operation, content, fault.is_some())
+        });
+        if let Some(session) = session {
+            if is_poll {
+                skip_to_awaited_event(&mut model, operation, jump_us_max);
+            }
+            session.record_times(model.clock.now_us(), operation, content);
+        }
+        (fault, jump_us_max)
     }
 
     async fn before_clock_request(&self, body: &[u8]) {
         if let Some(session) = &self.session {
-            session.before_clock_request(&self.scheduler, body).await;
+            session.before_clock_request(&mut *self.scheduler.lock().await, body);
+        }
+    }
+
+    /// Moves the clock as the body of a request says.
+    fn move_clock(&self, clock: &mut Clock, body: &[u8]) -> Result<String, String> {
+        let before_us = clock.now_us();
+        let moved = control::apply(clock, body);
+        if let Some(patience) = &self.patience
+            && clock.now_us() - before_us >= SLEEP_US_MIN
+        {
+            patience.note_sleep();
+        }
+        moved
+    }
+
+    /// Responds to GetResources of the tagging service.
+    async fn tagging_reply(&self, caller: &Caller, body: Body) -> Reply {
+        let body = read(body, BODY_BYTES_MAX).await.unwrap_or_default();
+        let mut model = self.scheduler.lock().await;
+        let now_us = model.clock.now_us();
+        let service = model.backend.files();
+        let tables = service.map(|service| service.tagged_tables(now_us, caller));
+        drop(model);
+        let buckets = self.s3.as_ref().map(|s3| s3.tagged_buckets(caller));
+        let resources = tables.into_iter().chain(buckets).flatten().collect();
+        let (status, body) = match tagging::get_resources(&body, &resources) {
+            Ok(body) => (StatusCode::OK, body),
+            Err(text) => (
+                StatusCode::BAD_REQUEST,
+                serde_json::json!({"__type": "InvalidParameterException", "Message": text}),
+            ),
+        };
+        Reply {
+            content_type: tagging::CONTENT_TYPE,
+            ..json_reply(status, body.to_string(), now_us)
         }
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use lookback_faults::{Extent, Fault};
-use lookback_protocol::time::{HOUR_US, MILLISECOND_US, SECOND_US};
+use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
 use lookback_reference::{Answer, Caller};
 use tokio::sync::OwnedMutexGuard;
 
@@ -20,8 +20,6 @@ use super::scheduler::{Model, Scheduler};
 
 /// The longest wait of a `Describe*` call on the real clock. It covers the model's default delays.
 const DESCRIBE_WAIT_US_MAX: i64 = 2 * SECOND_US;
-/// The longest jump of the automatic clock. Later events are expiries (such as a backup's), which polling must not trigger.
-const JUMP_US_MAX: i64 = HOUR_US;
 /// How far the automatic clock advances after a throttled call.
 const THROTTLE_ADVANCE_US: i64 = SECOND_US;
 /// Requests with larger bodies run on the blocking thread pool.
@@ -38,6 +36,8 @@ pub struct OperationRequest {
     pub fault: Option<Fault>,
     /// Whether the client sent `X-Lookback-At-Once`, which disables the repetition of `Describe*` calls and clock jumps.
     pub skips_waiting: bool,
+    /// How far the automatic clock may jump.
+    pub jump_us_max: i64,
 }
 
 /// The result of passing a request to the model once.
@@ -87,7 +87,7 @@ impl OperationRequest {
     }
 
     /// Executes the request. A `Describe*` call is repeated while it shows a transitional status, for at most
-    /// [`DESCRIBE_WAIT_US_MAX`] of real or [`JUMP_US_MAX`] of automatic time. Returns `None` if the model panicked.
+    /// [`DESCRIBE_WAIT_US_MAX`] of real or `jump_us_max` of automatic time. Returns `None` if the model panicked.
     pub async fn execute(&self, scheduler: &Arc<Scheduler>, clock: ClockKind) -> Option<Attempt> {
         let dependencies = Dependencies::new(&self.caller, self.name(), &self.body);
         let is_virtual = clock != ClockKind::Real;
@@ -164,7 +164,7 @@ impl Model {
                 .as_ref()
                 .is_some_and(|answer| has_transitional_status(&answer.body));
         let limit_us = since_us.saturating_add(if kind == ClockKind::Auto {
-            JUMP_US_MAX
+            request.jump_us_max
         } else {
             DESCRIBE_WAIT_US_MAX
         });

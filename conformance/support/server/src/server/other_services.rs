@@ -43,9 +43,9 @@ pub fn action(form: &[u8]) -> Option<String> {
 /// The error message for an unsupported operation, including a workaround.
 pub fn message(service: &str, operation: &str) -> String {
     format!(
-        "Lookback does not serve {operation:.NAME_CHARS_MAX$} of {service:.NAME_CHARS_MAX$}. Stub this call, or send it to \
-         another emulator such as moto: AWS_ENDPOINT_URL_DYNAMODB and AWS_ENDPOINT_URL_S3 direct only those two services \
-         to Lookback"
+        "Lookback does not serve {operation:.NAME_CHARS_MAX$} of {service:.NAME_CHARS_MAX$}. Stub this call, or set \
+         AWS_ENDPOINT_URL to another emulator such as moto, and keep Lookback in AWS_ENDPOINT_URL_DYNAMODB, _S3, _STS and \
+         _RESOURCE_GROUPS_TAGGING_API (`Beside moto` in docs/server.md)"
     )
 }
 

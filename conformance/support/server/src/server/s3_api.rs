@@ -26,8 +26,10 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::Request;
 use axum::response::Response;
+use lookback_reference::Caller;
 use s3s::service::{S3Service, S3ServiceBuilder};
 
+use super::tagging::Resources;
 use crate::storage::Store;
 
 /// Handles S3 requests.
@@ -46,6 +48,10 @@ impl S3Api {
             service: S3ServiceBuilder::new(operations).build(),
             settings,
         }
+    }
+
+    pub(super) fn tagged_buckets(&self, caller: &Caller) -> Resources {
+        self.settings.tagged(caller)
     }
 
     /// Responds to one request.

@@ -114,6 +114,7 @@ pub async fn answer(
     let response = match fault {
         None => return Ok(s3.answer(request).await),
         Some(Fault::LoseRequest) => return Err(ConnectionDropped),
+        Some(Fault::ShortPage) => s3.answer(with_page_of_one(request)).await,
         Some(Fault::Throttle) => {
             reject(
                 request,
@@ -143,6 +144,20 @@ pub async fn answer(
         }
     };
     Ok(response)
+}
+
+/// Makes a listing ask for one key. Other requests stay as they are.
+fn with_page_of_one(request: Request) -> Request {
+    let (mut parts, body) = request.into_parts();
+    if operation(&parts).is_some_and(|name| Fault::ShortPage.affects(name)) {
+        let query = parts.uri.query().unwrap_or_default().split('&');
+        let kept = query.filter(|pair| !pair.is_empty() && !pair.starts_with("max-keys="));
+        let query = Vec::from_iter(kept.chain(["max-keys=1"])).join("&");
+        if let Ok(uri) = format!("{}?{query}", parts.uri.path()).parse() {
+            parts.uri = uri;
+        }
+    }
+    Request::from_parts(parts, body)
 }
 
 async fn reject(request: Request, status: StatusCode, code: &str, message: &str) -> Response {

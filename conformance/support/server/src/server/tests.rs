@@ -14,6 +14,7 @@ mod limits;
 mod model;
 mod not_served;
 mod origin;
+mod partial_work;
 mod polls;
 mod routes;
 mod s3;

@@ -68,10 +68,7 @@ impl StoreError {
                 "S3NoSuchBucket",
                 "The specified bucket does not exist (Service: Amazon S3; Status Code: 404; Error Code: NoSuchBucket)",
             ),
-            Self::Denied(_) => Failure::new(
-                "S3AccessDenied",
-                "Access Denied (Service: Amazon S3; Status Code: 403; Error Code: AccessDenied)",
-            ),
+            Self::Denied(_) => Failure::access_denied(),
             other => Failure::new("UNKNOWN", format!("Amazon S3: {other}")),
         }
     }

@@ -134,7 +134,7 @@ impl Source {
                     tracing::info!(%object, after_item = items_before_batch, "an import leaves out the rest of an object");
                 }
                 if let Some(cause) = open().ok().and_then(|it| self.format.likely_cause(it)) {
-                    tracing::info!(%object, "an import finds no key: {cause}");
+                    tracing::info!(%object, "an import cannot use an object: {cause}");
                 }
             }
             bytes += items.bytes();

@@ -68,12 +68,13 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
     };
     let name = operation::name(target.as_deref());
     let fault = state.next_fault(name, &caller, &body);
-    let fault = state.session_fault(name, &body).await.or(fault);
+    let (fault, jump_us_max) = state.before_call(name, &body, fault).await;
     let request = OperationRequest {
         caller,
         target: target.map(Cow::into_owned),
         body,
         fault,
+        jump_us_max,
         skips_waiting: parts.headers.contains_key(NO_WAIT_HEADER),
     };
     let Some(attempt) = request.execute(&state.scheduler, state.clock_kind).await else {

@@ -6,12 +6,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
+use lookback_reference::Caller;
 use s3s::dto::*;
 use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
 
 use super::convert::to_s3_error;
 use super::request::query;
 use super::tags::{self, BUCKET_TAGS_MAX, Tags};
+use crate::server::tagging::Resources;
 use crate::server::xml;
 use crate::storage::Store;
 
@@ -79,6 +81,21 @@ impl BucketSettings {
     pub fn with<T>(&self, bucket: &str, work: impl FnOnce(&mut Settings) -> T) -> S3Result<T> {
         self.store.bucket(bucket).map_err(to_s3_error)?;
         Ok(work(self.buckets().entry(bucket.to_owned()).or_default()))
+    }
+
+    /// The tags of each of the caller's buckets that has some, by its ARN.
+    pub fn tagged(&self, caller: &Caller) -> Resources {
+        let partition = lookback_client::partition::of(&caller.region).name;
+        let buckets = self.buckets();
+        let tagged = buckets.iter().filter(|(name, settings)| {
+            let is_own = |owner: Option<String>| owner.is_none_or(|it| it == caller.account);
+            !settings.tags.is_empty()
+                && settings.region.as_deref().unwrap_or("us-east-1") == caller.region
+                && self.store.bucket(name).is_ok_and(|it| is_own(it.owner))
+        });
+        tagged
+            .map(|(name, it)| (format!("arn:{partition}:s3:::{name}"), it.tags.clone()))
+            .collect()
     }
 
     pub fn remove(&self, bucket: &str) {

@@ -1,0 +1,197 @@
+//! Decides how far a call may move the automatic clock.
+//!
+//! A poll normally jumps to the end of what it waits for, so a waiter that gives up too early is never found. With *long waits*,
+//! whatever takes minutes has to be waited out by sleeps that move the clock. A client whose sleeps do not move it gets the
+//! jumps back, because it would otherwise wait for an hour of real time.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use lookback_protocol::time::{HOUR_US, SECOND_US};
+
+use super::scheduler::Model;
+
+/// The longest jump. Later events are expiries (such as a backup's), which polling must not trigger.
+pub(crate) const JUMP_US_MAX: i64 = HOUR_US;
+/// The longest jump during long waits. Every waiter outlasts this, since it is the SDKs' first pause.
+const SHORT_JUMP_US_MAX: i64 = 20 * SECOND_US;
+/// A client that sends one request this often without a sleep is not going to sleep.
+const BUSY_CALLS: u32 = 3;
+/// If those calls take this long, the client has slept in real time between them.
+const BUSY_TIME_MAX: Duration = Duration::from_secs(1);
+/// A longer silence after a poll is a sleep in real time. Test runners end a test after five seconds.
+const SILENCE_MAX: Duration = Duration::from_secs(4);
+/// The real time that the polls of one wait may take.
+const WAIT_MAX: Duration = Duration::from_secs(30);
+/// How many different requests are counted.
+const REQUESTS_MAX: usize = 10_000;
+
+/// Follows a client through its long waits.
+#[derive(Debug, Default)]
+pub(crate) struct Patience(Mutex<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    /// For each request since the last sleep or new write: when it first came, and how often.
+    requests: BTreeMap<u64, (Instant, u32)>,
+    wait: Option<Wait>,
+    is_cut_short: bool,
+}
+
+/// Lasts from the first read while something long is pending until nothing is.
+#[derive(Clone, Copy, Debug)]
+struct Wait {
+    began: Instant,
+    last_call: Instant,
+    has_slept: bool,
+}
+
+/// What matters about a call.
+#[derive(Clone, Copy)]
+struct Call {
+    /// Identifies repetitions. `None` for a call with a fault, which an SDK repeats by itself.
+    request: Option<u64>,
+    is_read: bool,
+    /// Whether something is pending that takes longer than a short jump.
+    is_long_pending: bool,
+}
+
+impl Patience {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Notes that the client has let time pass on the server's clock.
+    pub fn note_sleep(&self) {
+        self.state().note_sleep();
+    }
+
+    /// Whether the client has waited in real time, so that its patience was not tested.
+    pub fn is_cut_short(&self) -> bool {
+        self.state().is_cut_short(Instant::now())
+    }
+
+    /// Counts a call, and returns how far it may move the clock.
+    pub fn jump_us_max(
+        &self,
+        model: &mut Model,
+        operation: &str,
+        content: &[u8],
+        has_fault: bool,
+    ) -> i64 {
+        let now_us = model.clock.now_us();
+        let due_us = model.backend.next_due(now_us + SHORT_JUMP_US_MAX);
+        let call = Call {
+            request: (!has_fault).then(|| request_hash(operation, content)),
+            is_read: is_read(operation),
+            is_long_pending: due_us.is_some_and(|due_us| due_us - now_us <= JUMP_US_MAX),
+        };
+        self.state().jump_us_max(call, Instant::now())
+    }
+}
+
+impl State {
+    fn note_sleep(&mut self) {
+        self.requests.clear();
+        if let Some(wait) = &mut self.wait {
+            wait.has_slept = true;
+        }
+    }
+
+    fn is_cut_short(&self, now: Instant) -> bool {
+        self.is_cut_short
+            || self.wait.is_some_and(|wait| {
+                now - wait.began > WAIT_MAX
+                    || (!wait.has_slept && now - wait.last_call > SILENCE_MAX)
+            })
+    }
+
+    fn jump_us_max(&mut self, call: Call, now: Instant) -> i64 {
+        self.is_cut_short = self.is_cut_short(now);
+        let new_wait = Wait {
+            began: now,
+            last_call: now,
+            has_slept: false,
+        };
+        let wait = self.wait.or(call.is_read.then_some(new_wait));
+        self.wait = wait.filter(|_| call.is_long_pending).map(|wait| Wait {
+            last_call: now,
+            ..wait
+        });
+        let mut is_busy = false;
+        if let Some(request) = call.request {
+            let is_new_write = !call.is_read && !self.requests.contains_key(&request);
+            if is_new_write || self.requests.len() >= REQUESTS_MAX {
+                self.requests.clear();
+            }
+            let (first, count) = self.requests.entry(request).or_insert((now, 0));
+            *count = count.saturating_add(1);
+            is_busy = *count >= BUSY_CALLS;
+            self.is_cut_short |=
+                *count == BUSY_CALLS && call.is_long_pending && now - *first > BUSY_TIME_MAX;
+        }
+        if is_busy || self.is_cut_short {
+            JUMP_US_MAX
+        } else {
+            SHORT_JUMP_US_MAX
+        }
+    }
+}
+
+/// Identifies the repetitions of a request. `content` is the body, or the URI of an S3 call.
+pub(crate) fn request_hash(operation: &str, content: &[u8]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    (operation, content).hash(&mut hasher);
+    hasher.finish()
+}
+
+pub(crate) fn is_read(operation: &str) -> bool {
+    let verbs = [
+        "Describe",
+        "List",
+        "Get",
+        "Head",
+        "Query",
+        "Scan",
+        "BatchGet",
+        "TransactGet",
+    ];
+    verbs.iter().any(|verb| operation.starts_with(verb))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Polls ten times during a restore. Returns the first poll that may jump, and whether the wait was cut short.
+    fn first_jump(real_pause_ms: u64, moves_clock: bool) -> (Option<u64>, bool) {
+        let poll = Call {
+            request: Some(1),
+            is_read: true,
+            is_long_pending: true,
+        };
+        let (mut state, start) = (State::default(), Instant::now());
+        let first = (0..10).find(|number| {
+            let now = start + Duration::from_millis(number * real_pause_ms);
+            let jumps = state.jump_us_max(poll, now) == JUMP_US_MAX;
+            if moves_clock {
+                state.note_sleep();
+            }
+            jumps
+        });
+        (first, state.is_cut_short)
+    }
+
+    #[test]
+    fn only_a_client_whose_sleeps_move_the_clock_has_to_wait() {
+        assert_eq!(first_jump(5, true), (None, false));
+        // A loop without a sleep has no patience to test.
+        assert_eq!(first_jump(5, false), (Some(2), false));
+        assert_eq!(first_jump(2_000, false), (Some(2), true));
+        assert_eq!(first_jump(20_000, false), (Some(1), true));
+        // Each poll starts a slow program.
+        assert_eq!(first_jump(7_000, true), (Some(5), true));
+    }
+}
