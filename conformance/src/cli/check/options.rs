@@ -19,7 +19,7 @@ use crate::cli::aws::Location;
 use crate::cli::setup::{TargetSetup, model_settings};
 use crate::corpus::{Corpus, Source};
 use crate::expectations::standing::Rules;
-use crate::expectations::{OWN, Policy};
+use crate::expectations::Policy;
 use crate::report::file::ReportFile;
 use crate::report::{RunInfo, TargetReport};
 use crate::resume::{ResumeStore, TargetIdentity};
