@@ -1,4 +1,4 @@
-"""Follows docs/recovery.md in an empty folder, with the wheel that this Python has installed, and compares the output."""
+"""Follows docs/recovery.md in an empty folder, with the installed wheel, and compares the output."""
 
 import os
 import re
@@ -10,8 +10,8 @@ from pathlib import Path
 
 from lookback_dynamodb import Server
 
-# Durations, paths and line numbers differ between machines.
-COMPARED = ("FAIL", "PASS", "  when", "  repeat")
+# The command's own output and the number of polls differ between machines.
+COMPARED = r"^(?:FAIL .*|PASS  \d+ seeds|  when .*|  repeat .*)"
 
 
 def follow(server: Server) -> None:
@@ -40,8 +40,8 @@ def follow(server: Server) -> None:
             elif block.startswith("lookback"):
                 command = block
             elif language == "text":
-                shown = {line for line in block.splitlines() if line.startswith(COMPARED)}
-                if missing := shown - set(run(command).stdout.splitlines()):
+                shown = set(re.findall(COMPARED, block, re.M))
+                if missing := shown - set(re.findall(COMPARED, run(command).stdout, re.M)):
                     sys.exit(f"the guide shows lines that the command does not print: {missing}")
 
 

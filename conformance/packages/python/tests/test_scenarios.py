@@ -135,7 +135,9 @@ def test_a_write_just_after_the_enabling_is_not_restorable_yet(lookback):
 @pytest.mark.lookback(sync_clock=True, choices="adversarial", seed=1)
 def test_the_default_waiter_gives_up_on_a_long_restore(lookback):
     shop.deploy()
-    shop.db.restore_table_to_point_in_time(SourceTableName="orders", TargetTableName="copy", UseLatestRestorableTime=True)
+    shop.db.restore_table_to_point_in_time(
+        SourceTableName="orders", TargetTableName="copy", UseLatestRestorableTime=True
+    )
     waiter = shop.db.get_waiter("table_exists")
     with pytest.raises(WaiterError, match="Max attempts exceeded"):
         waiter.wait(TableName="copy")
