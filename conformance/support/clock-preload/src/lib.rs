@@ -1,7 +1,7 @@
 //! Moves the wall clock of a process that loads this library through `LD_PRELOAD`.
 //!
 //! Every reading of the wall clock gets an offset, and every absolute deadline on that clock loses it again before the kernel
-//! sees it. Monotonic clocks, sleeps and time-outs stay real. The offset is in a file that is mapped into memory, so all
+//! sees it. Monotonic clocks, sleeps and time-outs stay real, unless `sleeps` skips some. The offset is in a file that is mapped into memory, so all
 //! threads, forks and child processes see a change at once, and a reading costs no system call.
 //!
 //! The library takes no lock, allocates nothing, and names no version of the C library, so one build serves glibc and musl.
@@ -12,6 +12,7 @@
     any(target_arch = "x86_64", target_arch = "aarch64")
 ))]
 
+mod sleeps;
 mod syscall;
 
 use core::ffi::{CStr, c_char, c_int, c_void};
@@ -27,7 +28,11 @@ const WALL_CLOCKS: [c_int; 4] = [0, 5, 8, 11];
 const WALL_CLOCK_S_MIN: i64 = 1_000_000_000;
 const RTLD_NEXT: Pointer = usize::MAX as Pointer;
 const O_RDONLY_CLOEXEC: c_int = 0o2_000_000;
+const O_RDWR_CLOEXEC: c_int = O_RDONLY_CLOEXEC | 2;
 const PROT_READ: c_int = 1;
+const PROT_READ_WRITE: c_int = 3;
+/// TIMER_ABSTIME and TFD_TIMER_ABSTIME.
+const ABSOLUTE: c_int = 1;
 const MAP_SHARED: c_int = 1;
 const TIME_UTC: c_int = 1;
 
@@ -81,29 +86,32 @@ unsafe extern "C" {
 static INITIALISE: extern "C" fn() = {
     extern "C" fn initialise() {
         NEXT_CLOCK_GETTIME.store(next(c"clock_gettime"), Ordering::Release);
-        // SAFETY: the texts end in NUL, and a failed `open` only makes `mmap` and `close` fail.
-        unsafe {
-            let path = getenv(c"LOOKBACK_CLOCK_FILE".as_ptr());
-            if path.is_null() {
-                return;
-            }
-            let file = open(path, O_RDONLY_CLOEXEC);
-            let mapped = mmap(
-                null_mut(),
-                size_of::<OffsetFile>(),
-                PROT_READ,
-                MAP_SHARED,
-                file,
-                0,
-            );
-            close(file);
-            if mapped as isize != -1 {
-                FILE.store(mapped.cast(), Ordering::Release);
-            }
-        }
+        let offsets = map(c"LOOKBACK_CLOCK_FILE", O_RDONLY_CLOEXEC, PROT_READ);
+        FILE.store(offsets, Ordering::Release);
+        let sleeps = map(c"LOOKBACK_SLEEPS_FILE", O_RDWR_CLOEXEC, PROT_READ_WRITE);
+        sleeps::FILE.store(sleeps, Ordering::Release);
     }
     initialise
 };
+
+/// Maps the file that a variable names. Returns null if there is none.
+fn map<T>(variable: &CStr, mode: c_int, access: c_int) -> *mut T {
+    // SAFETY: the texts end in NUL, and a failed `open` only makes `mmap` and `close` fail.
+    unsafe {
+        let path = getenv(variable.as_ptr());
+        if path.is_null() {
+            return null_mut();
+        }
+        let file = open(path, mode);
+        let mapped = mmap(null_mut(), size_of::<T>(), access, MAP_SHARED, file, 0);
+        close(file);
+        if mapped as isize == -1 {
+            null_mut()
+        } else {
+            mapped.cast()
+        }
+    }
+}
 
 /// The function of the C library that this library hides.
 fn next(name: &CStr) -> Pointer {
@@ -130,7 +138,9 @@ fn offset_ns() -> i64 {
     };
     let slot = file.slot.load(Ordering::Relaxed);
     core::sync::atomic::fence(Ordering::Acquire);
-    file.offsets_ns[usize::from(slot & 1)].load(Ordering::Relaxed)
+    file.offsets_ns[usize::from(slot & 1)]
+        .load(Ordering::Relaxed)
+        .saturating_add(sleeps::wall_offset_ns())
 }
 
 impl Time {
@@ -145,10 +155,33 @@ impl Time {
 
     /// A deadline as the kernel has to see it. An invalid one stays invalid.
     fn real(self) -> Self {
-        if self.seconds < WALL_CLOCK_S_MIN || !(0..SECOND_NS).contains(&self.fraction) {
+        if self.seconds < 0 || !(0..SECOND_NS).contains(&self.fraction) {
             return self;
         }
-        self.plus(-offset_ns())
+        if self.seconds >= WALL_CLOCK_S_MIN {
+            return self.plus(-offset_ns());
+        }
+        let real = self.plus(-sleeps::monotonic_offset_ns());
+        if real.seconds >= 0 {
+            real
+        } else {
+            // Long past. Zero stays zero, because it disarms a timer.
+            Self {
+                seconds: 0,
+                fraction: i64::from(self.seconds > 0 || self.fraction > 0),
+            }
+        }
+    }
+
+    /// The kernel's reading of a clock as the process has to see it.
+    fn shown(self, clock: c_int) -> Self {
+        if WALL_CLOCKS.contains(&clock) {
+            self.plus(offset_ns())
+        } else if sleeps::MONOTONIC_CLOCKS.contains(&clock) {
+            self.plus(sleeps::monotonic_offset_ns())
+        } else {
+            self
+        }
     }
 }
 
@@ -171,8 +204,8 @@ unsafe extern "C" fn clock_gettime(clock: c_int, time: *mut Time) -> c_int {
                 Some(next) => next(clock, time),
                 None => syscall::real_clock_gettime(clock, time),
             };
-        if status == 0 && WALL_CLOCKS.contains(&clock) {
-            *time = (*time).plus(offset_ns());
+        if status == 0 {
+            *time = (*time).shown(clock);
         }
         status
     }
@@ -212,31 +245,44 @@ extern "C" fn timespec_get(time: &mut Time, base: c_int) -> c_int {
     if base == TIME_UTC { base } else { 0 }
 }
 
-/// Defines functions that convert their deadline, which stands between the semicolons, and call the C library's function.
+/// Calls the C library's function of this name, which has these parameters and returns an `int`.
+macro_rules! call_next {
+    ($name:ident($($argument:expr => $Type:ty),* $(,)?)) => {{
+        type Next = unsafe extern "C" fn($($Type),*) -> c_int;
+        static NEXT: AtomicPtr<core::ffi::c_void> = AtomicPtr::new(null_mut());
+        // SAFETY: the name has one NUL, at its end, and `Next` is the signature of the function with that name.
+        unsafe {
+            if NEXT.load(Ordering::Acquire).is_null() {
+                let name = core::ffi::CStr::from_bytes_with_nul_unchecked(concat!(stringify!($name), "\0").as_bytes());
+                NEXT.store(crate::next(name), Ordering::Release);
+            }
+            match core::mem::transmute::<Pointer, Option<Next>>(NEXT.load(Ordering::Acquire)) {
+                Some(next) => next($($argument),*),
+                None => -1,
+            }
+        }
+    }};
+}
+use call_next;
+
+/// Defines functions that convert their deadline, which stands between the semicolons, and call the C library's function. If the
+/// condition after `unless` holds, that argument is no deadline but a length.
 macro_rules! with_real_deadline {
-    ($($name:ident($($before:ident: $Before:ty),*; $Deadline:ty; $($after:ident: $After:ty),*);)*) => {$(
+    ($($name:ident($($before:ident: $Before:ty),*; $Deadline:ty; $($after:ident: $After:ty),*) $(unless $is_length:expr)?;)*) => {$(
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($($before: $Before,)* deadline: Option<&$Deadline>, $($after: $After),*) -> c_int {
-            type Next = unsafe extern "C" fn($($Before,)* Option<&$Deadline>, $($After),*) -> c_int;
-            static NEXT: AtomicPtr<c_void> = AtomicPtr::new(null_mut());
-            let real = deadline.map(|it| it.real());
-            // SAFETY: the name has one NUL, at its end, and `Next` is the signature of the function with that name.
-            unsafe {
-                if NEXT.load(Ordering::Acquire).is_null() {
-                    let name = CStr::from_bytes_with_nul_unchecked(concat!(stringify!($name), "\0").as_bytes());
-                    NEXT.store(next(name), Ordering::Release);
-                }
-                match transmute::<Pointer, Option<Next>>(NEXT.load(Ordering::Acquire)) {
-                    Some(next) => next($($before,)* real.as_ref(), $($after),*),
-                    None => -1,
-                }
-            }
+            let real = deadline.map(|it| {
+                $(if $is_length {
+                    return *it;
+                })?
+                it.real()
+            });
+            call_next!($name($($before => $Before,)* real.as_ref() => Option<&$Deadline>, $($after => $After),*))
         }
     )*};
 }
 
 with_real_deadline! {
-    clock_nanosleep(clock: c_int, flags: c_int; Time; left: Pointer);
     cnd_timedwait(condition: Pointer, mutex: Pointer; Time;);
     mtx_timedlock(mutex: Pointer; Time;);
     pthread_clockjoin_np(thread: Pointer, result: Pointer, clock: c_int; Time;);
@@ -251,8 +297,8 @@ with_real_deadline! {
     pthread_timedjoin_np(thread: Pointer, result: Pointer; Time;);
     sem_clockwait(semaphore: Pointer, clock: c_int; Time;);
     sem_timedwait(semaphore: Pointer; Time;);
-    timer_settime(timer: Pointer, flags: c_int; Timer; old: Pointer);
-    timerfd_settime(timer: c_int, flags: c_int; Timer; old: Pointer);
+    timer_settime(timer: Pointer, flags: c_int; Timer; old: Pointer) unless flags & ABSOLUTE == 0;
+    timerfd_settime(timer: c_int, flags: c_int; Timer; old: Pointer) unless flags & ABSOLUTE == 0;
 }
 
 /// AddressSanitizer refuses to start behind another library, which might hide its allocator. This one does not.

@@ -3,14 +3,17 @@
 use core::arch::asm;
 use core::ffi::{c_int, c_long};
 
-use crate::{Time, WALL_CLOCKS, offset_ns};
+use crate::Time;
 
 const IS_X86_64: bool = cfg!(target_arch = "x86_64");
 const CLOCK_GETTIME: c_long = if IS_X86_64 { 228 } else { 113 };
 const FUTEX: c_long = if IS_X86_64 { 202 } else { 98 };
 const FUTEX_PRIVATE: c_int = 128;
-/// LOCK_PI, and with FUTEX_CLOCK_REALTIME: WAIT_BITSET, WAIT_REQUEUE_PI and LOCK_PI2.
-const FUTEX_WALL_CLOCK_WAITS: [c_int; 4] = [6, 256 | 9, 256 | 11, 256 | 13];
+const FUTEX_CLOCK_REALTIME: c_int = 256;
+/// LOCK_PI, WAIT_BITSET, WAIT_REQUEUE_PI and LOCK_PI2.
+const FUTEX_DEADLINE_WAITS: [c_int; 4] = [6, 9, 11, 13];
+const GETPID: c_long = if IS_X86_64 { 39 } else { 172 };
+const GETTID: c_long = if IS_X86_64 { 186 } else { 178 };
 
 unsafe extern "C" {
     fn __errno_location() -> *mut c_int;
@@ -45,6 +48,11 @@ pub(crate) unsafe fn real_clock_gettime(clock: c_int, time: *mut Time) -> c_int 
     unsafe { real(CLOCK_GETTIME, [clock.into(), time as c_long, 0, 0, 0, 0]) as c_int }
 }
 
+pub(crate) fn is_main_thread() -> bool {
+    // SAFETY: these calls have no arguments.
+    unsafe { real(GETTID, [0; 6]) == real(GETPID, [0; 6]) }
+}
+
 /// On both architectures, variadic integers are passed like these fixed ones.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn syscall(
@@ -60,15 +68,16 @@ unsafe extern "C" fn syscall(
     unsafe {
         if number == FUTEX
             && d != 0
-            && FUTEX_WALL_CLOCK_WAITS.contains(&(b as c_int & !FUTEX_PRIVATE))
+            && FUTEX_DEADLINE_WAITS
+                .contains(&(b as c_int & !(FUTEX_PRIVATE | FUTEX_CLOCK_REALTIME)))
         {
             let deadline = (d as *const Time).read().real();
             return real(number, [a, b, c, &raw const deadline as c_long, e, f]);
         }
         let result = real(number, [a, b, c, d, e, f]);
-        if number == CLOCK_GETTIME && result == 0 && WALL_CLOCKS.contains(&(a as c_int)) {
+        if number == CLOCK_GETTIME && result == 0 {
             let time = b as *mut Time;
-            *time = (*time).plus(offset_ns());
+            *time = (*time).shown(a as c_int);
         }
         result
     }
