@@ -36,6 +36,7 @@ mod reference;
 #[cfg(unix)]
 mod rehearse;
 mod reports;
+mod responses;
 #[cfg(unix)]
 mod sibling;
 #[cfg(target_os = "linux")]

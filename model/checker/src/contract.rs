@@ -205,13 +205,44 @@ impl Contract {
         in_place.map(|(kind, _)| kind.clone()).collect()
     }
 
+    /// Whether a client outside the history may delete backups. An account of DynamoDB is usually shared, while a contract of
+    /// your own describes a store whose clients you record.
+    pub(crate) fn allows_other_clients(&self) -> bool {
+        [Self::dynamodb(), Self::dynamodb_observed()].contains(self)
+    }
+
+    /// Whether the service has a single clock, and reports the time of the call as that of a backup.
+    pub(crate) fn stamps_calls_by_one_clock(&self) -> bool {
+        let backup = self.promise("on-demand-backup");
+        self.skew_us == 0 && backup.is_some_and(|it| it.margin_us.is_some())
+    }
+
+    /// The kinds of artefacts that no built-in contract has.
+    #[doc(hidden)]
+    pub fn own_kinds(&self) -> impl Iterator<Item = &String> {
+        let known = known_kinds();
+        self.artefacts.keys().filter(move |it| !known.contains(*it))
+    }
+
     /// Parses a custom contract.
     ///
     /// # Errors
     /// The JSON is malformed (with line and column) or does not match the schema, its format version is unsupported, a
-    /// duration is negative, or `resolution_us` is less than 1.
+    /// kind of artefact is misspelt, a duration is negative, or `resolution_us` is less than 1.
     pub fn from_json(text: &str) -> Result<Self, ContractError> {
         let contract: Self = lookback_files::read(text, VERSION)?;
+        // A store may have kinds of its own, so only a name that is nearly a known one is rejected.
+        for kind in contract.own_kinds() {
+            let spelling = kind.to_lowercase().replace(['_', ' '], "-");
+            let is_meant = |known: &String| {
+                strsim::osa_distance(known, &spelling) <= 1 + known.len() / 12
+                    && !contract.artefacts.contains_key(known)
+            };
+            if let Some(meant) = known_kinds().into_iter().find(is_meant) {
+                let message = format!("artefacts: unknown kind {kind:?}; did you mean {meant:?}?");
+                return Err(ContractError::Form(serde::de::Error::custom(message)));
+            }
+        }
         for (kind, guarantee) in &contract.artefacts {
             let durations = [
                 Some(guarantee.band_us),
@@ -231,6 +262,13 @@ impl Contract {
         }
         Ok(contract)
     }
+}
+
+/// The kinds of artefacts of the built-in contracts.
+fn known_kinds() -> BTreeSet<String> {
+    let contracts = Contract::BUILTIN.into_iter().filter_map(Contract::builtin);
+    let contracts = contracts.chain([Contract::dynamodb_exclusive()]);
+    contracts.flat_map(|it| it.artefacts.into_keys()).collect()
 }
 
 /// Why a contract is invalid.

@@ -194,6 +194,17 @@ impl Findings {
                 text: "not judged: not read; write an `artefact` line for each export".to_owned(),
             });
         }
+        if let Some(offset_us) = trace.clock.inferred_offset_us {
+            self.remarks.push(Remark {
+                rule: Rule::AnchorInCall,
+                subject: "the service's clock".to_owned(),
+                text: format!(
+                    "is taken to be {} {}, as its responses show; write `estimate` lines to have that judged",
+                    crate::witness::format_duration(offset_us),
+                    if offset_us < 0 { "behind" } else { "ahead" }
+                ),
+            });
+        }
         Verdict {
             violations: self.violations,
             exhausted_searches: self.exhausted_searches,

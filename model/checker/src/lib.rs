@@ -45,6 +45,8 @@
 //! - The crate uses no clock, I/O or randomness. It shares only the protocol with the reference model: values, expressions
 //!   and the effect of one operation on one item.
 
+mod arn;
+mod clauses;
 pub mod conclusion;
 pub mod contract;
 pub mod differences;
@@ -55,6 +57,8 @@ pub mod judged;
 mod lifecycle;
 pub mod picture;
 pub mod register;
+#[doc(hidden)]
+pub mod relations;
 pub mod trace;
 pub mod verdict;
 mod witness;

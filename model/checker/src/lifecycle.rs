@@ -6,8 +6,9 @@
 //! other clients do.
 
 mod backups;
-mod definitions;
+mod interval;
 mod listings;
+mod members;
 mod outcomes;
 mod rates;
 mod tables;
@@ -20,8 +21,10 @@ use lookback_protocol::time::{MINUTE_US, SECOND_US};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
+use self::interval::Interval;
 use self::tables::Tables;
-use crate::contract::{Contract, Grade, Promise, TimeMargins};
+use crate::arn::Home;
+use crate::contract::{Contract, Promise, TimeMargins};
 use crate::history::{Entry, Return};
 use crate::trace::{Clock, Trace, is_indeterminate, without_namespace};
 use crate::verdict::{Fact, Role, Rule, Source, Violation, Witness};
@@ -40,20 +43,6 @@ const VISIBILITY_US: i64 = MINUTE_US;
 const EDGE_TOLERANCE_US: i64 = MINUTE_US;
 /// How long, in real time, a service's timers may take to catch up with a move of its clock.
 const CATCH_UP_US: i64 = 10 * SECOND_US;
-
-/// The clauses checked here that rest on observation or inference, or whose bound does.
-const INFERRED_CLAUSES: [&str; 10] = [
-    "BACKUP-DELETE-002",
-    "BACKUP-DELETE-005",
-    "ERRORS-015",
-    "EXPORT-INCR-008",
-    "PITR-CFG-014",
-    "PITR-CFG-019",
-    "PITR-CFG-021",
-    "PITR-RESTORE-004",
-    "SYSTEM-BACKUP-006",
-    "SYSTEM-BACKUP-009",
-];
 
 impl Contract {
     /// DynamoDB as documented, for a history of every request ever sent to one account and region, retries included.
@@ -85,6 +74,8 @@ pub(crate) struct ControlCalls {
     calls: BTreeMap<u64, ControlCall>,
     /// The `table` lines, each as a CreateTable call.
     declarations: Vec<ControlCall>,
+    /// The ids of the calls of ExportTableToPointInTime, by their client token.
+    exports_by_token: BTreeMap<String, Vec<u64>>,
     /// After each move of the clock: the time, and the sum of all moves so far.
     moves_us: Vec<(i64, i64)>,
 }
@@ -99,7 +90,11 @@ struct ControlCall {
     /// `i64::MAX` without a response.
     returned_us: i64,
     input: Value,
+    /// The existing table that the call names, as [`Home::table`] calls it.
+    source_table: Option<String>,
     outcome: Outcome,
+    /// The whole response of DescribeBackup or DeleteBackup, of which `outcome` keeps only a part.
+    description: Option<Box<RawValue>>,
     /// Whether an injected fault delivered the request twice.
     duplicated: bool,
     /// The name of the error, if it was rejected.
@@ -151,17 +146,14 @@ struct Specification<'a> {
 
 impl Specification<'_> {
     /// A timestamp of the service as an interval on the recorder's clock, if it can be converted.
-    fn on_recorder_us(&self, time: &Value) -> Option<(i64, i64)> {
+    fn on_recorder(&self, time: &Value) -> Option<Interval> {
         let at_us = time_us(time).filter(|it| self.clock.knows(*it))?;
         let (from_us, to_us) = self.clock.on_recorder_us(at_us);
-        Some((
-            from_us.saturating_sub(self.skew_us),
-            to_us.saturating_add(self.skew_us),
-        ))
+        Some(Interval::new(from_us, to_us).widened(self.skew_us, self.skew_us))
     }
 
     /// What the service may take for the present during a call: its timers may not have noticed the last moves of its clock.
-    fn present_us(&self, call: &ControlCall) -> (i64, i64) {
+    fn present(&self, call: &ControlCall) -> Interval {
         let moves_us = &self.calls.moves_us;
         let moved_us = |count: usize| moves_us.get(count.wrapping_sub(1)).map_or(0, |it| it.1);
         let total_us = moved_us(moves_us.partition_point(|it| it.0 <= call.sent_us));
@@ -171,11 +163,8 @@ impl Specification<'_> {
             .saturating_sub(CATCH_UP_US);
         let noticed_us =
             moved_us(moves_us.partition_point(|it| it.0.saturating_sub(it.1) < noticed_until_us));
-        (
-            call.sent_us
-                .saturating_sub(total_us.saturating_sub(noticed_us)),
-            call.returned_us,
-        )
+        Interval::new(call.sent_us, call.returned_us)
+            .widened(total_us.saturating_sub(noticed_us), 0)
     }
 }
 
@@ -191,17 +180,29 @@ enum Outcome {
 }
 
 impl ControlCalls {
-    pub fn push(&mut self, entry: &Entry) {
+    /// Adds an entry, and lets `home` learn from it.
+    pub fn push(&mut self, entry: &Entry, home: &mut Home) {
         match entry {
             Entry::Call(call) if is_relevant(&call.op) => {
+                let input = parse(&call.input);
+                if let ("ExportTableToPointInTime", Some(token)) =
+                    (&*call.op, string_member(&input, "ClientToken"))
+                {
+                    self.exports_by_token
+                        .entry(token.to_owned())
+                        .or_default()
+                        .push(call.id);
+                }
                 let call = ControlCall {
                     id: call.id,
                     client: call.client,
                     operation: call.op.clone(),
                     sent_us: call.at_us,
                     returned_us: i64::MAX,
-                    input: parse(&call.input),
+                    source_table: home.source_table(&input).map(str::to_owned),
+                    input,
                     outcome: Outcome::Unknown,
+                    description: None,
                     duplicated: false,
                     error: None,
                     is_declaration: false,
@@ -215,7 +216,9 @@ impl ControlCalls {
                 sent_us: table.at_us,
                 returned_us: table.at_us,
                 input: json!({"TableName": table.name, "KeySchema": parse(&table.key_schema)}),
+                source_table: Some(home.table(&table.name).to_owned()),
                 outcome: Outcome::Succeeded(Value::Null),
+                description: None,
                 duplicated: false,
                 error: None,
                 is_declaration: true,
@@ -233,6 +236,15 @@ impl ControlCalls {
                         .as_deref()
                         .map(|it| without_namespace(it).to_owned());
                     call.outcome = outcome(call.error.as_deref(), returned);
+                    if call.output().is_some()
+                        && matches!(&*call.operation, "DescribeBackup" | "DeleteBackup")
+                    {
+                        call.description.clone_from(&returned.output);
+                    }
+                    if let Some(output) = call.output() {
+                        home.learn(&call.input, output);
+                        call.source_table = home.source_table(&call.input).map(str::to_owned);
+                    }
                 }
             }
             Entry::Fault(fault) if fault.kind == "duplicated" => {
@@ -266,7 +278,47 @@ impl ControlCalls {
                     && call.source_table() == Some(table)
                     && call.requested_recovery().is_some()
             });
-        calls.map(|call| call.effect_us().1)
+        calls.map(|call| call.effect().to_us)
+    }
+
+    /// The times that the service chose during a call, each with the start and the end of that call.
+    pub fn stamps_us(&self) -> impl Iterator<Item = (i64, (i64, i64))> {
+        self.calls.values().filter_map(|call| {
+            let member = match call.operation.as_str() {
+                "CreateTable" => "/TableDescription/CreationDateTime",
+                "CreateBackup" => "/BackupDetails/BackupCreationDateTime",
+                "ExportTableToPointInTime" if self.first_attempt(call).id == call.id => {
+                    "/ExportDescription/StartTime"
+                }
+                _ => return None,
+            };
+            let stamp_us = time_us(call.output()?.pointer(member)?)?;
+            Some((stamp_us, (call.sent_us, call.returned_us)))
+        })
+    }
+
+    /// When the export that the call with this id returned may first have been requested.
+    pub fn first_attempt_us(&self, id: u64) -> Option<i64> {
+        Some(self.first_attempt(self.calls.get(&id)?).sent_us)
+    }
+
+    /// The first call that may have started the export which `call` returns: a repeated token returns the earlier export
+    /// (EXPORT-API-001), unless it has expired.
+    fn first_attempt<'a>(&'a self, call: &'a ControlCall) -> &'a ControlCall {
+        let export = |it: &'a ControlCall| it.output()?.pointer("/ExportDescription/ExportArn");
+        let token = string_member(&call.input, "ClientToken")
+            .filter(|_| call.operation == "ExportTableToPointInTime");
+        let attempts = token
+            .and_then(|it| self.exports_by_token.get(it))
+            .into_iter()
+            .flatten();
+        let attempts = attempts.filter_map(|id| self.calls.get(id)).filter(|it| {
+            it.effects_max() > 0 && export(it).zip(export(call)).is_none_or(|(a, b)| a == b)
+        });
+        attempts
+            .chain([call])
+            .min_by_key(|it| it.sent_us)
+            .unwrap_or(call)
     }
 
     fn by_operation<'a>(&'a self, operation: &'a str) -> impl Iterator<Item = &'a ControlCall> {
@@ -296,6 +348,8 @@ fn is_relevant(operation: &str) -> bool {
             | "ExportTableToPointInTime"
             | "DescribeExport"
             | "ListExports"
+            | "DescribeImport"
+            | "ListImports"
     )
 }
 
@@ -303,7 +357,7 @@ fn parse(body: &RawValue) -> Value {
     serde_json::from_str(body.get()).unwrap_or_default()
 }
 
-/// Drops the descriptions of a backup's source, which would take most of the memory in a long history.
+/// Drops the descriptions of a backup's source, which would take most of the memory of a long history once parsed.
 fn relevant_output(body: &RawValue) -> Value {
     let mut output = parse(body);
     match output.pointer_mut("/BackupDescription/BackupDetails") {
@@ -336,13 +390,6 @@ fn time_us(time: &Value) -> Option<i64> {
     (seconds.abs() < 1e12).then(|| (seconds * 1e6).round() as i64)
 }
 
-/// The name of a table, from that name or its ARN.
-fn table_name(name_or_arn: &str) -> &str {
-    name_or_arn
-        .rsplit_once(":table/")
-        .map_or(name_or_arn, |it| it.1)
-}
-
 fn string_member<'a>(object: &'a Value, member: &str) -> Option<&'a str> {
     object.get(member)?.as_str()
 }
@@ -355,11 +402,8 @@ impl ControlCall {
         }
     }
 
-    /// The existing table that the call names.
     fn source_table(&self) -> Option<&str> {
-        let members = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
-        let name = members.iter().find_map(|it| string_member(&self.input, it));
-        name.map(table_name)
+        self.source_table.as_deref()
     }
 
     fn created_table(&self) -> Option<&str> {
@@ -371,15 +415,14 @@ impl ControlCall {
     }
 
     /// The interval in which the call may have taken effect.
-    fn effect_us(&self) -> (i64, i64) {
+    fn effect(&self) -> Interval {
         let expires_us = self.sent_us.saturating_add(ARRIVAL_DELAY_US_MAX);
-        match self.returned_us {
-            i64::MAX => (self.sent_us, expires_us),
-            at_us if self.duplicated || self.outcome == Outcome::Unknown => {
-                (self.sent_us, at_us.max(expires_us))
-            }
-            at_us => (self.sent_us, at_us),
-        }
+        let to_us = match self.returned_us {
+            i64::MAX => expires_us,
+            at_us if self.duplicated || self.outcome == Outcome::Unknown => at_us.max(expires_us),
+            at_us => at_us,
+        };
+        Interval::new(self.sent_us, to_us)
     }
 
     /// How many times the call may have taken effect.
@@ -431,14 +474,11 @@ impl ControlCall {
 }
 
 /// A violation of the clause with the id `clause`. All are filed under [`Rule::ItemOrder`], because adding a variant
-/// to [`Rule`] would break the API.
+/// to [`Rule`] would break the API; [`Violation::title`] tells them apart.
 fn violation(clause: &str, summary: String, facts: Vec<Fact>) -> Violation {
     Violation {
         rule: Rule::ItemOrder,
-        grade: match INFERRED_CLAUSES.contains(&clause) {
-            true => Grade::Inference,
-            false => Grade::Documented,
-        },
+        grade: crate::clauses::grade(clause),
         clauses: vec![clause.to_owned()],
         also: 0,
         witness: Witness {
@@ -478,7 +518,7 @@ pub(crate) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
     violations.extend(outcomes::judge(&spec));
     violations.extend(listings::judge_exports(&spec));
     if is_exclusive {
-        violations.extend(definitions::judge(calls));
+        violations.extend(members::judge(calls));
         violations.extend(rates::judge(&spec));
     }
     let mut reported = BTreeSet::new();

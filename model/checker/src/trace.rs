@@ -186,7 +186,7 @@ impl TracedCall {
 impl Trace {
     /// Prepares a history. The contract says which kinds of restores replace their table.
     pub fn new(history: &History, contract: &Contract) -> Self {
-        let mut builder = Builder::new(history.header.clone(), contract.in_place_kinds());
+        let mut builder = Builder::for_contract(history.header.clone(), contract);
         for entry in &history.entries {
             builder.push(entry);
         }

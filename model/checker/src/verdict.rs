@@ -208,6 +208,35 @@ pub struct Violation {
     pub witness: Witness,
 }
 
+impl Violation {
+    /// The name of the broken rule for readers. The rules of the control plane have no [`Rule`] of their own.
+    #[doc(hidden)]
+    pub fn title(&self) -> &'static str {
+        match self.is_of_control_plane() {
+            true => "control-plane",
+            false => self.rule.title(),
+        }
+    }
+
+    /// A one-sentence description of the broken rule.
+    #[doc(hidden)]
+    pub fn about(&self) -> &'static str {
+        match self.is_of_control_plane() {
+            true => {
+                "the responses about tables, backups and exports follow from the calls before them"
+            }
+            false => self.rule.about(),
+        }
+    }
+
+    fn is_of_control_plane(&self) -> bool {
+        let facts = &self.witness.facts;
+        self.rule == Rule::ItemOrder
+            && !facts.is_empty()
+            && facts.iter().all(|it| it.item.is_none())
+    }
+}
+
 /// A minimal counterexample: a set of events that contradict each other, and no longer do if any one is removed. A removed
 /// write is treated as having happened at any time, or never.
 ///

@@ -8,6 +8,7 @@ use lookback_checker::history::{Entry, Header, Truncation};
 use lookback_checker::judge::{Options, judge_trace};
 use lookback_checker::picture::{self, Meta};
 use lookback_checker::trace::Builder;
+use lookback_checker::verdict::{Remark, Rule};
 use lookback_checker::{Contract, Verdict};
 use lookback_command::print_diagnostic;
 
@@ -74,9 +75,8 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
         (checker_input @ None, Entry::History(header)) => {
             let contract = contract(args.contract.as_deref(), &header);
             *checker_input = Some(contract.map(|contract| {
-                // The builder sorts entries by item into a trace, the checker's input. It needs to know which kinds of
-                // restore overwrite their source table.
-                let builder = Builder::new(header, contract.in_place_kinds());
+                // The builder sorts entries by item into a trace, the checker's input.
+                let builder = Builder::for_contract(header, &contract);
                 (contract, builder)
             }));
         }
@@ -101,7 +101,16 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
         ..Options::default()
     };
     run_summary.has_artefacts = !trace.artefacts.is_empty();
-    let verdict = judge_trace(&trace, &contract, &options);
+    let mut verdict = judge_trace(&trace, &contract, &options);
+    let is_unused = |kind: &&String| trace.artefacts.iter().all(|it| it.kind != **kind);
+    for kind in contract.own_kinds().filter(is_unused) {
+        verdict.remarks.push(Remark {
+            rule: Rule::ItemOrder,
+            subject: format!("the contract's kind {kind:?}"),
+            text: "not applied: it is not built in, and no artefact has it; check its spelling"
+                .to_owned(),
+        });
+    }
     let mut conclusion = Conclusion::of(&verdict);
     // A history that requests restores or exports but records the content of none must not pass.
     if trace.has_only_unread_artefacts() {

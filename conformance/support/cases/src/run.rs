@@ -40,6 +40,7 @@ mod poll;
 mod prepare;
 mod propagation;
 mod real_time;
+mod relations;
 mod rerun;
 mod send;
 mod service_clock;

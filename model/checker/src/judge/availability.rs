@@ -82,7 +82,7 @@ pub(super) fn violation(
 ) -> Violation {
     Violation {
         rule: Rule::ItemOrder,
-        grade: Grade::Documented,
+        grade: crate::clauses::grade(clause),
         clauses: vec![clause.to_owned()],
         also: 0,
         witness: Witness {

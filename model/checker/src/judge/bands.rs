@@ -79,8 +79,9 @@ fn permitted_read_interval<'a>(
 ) -> Result<Option<ReadInterval<'a>>, String> {
     let guarantee = contract.promise(&artefact.kind).ok_or_else(|| {
         format!(
-            "the contract {} promises nothing for this kind",
-            contract.name
+            "the contract {} promises nothing for this kind, only for: {}",
+            contract.name,
+            Vec::from_iter(contract.artefacts.keys().map(String::as_str)).join(", ")
         )
     })?;
     if artefact.table.is_none() {

@@ -3,7 +3,7 @@
 //! Each item may have an order of its own although no order fits all items: two transactions are applied to two items in
 //! opposite orders, or each overwrites what the other has checked. Items that such operations connect form a *component*.
 //! `cycles` finds contradictions in linear time where values identify their writes, and `search` decides small components
-//! exactly. What neither has judged is reported in a remark.
+//! exactly. What neither has judged is reported in a remark, or makes the verdict unknown if only lost responses are at fault.
 
 mod cycles;
 mod search;
@@ -19,8 +19,13 @@ use crate::trace::{OpSource, TracedItem, TracedOp};
 use crate::verdict::{Remark, Rule, Violation, Witness};
 use crate::witness::{fact, surrounding_faults};
 
-/// A component with more operations is not searched.
+/// A component with more operations is searched only if `cycles` has left reads unjudged, and if it has few items.
 const SEARCHED_OPS_MAX: usize = 256;
+const NARROW_ITEMS_MAX: usize = 16;
+const NARROW_OPS_MAX: usize = 2_048;
+/// The step limit of one component's search: a base, and more for each operation.
+const STEPS_MAX: u64 = 5_000;
+const STEPS_PER_OP: u64 = 20;
 /// A witness is cut off after this many facts.
 const FACTS_MAX: usize = 20;
 
@@ -49,11 +54,20 @@ struct Member<'a> {
 }
 
 /// What is known about the order of a component.
+#[derive(Clone, Copy)]
 enum Conclusion {
     /// There is none; the contradiction appears near this time.
     Contradiction { at_us: i64 },
-    /// None was found, and this many reads were left out because they do not identify their write.
-    NoContradiction { unjudged_reads: u64 },
+    /// None was found.
+    NoContradiction(Unjudged),
+}
+
+/// The reads that were left out because they do not identify their write.
+#[derive(Clone, Copy, Default)]
+struct Unjudged {
+    reads: u64,
+    /// How many of them are *blurred*: they show what a PutItem wrote, but an unanswered update may have had the same result.
+    blurred: u64,
 }
 
 /// Reports the components that have no order. The other rules name their anomalies better, so this one runs only if they
@@ -66,20 +80,21 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
     }
     let views = artefacts.filter_map(|it| view_of(context, it));
     let views: BTreeSet<View> = views.chain([View::Reads]).collect();
-    let mut unjudged_count = 0;
+    let mut unjudged = Unjudged::default();
     for view in views {
         for component in components(context, view) {
-            match conclude(context, &component) {
+            match conclude(context, &component, context.options.steps_max) {
                 Conclusion::Contradiction { at_us } => {
                     if findings.violations.len() < context.options.witnesses_max.max(1) {
                         let core = minimise(context, &component, at_us);
                         findings.violations.push(violation(context, &core));
                     }
                 }
-                Conclusion::NoContradiction { unjudged_reads } => {
+                Conclusion::NoContradiction(left_out) => {
                     let is_call = |it: &Member<'_>| matches!(it.group, Some(Group::Call(_)));
                     if component.iter().any(is_call) {
-                        unjudged_count += unjudged_reads;
+                        unjudged.reads += left_out.reads;
+                        unjudged.blurred += left_out.blurred;
                     }
                 }
             }
@@ -88,10 +103,19 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
             return;
         }
     }
-    if unjudged_count > 0 {
+    if unjudged.blurred > 0 {
+        findings.add_unknown(
+            Rule::TransactionInstant,
+            format!("{} reads beside transactions", unjudged.blurred),
+            "an update that got no response can explain each, and no order of all operations was found".to_owned(),
+        );
+    } else if unjudged.reads > 0 {
         findings.remarks.push(Remark {
             rule: Rule::TransactionInstant,
-            subject: format!("{unjudged_count} reads and conditions beside transactions"),
+            subject: format!(
+                "{} reads and conditions beside transactions",
+                unjudged.reads
+            ),
             text: "not judged across items, because several writes can explain each".to_owned(),
         });
     }
@@ -239,14 +263,29 @@ fn steps(members: &[Member<'_>]) -> (Vec<Op>, Vec<usize>) {
     (steps, numbers)
 }
 
-fn conclude(context: &CheckContext<'_>, members: &[Member<'_>]) -> Conclusion {
+/// `blurred_steps_max` is the step limit if there are blurred reads, because the verdict then depends on the search; 0 for the usual one.
+fn conclude(
+    context: &CheckContext<'_>,
+    members: &[Member<'_>],
+    blurred_steps_max: u64,
+) -> Conclusion {
     let conclusion = cycles::find(context.trace, members);
-    if matches!(conclusion, Conclusion::Contradiction { .. }) || members.len() > SEARCHED_OPS_MAX {
+    let Conclusion::NoContradiction(unjudged) = conclusion else {
         return conclusion;
-    }
-    let result = search::run(context.trace, members);
+    };
+    let is_narrow = by_item(members).count() <= NARROW_ITEMS_MAX;
+    let steps_max = STEPS_MAX + STEPS_PER_OP * members.len() as u64;
+    let steps_max = match members.len() {
+        _ if is_narrow && unjudged.blurred > 0 && blurred_steps_max > 0 => {
+            steps_max.max(blurred_steps_max)
+        }
+        count if count <= SEARCHED_OPS_MAX => steps_max,
+        count if count <= NARROW_OPS_MAX && is_narrow && unjudged.reads > 0 => steps_max,
+        _ => return conclusion,
+    };
+    let result = search::run(context.trace, members, steps_max);
     match result.order {
-        Order::Possible => Conclusion::NoContradiction { unjudged_reads: 0 },
+        Order::Possible => Conclusion::NoContradiction(Unjudged::default()),
         Order::Impossible => Conclusion::Contradiction {
             at_us: result.farthest_us,
         },
@@ -267,7 +306,7 @@ fn minimise<'a>(context: &CheckContext<'_>, members: &[Member<'a>], at_us: i64) 
             (is_kept || !it.is_read && items.contains(&it.item_index))
                 .then_some(Member { group, ..*it })
         });
-        let conclusion = conclude(context, &relaxed.collect::<Vec<_>>());
+        let conclusion = conclude(context, &relaxed.collect::<Vec<_>>(), 0);
         matches!(conclusion, Conclusion::Contradiction { .. })
     };
     let mut undecided: Vec<_> = members.iter().copied().enumerate().collect();

@@ -10,10 +10,11 @@ use serde_json::Value;
 use super::listings::listings;
 use super::rates::throttled_call_took_effect;
 use super::{
-    ControlCall, Outcome, Specification, Truth, VISIBILITY_US, string_member, table_name, time_us,
-    violation,
+    ControlCall, Outcome, Specification, Truth, VISIBILITY_US, string_member, time_us, violation,
 };
+use crate::arn::{Arn, backup_id};
 use crate::verdict::Violation;
+use crate::witness::format_duration;
 
 const RETENTION_US: i64 = 35 * DAY_US;
 /// How far the service's clock may drift in 35 days from that of the recorder, the process that recorded the history. It
@@ -39,11 +40,11 @@ pub(super) fn judge(spec: &Specification<'_>) -> Vec<Violation> {
         violations.extend(backup.check_deletions());
         violations.extend(backup.check_listed_rightly().filter(|_| spec.is_exclusive));
         let created = backup.details.get("BackupCreationDateTime");
-        let created_us = created
-            .and_then(|it| spec.on_recorder_us(it))
+        let creation = created
+            .and_then(|it| spec.on_recorder(it))
             .filter(|_| spec.is_exclusive);
-        violations.extend(created_us.and_then(|it| backup.check_cause(spec, it.0)));
-        match (string_member(backup.details, "BackupType"), created_us) {
+        violations.extend(creation.and_then(|it| backup.check_cause(spec, it.from_us)));
+        match (string_member(backup.details, "BackupType"), creation) {
             (Some("USER"), _) if spec.is_exclusive => violations.extend(backup.check_not_lost()),
             (Some("SYSTEM"), Some(_)) => {
                 let expires_us = created.and_then(time_us).unwrap_or(0) + RETENTION_US;
@@ -68,13 +69,8 @@ pub(super) fn judge(spec: &Specification<'_>) -> Vec<Violation> {
     violations
 }
 
-/// The part of an ARN after its region, which DeleteBackup and DescribeBackup ignore (BACKUP-DELETE-008).
-fn without_region(arn: &str) -> &str {
-    arn.splitn(5, ':').last().unwrap_or(arn)
-}
-
-/// Every backup that some response describes, by its ARN without the region. Adds the responses that repeat one or change
-/// its time to `violations`.
+/// Every backup that some response describes, by its ARN without the region. Adds the listings that repeat one to
+/// `violations`.
 fn backups<'a>(
     spec: &Specification<'a>,
     violations: &mut Vec<Violation>,
@@ -86,7 +82,7 @@ fn backups<'a>(
             let Some(arn) = string_member(details, "BackupArn") else {
                 continue;
             };
-            let backup = backups.entry(without_region(arn)).or_insert(Backup {
+            let backup = backups.entry(backup_id(arn)).or_insert(Backup {
                 arn,
                 details,
                 first_description: call,
@@ -94,19 +90,6 @@ fn backups<'a>(
                 missed_by: Vec::new(),
                 deletions: Vec::new(),
             });
-            let created_us = |it: &Value| time_us(it.get("BackupCreationDateTime")?);
-            let times_us = created_us(backup.details).zip(created_us(details));
-            if spec.is_exclusive && times_us.is_some_and(|(a, b)| (a - b).abs() > SECOND_US) {
-                let summary = format!(
-                    "The creation time of a backup changes. {} shows another one for {arn}.",
-                    call.operation
-                );
-                let facts = vec![
-                    backup.first_description.fact("showed the backup"),
-                    call.fact("showed another time"),
-                ];
-                violations.push(violation("BACKUP-CREATE-004", summary, facts));
-            }
             if string_member(details, "BackupStatus") != Some("DELETED") {
                 backup.found_by.push(call);
             }
@@ -114,7 +97,7 @@ fn backups<'a>(
     }
     for call in calls.calls.values() {
         let arn = string_member(&call.input, "BackupArn");
-        if let Some(backup) = arn.and_then(|arn| backups.get_mut(without_region(arn))) {
+        if let Some(backup) = arn.and_then(|arn| backups.get_mut(backup_id(arn))) {
             match (call.operation.as_str(), &call.outcome) {
                 ("DeleteBackup", _) => backup.deletions.push(call),
                 ("RestoreTableFromBackup", Outcome::Succeeded(_)) => backup.found_by.push(call),
@@ -132,7 +115,7 @@ fn backups<'a>(
             .entries
             .iter()
             .filter_map(|it| string_member(it, "BackupArn"));
-        for arn in arns.filter(|arn| !listed.insert(without_region(arn))) {
+        for arn in arns.filter(|arn| !listed.insert(backup_id(arn))) {
             let summary =
                 format!("A backup is listed twice. The pages of one ListBackups repeat {arn}.");
             violations.push(violation(
@@ -142,7 +125,7 @@ fn backups<'a>(
             ));
         }
         for (id, backup) in backups.iter_mut().filter(|_| spec.is_exclusive) {
-            if !listed.contains(id) && backup.matches(&listing.first.input) == Truth::Yes {
+            if !listed.contains(id) && backup.matches(listing.first) == Truth::Yes {
                 backup.missed_by.push((listing.first.sent_us, listing.last));
             }
         }
@@ -152,11 +135,12 @@ fn backups<'a>(
 
 impl Backup<'_> {
     fn table(&self) -> Option<&str> {
-        string_member(self.details, "TableName").or(self.arn.split('/').nth(1))
+        string_member(self.details, "TableName").or(Arn::parse(self.arn).and_then(Arn::table))
     }
 
     /// Whether the filters of a ListBackups request include this backup (LIST-BACKUPS-002, -003, -005, -009).
-    fn matches(&self, filters: &Value) -> Truth {
+    fn matches(&self, listing: &ControlCall) -> Truth {
+        let filters = &listing.input;
         let is_equal = |wanted, shown: Option<&str>| {
             shown.map_or(Truth::Maybe, |it| Truth::of(it == wanted, it != wanted))
         };
@@ -169,7 +153,11 @@ impl Backup<'_> {
         let kind = string_member(filters, "BackupType").unwrap_or("USER");
         let conditions = [
             (kind != "ALL").then(|| is_equal(kind, string_member(self.details, "BackupType"))),
-            string_member(filters, "TableName").map(|it| is_equal(table_name(it), self.table())),
+            listing.source_table().map(|name| match Arn::parse(name) {
+                // Whether the table of another region or account has backups here is not specified.
+                Some(_) => Truth::Maybe,
+                None => is_equal(name, self.table()),
+            }),
             is_within("TimeRangeLowerBound", 1),
             is_within("TimeRangeUpperBound", -1),
         ];
@@ -240,7 +228,7 @@ impl Backup<'_> {
             .found_by
             .iter()
             .filter(|it| it.operation == "ListBackups");
-        let listing = listings.find(|it| self.matches(&it.input) == Truth::No)?;
+        let listing = listings.find(|it| self.matches(it) == Truth::No)?;
         let summary = format!(
             "A listing ignores a filter. ListBackups shows {}, which its request excludes.",
             self.arn
@@ -292,6 +280,11 @@ impl Backup<'_> {
         headline: &str,
         call: &ControlCall,
     ) -> Violation {
+        // A listing may lose an entry between two pages although the backup exists.
+        let headline = match call.operation.as_str() {
+            "ListBackups" => "A backup is missing from a complete listing",
+            _ => headline,
+        };
         let summary = format!("{headline}. {} does not find {}.", call.operation, self.arn);
         // The events of the witness.
         let facts = vec![
@@ -333,12 +326,13 @@ impl Backup<'_> {
     }
 
     fn check_expiry_time(&self, expires_us: i64) -> Option<Violation> {
-        let error_s =
-            (time_us(self.details.get("BackupExpiryDateTime")?)? - expires_us) / SECOND_US;
-        (error_s != 0).then(|| {
+        let error_us = time_us(self.details.get("BackupExpiryDateTime")?)? - expires_us;
+        (error_us.abs() >= SECOND_US).then(|| {
             let summary = format!(
-                "The expiry time of a SYSTEM backup is not 35 days after its creation. That of {} is off by {error_s} s.",
-                self.arn
+                "The expiry time of a SYSTEM backup is not 35 days after its creation. That of {} is {} too {}.",
+                self.arn,
+                format_duration(error_us),
+                if error_us < 0 { "early" } else { "late" }
             );
             let facts = vec![self.first_description.fact("reported the expiry time")];
             violation("SYSTEM-BACKUP-004", summary, facts)

@@ -6,7 +6,7 @@ use lookback_protocol::time::DAY_US;
 use serde_json::Value;
 
 use super::{
-    ControlCall, ControlCalls, Specification, VISIBILITY_US, string_member, table_name, violation,
+    ControlCall, ControlCalls, Interval, Specification, VISIBILITY_US, string_member, violation,
 };
 use crate::verdict::Violation;
 
@@ -56,6 +56,9 @@ pub(super) fn listings<'a>(
     complete
 }
 
+/// The first call that may have started an export, and the first that returned it.
+type Export<'a> = (&'a ControlCall, &'a ControlCall);
+
 pub(super) fn judge_exports(spec: &Specification<'_>) -> Option<Violation> {
     let mut exports = BTreeMap::new();
     for call in spec.calls.by_operation("ExportTableToPointInTime") {
@@ -63,22 +66,32 @@ pub(super) fn judge_exports(spec: &Specification<'_>) -> Option<Violation> {
             .output()
             .and_then(|it| it.pointer("/ExportDescription/ExportArn")?.as_str());
         if let Some(arn) = arn {
-            exports.entry(arn).or_insert(call);
+            exports
+                .entry(arn)
+                .or_insert((spec.calls.first_attempt(call), call));
         }
     }
     // A day on either side allows for the export's duration and for the clocks.
-    let is_kept = |export: &ControlCall, first: &ControlCall, last: &ControlCall| {
+    let is_kept = |(attempt, export): Export<'_>, first: &ControlCall, last: &ControlCall| {
         first.sent_us > export.returned_us.saturating_add(VISIBILITY_US)
-            && last.returned_us < export.sent_us.saturating_add(89 * DAY_US)
+            && last.returned_us < attempt.sent_us.saturating_add(89 * DAY_US)
     };
-    let is_expired = |export: &ControlCall, call: &ControlCall| {
-        spec.present_us(call).0 > export.returned_us.saturating_add(91 * DAY_US)
+    let is_expired = |(_, export): Export<'_>, call: &ControlCall| {
+        spec.present(call).from_us > export.returned_us.saturating_add(91 * DAY_US)
     };
-    let report = |arn: &str, export: &ControlCall, call: &ControlCall, fault| {
-        let summary = format!(
-            "An export is not kept for exactly 90 days. {} {fault} {arn}.",
-            call.operation
-        );
+    let report = |arn: &str, (_, export): Export<'_>, call: &ControlCall, is_found: bool| {
+        let (headline, fault) = match (is_found, call.operation.as_str()) {
+            (true, _) => ("An export outlives its 90 days", "still finds"),
+            (_, "ListExports") => (
+                "An export is missing from a complete listing",
+                "does not find",
+            ),
+            _ => (
+                "An export is gone before its 90 days are over",
+                "does not find",
+            ),
+        };
+        let summary = format!("{headline}. {} {fault} {arn}.", call.operation);
         let facts = vec![
             export.fact("started the export"),
             call.fact(&format!("{fault} it")),
@@ -86,13 +99,12 @@ pub(super) fn judge_exports(spec: &Specification<'_>) -> Option<Violation> {
         violation("EXPORT-API-015", summary, facts)
     };
     let described = spec.calls.by_operation("DescribeExport").find_map(|call| {
-        let (arn, export) = exports.get_key_value(string_member(&call.input, "ExportArn")?)?;
+        let (arn, &export) = exports.get_key_value(string_member(&call.input, "ExportArn")?)?;
         if call.output().is_some() && is_expired(export, call) {
-            return Some(report(arn, export, call, "still finds"));
+            return Some(report(arn, export, call, true));
         }
         let is_missed = call.error.as_deref() == Some("ExportNotFoundException");
-        (is_missed && is_kept(export, call, call))
-            .then(|| report(arn, export, call, "does not find"))
+        (is_missed && is_kept(export, call, call)).then(|| report(arn, export, call, false))
     });
     let listings = listings(
         spec.calls,
@@ -106,23 +118,22 @@ pub(super) fn judge_exports(spec: &Specification<'_>) -> Option<Violation> {
              last,
              entries,
          }| {
-            let table = string_member(&first.input, "TableArn").map(table_name);
-            exports.iter().find_map(|(arn, export)| {
+            let table = first.source_table();
+            exports.iter().find_map(|(arn, &export)| {
                 if entries
                     .iter()
                     .any(|it| string_member(it, "ExportArn") == Some(arn))
                 {
-                    return is_expired(export, first)
-                        .then(|| report(arn, export, last, "still finds"));
+                    return is_expired(export, first).then(|| report(arn, export, last, true));
                 }
                 // The exports of a deleted table are not listed (EXPORT-API-016).
-                let is_due = table.is_none_or(|_| table == export.source_table())
+                let is_due = table.is_none_or(|_| table == export.1.source_table())
                     && is_kept(export, first, last)
                     && spec.tables.exists_throughout(
-                        export.source_table(),
-                        (export.sent_us, last.returned_us),
+                        export.1.source_table(),
+                        Interval::new(export.0.sent_us, last.returned_us),
                     );
-                is_due.then(|| report(arn, export, last, "does not find"))
+                is_due.then(|| report(arn, export, last, false))
             })
         },
     );

@@ -8,8 +8,10 @@ use std::collections::BTreeSet;
 use lookback_protocol::time::{DAY_US, MINUTE_US, SECOND_US};
 use serde_json::Value;
 
-use super::tables::Table;
-use super::{ControlCall, EDGE_TOLERANCE_US, Specification, Truth, string_member, violation};
+use super::tables::{Period, Table};
+use super::{
+    ControlCall, EDGE_TOLERANCE_US, Interval, Specification, Truth, string_member, violation,
+};
 use crate::verdict::Violation;
 
 /// The greatest accepted distance between the present and the latest restorable time (A-04 in `ambiguities.json`).
@@ -107,11 +109,11 @@ fn source_reasons(spec: &Specification<'_>, call: &ControlCall, table: Table) ->
     };
     let missing =
         |clause| is_missing.gives("TableNotFoundException", clause, "the table does not exist");
-    let now_us = spec.present_us(call);
-    let earliest_us = table.window.earliest_us(now_us);
+    let now = spec.present(call);
+    let earliest = table.window.earliest(now);
     // In its first minutes, recovery may not be usable yet (PITR-RESTORE-009).
     let is_usable =
-        table.has_recovery == Truth::Yes && earliest_us.1 < now_us.0.saturating_sub(LAG_US_MAX);
+        table.has_recovery == Truth::Yes && earliest.to_us < now.from_us.saturating_sub(LAG_US_MAX);
     let disabled = |clause| {
         Truth::of(
             table.has_recovery == Truth::No && table.exists == Truth::Yes,
@@ -126,18 +128,24 @@ fn source_reasons(spec: &Specification<'_>, call: &ControlCall, table: Table) ->
     // Reasons about the first and the last requested time. Without them, the call asks for the latest one.
     let outside_window = |error, clause, first: Option<&Value>, last: Option<&Value>| {
         let is_early = first.map_or(Truth::No, |time| {
-            let Some(at_us) = spec.on_recorder_us(time) else {
+            let Some(time) = spec.on_recorder(time) else {
                 return Truth::Maybe;
             };
-            Truth::of(at_us.1 < earliest_us.0, at_us.0 >= earliest_us.1)
+            Truth::of(
+                time.to_us < earliest.from_us,
+                time.from_us >= earliest.to_us,
+            )
         });
         // A time after the latest restorable one may be accepted (PITR-RESTORE-004, EXPORT-FULL-007).
         let is_late = last.map_or(Truth::No, |time| {
-            let Some(at_us) = spec.on_recorder_us(time) else {
+            let Some(time) = spec.on_recorder(time) else {
                 return Truth::Maybe;
             };
-            let is_future = at_us.0 > now_us.1.saturating_add(EDGE_TOLERANCE_US);
-            Truth::of(is_future, at_us.1 <= now_us.0.saturating_sub(LAG_US_MAX))
+            let is_future = time.from_us > now.to_us.saturating_add(EDGE_TOLERANCE_US);
+            Truth::of(
+                is_future,
+                time.to_us <= now.from_us.saturating_sub(LAG_US_MAX),
+            )
         });
         [
             is_early.gives(error, clause, "the time precedes the recovery window"),
@@ -220,11 +228,11 @@ fn wrong_window(
     }
     let is_enabled = string_member(shown, "PointInTimeRecoveryStatus").map(|it| it == "ENABLED");
     let period_days = shown.get("RecoveryPeriodInDays").and_then(Value::as_i64);
-    let (days_min, days_max) = table.window.period_days;
+    let Period { days_min, days_max } = table.window.period;
     let earliest = shown.get("EarliestRestorableDateTime");
-    let [earliest_us, latest_us] = [earliest, latest].map(|it| spec.on_recorder_us(it?));
-    let now_us = spec.present_us(call);
-    let (least_us, greatest_us) = table.window.earliest_us(now_us);
+    let [earliest, latest] = [earliest, latest].map(|it| spec.on_recorder(it?));
+    let now = spec.present(call);
+    let due = table.window.earliest(now);
     let (clause, fault) = if is_enabled.is_some_and(|it| Truth::of(!it, it) == table.has_recovery) {
         (
             "PITR-CFG-005",
@@ -238,37 +246,35 @@ fn wrong_window(
             format!("a period of {days} days, which was not set"),
         )
     } else {
-        let future_us = now_us.1.saturating_add(EDGE_TOLERANCE_US);
-        let stale_us = now_us.0.saturating_sub(LAG_US_MAX);
+        let future_us = now.to_us.saturating_add(EDGE_TOLERANCE_US);
+        let stale_us = now.from_us.saturating_sub(LAG_US_MAX);
+        let start_us = earliest.map_or(i64::MIN, |it| it.from_us.saturating_sub(SECOND_US));
         let bounds = [
             (
                 "PITR-CFG-015",
                 "an earliest",
-                earliest_us,
-                least_us,
-                greatest_us.min(future_us),
+                earliest,
+                Interval::new(due.from_us, due.to_us.min(future_us)),
             ),
             (
                 "PITR-CFG-014",
                 "a latest",
-                latest_us,
-                least_us.max(stale_us),
-                future_us,
+                latest,
+                Interval::new(due.from_us.max(stale_us), future_us),
             ),
             (
                 "PITR-CFG-019",
                 "a latest",
-                latest_us,
-                earliest_us.map_or(i64::MIN, |it| it.0.saturating_sub(SECOND_US)),
-                i64::MAX,
+                latest,
+                Interval::new(start_us, i64::MAX),
             ),
         ];
         bounds
             .into_iter()
-            .find_map(|(clause, name, shown_us, least_us, greatest_us)| {
-                let (from_us, to_us) = shown_us?;
-                let (excess_us, direction) = (least_us.saturating_sub(to_us), "early")
-                    .max((from_us.saturating_sub(greatest_us), "late"));
+            .find_map(|(clause, name, shown, allowed)| {
+                let shown = shown?;
+                let (excess_us, direction) = (allowed.from_us.saturating_sub(shown.to_us), "early")
+                    .max((shown.from_us.saturating_sub(allowed.to_us), "late"));
                 let excess = crate::witness::format_duration(excess_us);
                 (excess_us > 0).then(|| {
                     (

@@ -54,7 +54,7 @@ fn throttled_below_limit(
     earliest_arrivals_us.sort_unstable();
     latest_arrivals_us.sort_unstable();
     calls.by_operation(operation).filter(is_throttled).find_map(|call| {
-        let window_start_us = spec.present_us(call).0.saturating_sub(SECOND_US);
+        let window_start_us = spec.present(call).from_us.saturating_sub(SECOND_US);
         let sent_count = earliest_arrivals_us.partition_point(|at_us| *at_us <= call.returned_us);
         let count = sent_count.saturating_sub(latest_arrivals_us.partition_point(|at_us| *at_us < window_start_us));
         (count <= limit).then(|| {

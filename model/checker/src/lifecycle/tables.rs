@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use lookback_protocol::time::{DAY_US, SECOND_US};
 use serde_json::Value;
 
-use super::{ControlCall, ControlCalls, EDGE_TOLERANCE_US, SETTLING_US, Truth};
+use super::{ControlCall, ControlCalls, EDGE_TOLERANCE_US, Interval, SETTLING_US, Truth};
 
 /// The window may begin at the whole second before recovery was enabled (PITR-CFG-024), and clocks are rounded too.
 const ROUNDING_US: i64 = 2 * SECOND_US;
@@ -27,25 +27,35 @@ pub(super) struct Table {
 /// The least and the greatest values that the recovery window's settings can have.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Window {
-    /// The time before which no history is kept, on the recorder's clock.
-    start_us: (i64, i64),
-    pub period_days: (i64, i64),
+    /// The time before which no history is kept.
+    start: Interval,
+    pub period: Period,
 }
 
-impl Window {
-    /// The least and the greatest EarliestRestorableDateTime during an interval (PITR-CFG-015).
-    pub fn earliest_us(self, (from_us, to_us): (i64, i64)) -> (i64, i64) {
-        let least_us = from_us.saturating_sub(self.period_days.1 * DAY_US + EDGE_TOLERANCE_US);
-        let greatest_us = to_us.saturating_sub(self.period_days.0 * DAY_US - EDGE_TOLERANCE_US);
-        (
-            self.start_us.0.max(least_us),
-            self.start_us.1.max(greatest_us),
-        )
+/// The least and the greatest value that RecoveryPeriodInDays can have.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Period {
+    pub days_min: i64,
+    pub days_max: i64,
+}
+
+impl Period {
+    fn or(self, other: Self) -> Self {
+        Self {
+            days_min: self.days_min.min(other.days_min),
+            days_max: self.days_max.max(other.days_max),
+        }
     }
 }
 
-fn span(a: (i64, i64), b: (i64, i64)) -> (i64, i64) {
-    (a.0.min(b.0), a.1.max(b.1))
+impl Window {
+    /// Where EarliestRestorableDateTime lies while the present lies in `now` (PITR-CFG-015).
+    pub fn earliest(self, now: Interval) -> Interval {
+        let Period { days_min, days_max } = self.period;
+        let sliding = now.widened(days_max * DAY_US, -days_min * DAY_US);
+        self.start
+            .later(sliding.widened(EDGE_TOLERANCE_US, EDGE_TOLERANCE_US))
+    }
 }
 
 impl Table {
@@ -55,8 +65,11 @@ impl Table {
         settled_us: i64::MAX,
         has_recovery: Truth::Maybe,
         window: Window {
-            start_us: (i64::MIN, i64::MAX),
-            period_days: (1, 36),
+            start: Interval::ALWAYS,
+            period: Period {
+                days_min: 1,
+                days_max: 36,
+            },
         },
     };
 
@@ -79,8 +92,8 @@ impl Table {
                 (Truth::No, _) => other.window,
                 (_, Truth::No) => self.window,
                 _ => Window {
-                    start_us: span(self.window.start_us, other.window.start_us),
-                    period_days: span(self.window.period_days, other.window.period_days),
+                    start: self.window.start.or(other.window.start),
+                    period: self.window.period.or(other.window.period),
                 },
             },
         }
@@ -88,8 +101,8 @@ impl Table {
 
     /// The state after a call has taken effect. A new table has no recovery (SYSTEM-BACKUP-012, RESTORED-SETTINGS-011).
     pub fn after(self, call: &ControlCall) -> Self {
-        let (from_us, to_us) = call.effect_us();
-        let settled_us = to_us.saturating_add(SETTLING_US);
+        let effect = call.effect();
+        let settled_us = effect.to_us.saturating_add(SETTLING_US);
         match call.operation.as_str() {
             "UpdateContinuousBackups" => {}
             "CreateTable" => return Self::without_recovery(Truth::Yes, settled_us),
@@ -100,33 +113,31 @@ impl Table {
         // The call has found the table, unless that is being deleted.
         let found = match self.exists {
             Truth::No => Self::without_recovery(Truth::No, self.settled_us),
-            _ => Self::without_recovery(Truth::Yes, self.settled_us.min(to_us)),
+            _ => Self::without_recovery(Truth::Yes, self.settled_us.min(effect.to_us)),
         };
         let Some(period_days) = call.requested_recovery() else {
             return found;
         };
-        let enabled = |start_us, period_days| Self {
+        let enabled = |start, period| Self {
             has_recovery: Truth::Yes,
-            window: Window {
-                start_us,
-                period_days,
-            },
+            window: Window { start, period },
             ..found
         };
-        let new_days = (period_days.unwrap_or(35), period_days.unwrap_or(35));
-        let start_us = (
-            from_us.saturating_sub(ROUNDING_US),
-            to_us.saturating_add(EDGE_TOLERANCE_US),
-        );
+        let days = period_days.unwrap_or(35);
+        let period = Period {
+            days_min: days,
+            days_max: days,
+        };
+        let started = enabled(effect.widened(ROUNDING_US, EDGE_TOLERANCE_US), period);
         // A longer period does not bring history back (PITR-CFG-018). Without one, the old one may stay (PITR-CFG-013).
         let changed = enabled(
-            self.window.earliest_us((from_us, to_us)),
-            period_days.map_or(span(self.window.period_days, new_days), |_| new_days),
+            self.window.earliest(effect),
+            period_days.map_or(self.window.period.or(period), |_| period),
         );
         match self.has_recovery {
-            Truth::No => enabled(start_us, new_days),
+            Truth::No => started,
             Truth::Yes => changed,
-            Truth::Maybe => changed.or(enabled(start_us, new_days)),
+            Truth::Maybe => changed.or(started),
         }
     }
 }
@@ -153,8 +164,8 @@ impl<'a> Tables<'a> {
                 _ => call.created_table(),
             };
             let Some(name) = name else { continue };
-            let (episodes, (from_us, to_us)) =
-                (tables.0.entry(name).or_default(), call.effect_us());
+            let episodes = tables.0.entry(name).or_default();
+            let Interval { from_us, to_us } = call.effect();
             match episodes.last_mut().filter(|last| from_us < last.to_us) {
                 Some(last) => {
                     last.calls.push(call);
@@ -208,7 +219,11 @@ impl<'a> Tables<'a> {
     }
 
     /// Whether one table has had this name during the whole interval.
-    pub fn exists_throughout(&self, name: Option<&str>, (from_us, to_us): (i64, i64)) -> bool {
+    pub fn exists_throughout(
+        &self,
+        name: Option<&str>,
+        Interval { from_us, to_us }: Interval,
+    ) -> bool {
         let mut episodes = self
             .episodes(name)
             .iter()

@@ -50,7 +50,7 @@ pub struct TracedArtefact {
 /// A call that may have requested a backup, restore or export.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ArtefactRequest {
-    /// The call's start and end, in microseconds on the recorder's clock.
+    /// The call's start and end, in microseconds on the recorder's clock. A retried export starts with its first attempt.
     pub interval_us: (i64, i64),
     /// The requested time, in microseconds on the target's clock.
     pub time_us: Option<i64>,
@@ -148,6 +148,14 @@ impl Builder {
     /// Copies to each backup, restore and export the times of the call that requested it. This comes last, because a history
     /// may record the content before the call's end.
     pub(super) fn attach_requests(&mut self) {
+        for (id, request) in self
+            .artefact_requests
+            .iter_mut()
+            .filter(|it| it.1.is_export)
+        {
+            let first_us = self.control_calls.first_attempt_us(*id);
+            request.interval_us.0 = first_us.unwrap_or(request.interval_us.0);
+        }
         for artefact in &mut self.artefacts {
             let request = artefact
                 .call

@@ -26,6 +26,7 @@ use super::{
     Change, Clock, ExpressionPool, Expressions, ItemAction, Observed, OpSource, SurplusItem, Tie,
     Trace, TracedCall, UnknownWrites, Values,
 };
+use crate::contract::Contract;
 use crate::history::{Call, Entry, Fault, Header, Return, Table};
 use crate::register::{Effect, UNBOUNDED_US, ValueId};
 use crate::verdict::Rule;
@@ -55,6 +56,10 @@ pub struct Builder {
     pub(super) in_place_restores: Vec<usize>,
     /// The kinds of restores that replace their table.
     pub(super) in_place_kinds: BTreeSet<String>,
+    /// Whether a client outside the history may delete backups.
+    pub(super) allows_other_clients: bool,
+    /// Whether the times that the service chooses during calls show the offset of its clock.
+    may_infer_offset: bool,
     pub(super) clock: Clock,
     pub(super) faults: Vec<Fault>,
     /// The initial items of declared tables: table name id, time of the declaration, key id and value.
@@ -205,9 +210,19 @@ impl Builder {
         }
     }
 
+    /// Creates a builder for a history that will be judged by `contract`.
+    #[doc(hidden)]
+    pub fn for_contract(header: Header, contract: &Contract) -> Self {
+        Self {
+            allows_other_clients: contract.allows_other_clients(),
+            may_infer_offset: contract.stamps_calls_by_one_clock(),
+            ..Self::new(header, contract.in_place_kinds())
+        }
+    }
+
     /// Adds the next entry.
     pub fn push(&mut self, entry: &Entry) {
-        self.control_calls.push(entry);
+        self.control_calls.push(entry, &mut self.tables.home);
         match entry {
             Entry::History(header) => self.header = header.clone(),
             Entry::Table(table) => self.add_declared_table(table),
@@ -277,6 +292,9 @@ impl Builder {
             self.end_us = self.last_us;
         }
         self.clock.set_end(self.last_us);
+        if self.may_infer_offset {
+            self.clock.infer_offset(self.control_calls.stamps_us());
+        }
         self.attach_requests();
         self.join_segments();
         self.report_vanished_tables();

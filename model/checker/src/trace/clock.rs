@@ -1,9 +1,16 @@
 //! How the clock of the service under test (the target) relates to that of the process that recorded the history.
 
+use lookback_protocol::time::{MINUTE_US, SECOND_US};
+
 use crate::history::Estimate;
 
 /// September 2001 as a Unix time. No service reports an earlier time, and no clock that starts at boot gets this far.
 const UNIX_TIME_US_MIN: i64 = 1_000_000_000_000_000;
+
+/// The greatest offset that is inferred. Beyond it, DynamoDB rejects a request's signature.
+const INFERRED_OFFSET_US_MAX: i64 = 15 * MINUTE_US;
+/// Two clocks drift apart by at most one part in this many.
+const DRIFT_PARTS: i64 = 10_000;
 
 /// A history's estimates of the clock offset (the target's clock minus the recorder's), in chronological order.
 #[derive(Clone, Debug, Default)]
@@ -11,6 +18,8 @@ pub struct Clock {
     estimates: Vec<Estimate>,
     /// The last instant of the history on the recorder's clock, in microseconds.
     last_us: i64,
+    /// The offset, if the estimates were inferred from responses.
+    pub(crate) inferred_offset_us: Option<i64>,
 }
 
 impl Clock {
@@ -20,6 +29,44 @@ impl Clock {
 
     pub(super) fn set_end(&mut self, last_us: i64) {
         self.last_us = last_us;
+    }
+
+    /// Gives a history without estimates those that follow from `stamps_us`: times that the service chose, each with the
+    /// interval of its call. This happens only if equal clocks cannot explain them and one offset can. Otherwise the clocks
+    /// count as equal, and a time outside its call is the service's fault.
+    pub(super) fn infer_offset(&mut self, stamps_us: impl Iterator<Item = (i64, (i64, i64))>) {
+        // A time may be rounded to the second.
+        let estimate = |(stamp_us, (sent_us, returned_us)): (i64, (i64, i64))| Estimate {
+            at_us: sent_us,
+            offset_us_min: stamp_us
+                .saturating_sub(returned_us)
+                .saturating_sub(SECOND_US),
+            offset_us_max: stamp_us.saturating_sub(sent_us).saturating_add(SECOND_US),
+        };
+        let mut estimates: Vec<Estimate> = stamps_us.map(estimate).collect();
+        let allows_zero = |it: &Estimate| (it.offset_us_min..=it.offset_us_max).contains(&0);
+        if !self.estimates.is_empty() || estimates.iter().all(allows_zero) {
+            return;
+        }
+        estimates.sort_by_key(|it| it.at_us);
+        let (mut least_us, mut greatest_us, mut last_us) = (i64::MIN, i64::MAX, i64::MIN);
+        for it in &estimates {
+            let drift_us = it.at_us.saturating_sub(last_us) / DRIFT_PARTS;
+            least_us = least_us
+                .saturating_sub(drift_us)
+                .max(it.offset_us_min)
+                .max(-INFERRED_OFFSET_US_MAX);
+            greatest_us = greatest_us
+                .saturating_add(drift_us)
+                .min(it.offset_us_max)
+                .min(INFERRED_OFFSET_US_MAX);
+            last_us = it.at_us;
+            if least_us > greatest_us {
+                return;
+            }
+        }
+        self.inferred_offset_us = Some(midpoint(least_us, greatest_us));
+        self.estimates = estimates;
     }
 
     /// Whether a time on the target's clock can be converted. It cannot if the target counts from 1970, the recorder does

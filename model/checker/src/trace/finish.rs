@@ -59,6 +59,13 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
     builder
         .restores
         .finish(&builder.calls_with_recorded_content, has_injected_faults);
+    if builder.allows_other_clients {
+        for arn in builder.restores.excuse_deleted_backups() {
+            builder.skip_unchecked(&format!(
+                "{arn} is gone, and another client may have deleted it; if there was none, judge by dynamodb-exclusive"
+            ));
+        }
+    }
     let missing_system_backups = builder.missing_system_backups();
     if builder.restores.has_unrestored_backup(has_injected_faults) {
         builder.skip_unchecked("every restore of a backup failed, so its items were not compared");

@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use self::attempts::RestoreAttempts;
 use super::builder::{Builder, CompletedCall, Outcome};
+use crate::arn::{Arn, backup_id};
 use crate::register::UNBOUNDED_US;
 
 /// How long a SYSTEM backup is kept (SYSTEM-BACKUP-004), minus one day to allow for clock skew.
@@ -59,6 +60,8 @@ pub(crate) struct Backup {
     /// The first attempt since the last accepted restore that failed with a not-found error, and that error's name.
     not_found_failure: Option<(CallSummary, String)>,
     acknowledged_us: i64,
+    /// When the last call began that described it as available.
+    described_us: i64,
     attempts: RestoreAttempts,
     /// When the first rejected or unanswered restore attempt ended.
     first_failure_us: Option<i64>,
@@ -97,6 +100,23 @@ impl Restores {
         }
     }
 
+    /// Stops blaming the service for USER backups that are gone, because a client outside the history may have deleted them.
+    /// Returns their ARNs.
+    pub fn excuse_deleted_backups(&mut self) -> Vec<String> {
+        let excuse = |backup: &mut Backup| {
+            let (call, error) = backup.not_found_failure.as_ref()?;
+            let (sent_us, returned_us) = call.interval_us;
+            let may_be_deleted = backup.origin.kind != "system-backup"
+                && error == "BackupNotFoundException"
+                && (backup.described_us..backup.kept_until_us).contains(&returned_us);
+            may_be_deleted.then(|| {
+                backup.kept_until_us = sent_us;
+                backup.arn.clone()
+            })
+        };
+        self.backups.values_mut().filter_map(excuse).collect()
+    }
+
     /// Whether every attempt to restore some backup failed without proof that the service is at fault. Under injected
     /// faults, attempts that only timed out or hit a conflict are expected and do not count.
     pub fn has_unrestored_backup(&self, has_injected_faults: bool) -> bool {
@@ -127,7 +147,7 @@ impl Restores {
 
     fn add_backup(&mut self, arn: &str, origin: Origin, acknowledged_us: i64, kept_until_us: i64) {
         self.backups
-            .entry(arn_without_region(arn).to_owned())
+            .entry(backup_id(arn).to_owned())
             .or_insert(Backup {
                 arn: arn.to_owned(),
                 origin,
@@ -136,6 +156,7 @@ impl Restores {
                 attempts: RestoreAttempts::default(),
                 first_failure_us: None,
                 acknowledged_us,
+                described_us: i64::MIN,
             });
     }
 }
@@ -145,7 +166,7 @@ impl Builder {
     pub(super) fn track_backup_call(&mut self, completed: &CompletedCall<'_>) -> Option<ItemRules> {
         let input: Value = completed.input()?;
         let arn = string_at(&input, "/BackupArn");
-        let backup = arn.and_then(|arn| self.restores.backups.get_mut(arn_without_region(arn)));
+        let backup = arn.and_then(|arn| self.restores.backups.get_mut(backup_id(arn)));
         let output = |body| completed.output::<Value>(body).unwrap_or_default();
         match (completed.call.op.as_str(), completed.outcome) {
             ("CreateBackup", Outcome::Answered(body)) => {
@@ -174,6 +195,12 @@ impl Builder {
             ("ListBackups", Outcome::Answered(body)) => {
                 for summary in output(body).get("BackupSummaries")?.as_array()? {
                     self.record_listed_system_backup(summary, completed.at_us);
+                }
+            }
+            ("DescribeBackup", Outcome::Answered(body)) => {
+                let status = "/BackupDescription/BackupDetails/BackupStatus";
+                if string_at(&output(body), status) == Some("AVAILABLE") {
+                    backup?.described_us = completed.call.at_us;
                 }
             }
             // Not-found counts as a deletion too: a client that retries internally logs only its last attempt, and an
@@ -222,8 +249,12 @@ impl Builder {
                 return self.record_accepted_restore(&input, origin);
             }
             ("RestoreTableToPointInTime", Outcome::Answered(body)) => {
-                let source =
-                    string_at(&input, "/SourceTableName").or(string_at(&input, "/SourceTableArn"));
+                // The history has no writes of a table in another region.
+                let source = self
+                    .tables
+                    .home
+                    .source_table(&input)
+                    .filter(|it| Arn::parse(it).is_none());
                 let point_in_time_us = time_us_at(
                     &output(body),
                     "/TableDescription/RestoreSummary/RestoreDateTime",
@@ -303,11 +334,6 @@ pub(super) fn summarise_call(completed: &CompletedCall<'_>) -> CallSummary {
         operation: completed.call.op.clone(),
         interval_us: (completed.call.at_us, completed.at_us),
     }
-}
-
-/// An ARN without its region, which DeleteBackup ignores (BACKUP-DELETE-008).
-fn arn_without_region(arn: &str) -> &str {
-    arn.splitn(5, ':').last().unwrap_or(arn)
 }
 
 /// The string at a JSON pointer.

@@ -6,6 +6,7 @@ use lookback_protocol::item_op::ItemRules;
 use lookback_protocol::key::{KeyAttribute, KeySchema, KeyType};
 use lookback_protocol::wire::table::{AttributeDefinition, KeySchemaElement};
 
+use crate::arn::Home;
 use crate::register::UNBOUNDED_US;
 
 /// The lifetime of one table: from its creation until another table of that name replaces it.
@@ -33,6 +34,7 @@ impl TableSpan {
 /// The lifetimes of all tables, by name.
 #[derive(Debug, Default)]
 pub(super) struct Tables {
+    pub home: Home,
     names: BTreeMap<String, u32>,
     lifetimes: Vec<Vec<TableSpan>>,
 }
@@ -40,11 +42,7 @@ pub(super) struct Tables {
 impl Tables {
     /// Interns a table name, whether or not the table exists.
     pub fn intern_name(&mut self, name: &str) -> u32 {
-        // A table can be named by its ARN everywhere.
-        let name = match name.rsplit_once(":table/") {
-            Some((_, name)) => name,
-            None => name,
-        };
+        let name = self.home.table(name);
         if let Some(id) = self.names.get(name) {
             return *id;
         }

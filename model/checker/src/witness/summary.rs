@@ -154,7 +154,7 @@ fn summary(
         op.lo_us > main_read.op.hi_us
             && value_written_by(op).is_none_or(|written| written == main_read.value)
     });
-    if let Some(write) = later_write {
+    if let Some(write) = later_write.filter(|_| main_read.value != ABSENT) {
         return format!(
             "What {short_reader} shows was written only later. {reader} shows {value} for {name}, which was written only at {}, \
              {} after {}.",
@@ -230,6 +230,15 @@ fn summary(
                 )
             }
         };
+    }
+    if let Some(deletion) = later_write.filter(|op| value_written_by(op).is_some()) {
+        return format!(
+            "An item is missing from {short_reader}. {reader} shows no item for {name}, which was deleted only at {}, {} \
+             after {}.",
+            format_time(deletion.lo_us),
+            format_duration(deletion.lo_us.saturating_sub(main_read.to_us)),
+            main_read.to_label
+        );
     }
     // An earlier read returned another value, or no item.
     let earlier_reads = candidates

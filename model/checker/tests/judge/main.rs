@@ -15,6 +15,7 @@ mod clocks;
 mod conditions;
 /// What a backup must hold beyond its permitted interval, and how much of that was decided.
 mod contents;
+mod control_plane;
 mod indexes;
 mod legacy;
 mod parallel_scans;

@@ -207,6 +207,12 @@ fn not_found_for_an_undeleted_backup_is_a_violation() {
     CallLog::new()
         .backup("t")
         .rejected_restore("t", not_found)
+        // No other client can have deleted it, because it is still described.
+        .call(
+            "DescribeBackup",
+            json!({"BackupArn": "t"}),
+            json!({"BackupDescription": {"BackupDetails": {"BackupStatus": "AVAILABLE"}}}),
+        )
         .assert_outcome(Violation);
     let restored_and_scanned = || {
         let mut log = CallLog::restored();

@@ -381,7 +381,7 @@ fn backups_cannot_show_half_of_an_unanswered_transaction_for_long() {
 #[test]
 fn a_long_history_says_which_reads_were_not_judged_across_items() {
     let mut script = Script::new();
-    for at_ms in (0..3_000).step_by(30) {
+    for at_ms in (0..15_000).step_by(30) {
         for _ in 0..2 {
             let input = transact_write(None, &[("a", 1), ("b", 1)]);
             script.call(at_ms, at_ms + 10, "TransactWriteItems", input, json!({}));
@@ -391,7 +391,39 @@ fn a_long_history_says_which_reads_were_not_judged_across_items() {
     let verdict = script.judge("dynamodb");
     assert!(verdict.is_pass());
     assert!(
-        verdict.remarks[0].subject.starts_with("100 reads"),
+        verdict.remarks[0].subject.starts_with("500 reads"),
         "{verdict:#?}"
     );
+}
+
+/// Two transactions write 1 and 2 to both items, after a long history and an unanswered ADD of `addend` to each item. Then
+/// reads show 1 in `a`, and `b_value` in `b`.
+fn after_unanswered_updates(addend: i64, b_value: i64) -> lookback_checker::Verdict {
+    let mut script = Script::new();
+    let mut write = |at_ms, value| {
+        let input = transact_write(None, &[("a", value), ("b", value)]);
+        script.call(at_ms, at_ms + 10, "TransactWriteItems", input, json!({}));
+    };
+    for at_ms in (100..3_100).step_by(30) {
+        write(at_ms, at_ms);
+        write(at_ms, at_ms + 1);
+    }
+    write(5_000, 1);
+    write(5_000, 2);
+    for (name, value) in [("a", 1), ("b", b_value)] {
+        let input = json!({
+            "TableName": "t", "Key": key(name), "UpdateExpression": "ADD v :n",
+            "ExpressionAttributeValues": {":n": {"N": addend.to_string()}},
+        });
+        script.timed_out(10, 20, "UpdateItem", input);
+        script.get(6_000, 6_010, name, Some(value));
+    }
+    script.judge("dynamodb")
+}
+
+#[test]
+fn an_unanswered_update_excuses_opposite_orders_only_if_it_can_explain_them() {
+    assert!(after_unanswered_updates(1_000, 1).is_pass());
+    assert!(after_unanswered_updates(1, 2).is_pass());
+    assert_eq!(after_unanswered_updates(1_000, 2).violations.len(), 1);
 }

@@ -156,3 +156,16 @@ fn a_witness_that_is_too_long_is_cut_and_says_so() {
     assert!(witness.facts.len() <= 12, "{witness:#?}");
     insta::assert_snapshot!(witness.summary);
 }
+
+#[test]
+fn an_item_that_is_deleted_later_is_reported_as_missing() {
+    let mut script = Script::new();
+    script.put(1_000, 1_010, "a", 1);
+    script.backup(100_000, &[]);
+    script.delete(300_000, 300_010, "a");
+    let summary = &script.violations("dynamodb")[0];
+    assert!(
+        summary.contains("is missing from on demand backup 1."),
+        "{summary}"
+    );
+}

@@ -84,6 +84,7 @@ pub(super) async fn run_attempt(
         (outcome, _) => outcome,
     };
     let outcome = session.with_mismatches(outcome);
+    let outcome = session.with_broken_relations(outcome);
     let (verdict, reason, failure) = verdict(case, outcome, session.late_s);
     let run = CaseRun {
         observed: std::mem::take(&mut session.observed),
@@ -151,6 +152,7 @@ fn new_session<'a>(
         slot,
         attempt,
         created: Ledger::new(&prefix),
+        relations: super::relations::CitedRelations::of(case, &prefix),
         prefix,
         bindings,
         observed: Vec::new(),

@@ -143,6 +143,7 @@ impl Session<'_> {
             json: json.cloned(),
         };
         self.last_exchange = Some((request.clone(), Some(last_answer)));
+        self.judge_relations(request, &answer);
         if answer.is_ok() {
             self.options.shared.lacks.note_accepted(request);
             if propagation::starts_delay(&request.operation) {

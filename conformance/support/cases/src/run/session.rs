@@ -65,6 +65,7 @@ pub(super) struct Session<'a> {
     pub observed: Vec<Observed>,
     /// The failures that the case has continued past.
     pub mismatches: Mismatches,
+    pub relations: super::relations::CitedRelations<'a>,
     /// The secondary indexes that are left out because the target does not offer them.
     pub omitted_indexes: OmittedIndexes,
     /// The expected items of the generated data that the case has used.

@@ -11,14 +11,18 @@
 
 use std::collections::BTreeSet;
 
-use super::{Conclusion, Member, by_item, steps};
+use super::{Conclusion, Member, Unjudged, by_item, steps};
 use crate::judge::live_writes::LiveWrites;
-use crate::register::{ABSENT, Changes as _, Effect, Op, ValueId};
-use crate::trace::{ItemChanges, Trace};
+use crate::register::{ABSENT, Changes as _, Effect, Op, UNBOUNDED_US, ValueId};
+use crate::trace::{ItemAction, ItemChanges, Trace};
 
-/// A read with more live writes, or more sources, is not judged.
+/// A read with more live writes, or more sources, is not judged. Unanswered writes stay live for ever, and comparing them with a
+/// whole item is cheap, so such a read has a higher limit.
 const LIVE_WRITES_MAX: usize = 32;
+const UNANSWERED_WRITES_MAX: usize = 1_024;
 const SOURCES_MAX: usize = 4;
+/// How many values are computed in search of what unanswered updates can have produced.
+const RESULTS_MAX: usize = 256;
 /// How many dependencies are followed in search of a path, and how often the rules are applied to each read.
 const PATH_EDGES_MAX: usize = 128;
 const ROUNDS_MAX: usize = 8;
@@ -28,6 +32,8 @@ struct Read {
     step: usize,
     sources: Vec<usize>,
     rivals: Vec<usize>,
+    /// Whether its sources are puts and unanswered updates, at least one of each.
+    is_blurred: bool,
 }
 
 struct Node {
@@ -53,11 +59,11 @@ pub(super) fn find(trace: &Trace, members: &[Member<'_>]) -> Conclusion {
         effect: Effect::Writes(ABSENT),
         must: true,
     });
-    let (mut reads, mut unjudged_reads) = (Vec::new(), 0);
+    let (mut reads, mut unjudged) = (Vec::new(), Unjudged::default());
     let mut numbers = numbers.into_iter();
     for members in by_item(members) {
         let members: Vec<_> = members.iter().zip(&mut numbers).collect();
-        unjudged_reads += add_reads(trace, &members, initial_step, &mut reads);
+        add_reads(trace, &members, initial_step, &mut reads, &mut unjudged);
     }
     let node = |op| Node {
         op,
@@ -80,65 +86,160 @@ pub(super) fn find(trace: &Trace, members: &[Member<'_>]) -> Conclusion {
             }
         }
     }
-    unjudged_reads += reads.iter().filter(|it| it.sources.len() > 1).count() as u64;
-    Conclusion::NoContradiction { unjudged_reads }
+    for read in reads.iter().filter(|it| it.sources.len() > 1) {
+        unjudged.add(read);
+    }
+    Conclusion::NoContradiction(unjudged)
 }
 
-/// Adds the reads of one item that belong to a group or may depend on one. Returns how many of them cannot be judged.
+impl Unjudged {
+    fn add(&mut self, read: &Read) {
+        self.reads += 1;
+        self.blurred += u64::from(read.is_blurred);
+    }
+}
+
+/// A live write of a read.
+#[derive(Clone, Copy)]
+struct Write {
+    step: usize,
+    effect: Effect,
+    is_answered: bool,
+    /// The value that it leaves; `None` for an update, whose result depends on the value before.
+    value: Option<ValueId>,
+}
+
+/// Adds the reads of one item that belong to a group or may depend on one, and counts those that cannot be judged.
 fn add_reads(
     trace: &Trace,
     members: &[(&Member<'_>, usize)],
     initial_step: usize,
     reads: &mut Vec<Read>,
-) -> u64 {
+    unjudged: &mut Unjudged,
+) {
     let Some(item) = members.first().map(|it| it.0.item) else {
-        return 0;
+        return;
     };
     let mut changes = ItemChanges::new(trace, item);
     let writes = members.iter().enumerate().filter(|(_, it)| !it.0.is_read);
     let live_writes = LiveWrites::new(writes.map(|(index, it)| (index, it.0.op)));
-    let (mut live, mut unjudged_count) = (Vec::new(), 0);
+    let mut live = Vec::new();
     for (member, step) in members {
         let effect = member.op.effect;
         let has_condition = matches!(effect, Effect::Changes(it) if changes.tests_item(it));
         if !member.is_read && !has_condition {
             continue;
         }
+        let shows_item = matches!(effect, Effect::Sees(it) if it != ABSENT);
+        let (mut room, mut is_grouped) = (LIVE_WRITES_MAX, member.group.is_some());
+        let mut is_complete = true;
         live.clear();
-        let writes = live_writes.during(&member.op).take(LIVE_WRITES_MAX + 1);
-        live.extend(writes.map(|index| members.get(index?)));
-        if member.group.is_none() && live.iter().flatten().all(|it| it.0.group.is_none()) {
-            continue;
-        }
-        if live.len() > LIVE_WRITES_MAX
-            || changes.may_expire() && accepts(&mut changes, effect, ABSENT)
-        {
-            unjudged_count += 1;
-            continue;
-        }
-        let (mut sources, mut rivals) = (Vec::new(), Vec::new());
-        for write in &live {
-            let (write_effect, write_step) = match write {
-                Some((write, write_step)) => (write.op.effect, *write_step),
-                None => (Effect::Writes(item.initial), initial_step),
-            };
-            if write_step != *step {
-                match may_explain(&mut changes, write_effect, effect) {
-                    true => sources.push(write_step),
-                    false => rivals.push(write_step),
-                }
+        for index in live_writes.during(&member.op) {
+            let write = index.and_then(|it| members.get(it));
+            let is_answered = write.is_none_or(|it| it.0.op.must && it.0.op.hi_us < UNBOUNDED_US);
+            is_grouped |= write.is_some_and(|it| it.0.group.is_some());
+            is_complete = room > 0 && live.len() < UNANSWERED_WRITES_MAX;
+            if !is_complete {
+                break;
             }
+            room -= usize::from(is_answered || !shows_item);
+            let (effect, write_step) = write
+                .map_or((Effect::Writes(item.initial), initial_step), |it| {
+                    (it.0.op.effect, it.1)
+                });
+            let value = match effect {
+                Effect::Writes(value) | Effect::Sees(value) => Some(value),
+                Effect::Changes(change) => changes.writes(change),
+            };
+            live.extend((write_step != *step).then_some(Write {
+                step: write_step,
+                effect,
+                is_answered,
+                value,
+            }));
         }
-        match sources.len() {
-            0..=SOURCES_MAX => reads.push(Read {
-                step: *step,
-                sources,
-                rivals,
-            }),
-            _ => unjudged_count += 1,
+        if !is_grouped {
+            continue;
+        }
+        if !is_complete || changes.may_expire() && accepts(&mut changes, effect, ABSENT) {
+            unjudged.reads += 1;
+            continue;
+        }
+        let (mut sources, mut rivals): (Vec<Write>, Vec<Write>) = live
+            .iter()
+            .partition(|it| may_explain(&mut changes, it, effect));
+        let is_update = |it: &Write| it.value.is_none();
+        if shows_item
+            && sources.iter().any(is_update)
+            && !updates_may_explain(&mut changes, &live, effect)
+        {
+            rivals.extend(sources.extract_if(.., |it| is_update(it)));
+        }
+        let read = Read {
+            step: *step,
+            is_blurred: shows_item
+                && sources.iter().any(is_update)
+                && sources
+                    .iter()
+                    .any(|it| it.step != initial_step && is_put(trace, it.effect))
+                && sources.iter().all(|it| !is_update(it) || !it.is_answered),
+            sources: sources.iter().map(|it| it.step).collect(),
+            // A rival that is left out only gives no dependency.
+            rivals: rivals
+                .iter()
+                .map(|it| it.step)
+                .take(LIVE_WRITES_MAX)
+                .collect(),
+        };
+        match read.sources.len() {
+            0..=SOURCES_MAX => reads.push(read),
+            _ => unjudged.add(&read),
         }
     }
-    unjudged_count
+}
+
+/// Whether some sequence of the live updates may have produced what a read shows. If none of them was answered, the sequence
+/// starts from the value of a live write, since an answered write in between would be live itself.
+fn updates_may_explain(changes: &mut ItemChanges<'_>, live: &[Write], read: Effect) -> bool {
+    let updates = live.iter().filter(|it| it.value.is_none());
+    if updates.clone().any(|it| it.is_answered) {
+        return true;
+    }
+    let expired = changes.may_expire().then_some(ABSENT);
+    let mut newest: Vec<ValueId> = live
+        .iter()
+        .filter_map(|it| it.value)
+        .chain(expired)
+        .collect();
+    let mut results = BTreeSet::new();
+    // Each round applies one more update. It may be one that was applied before, which only adds values.
+    for _ in updates.clone() {
+        for value in std::mem::take(&mut newest) {
+            for update in updates.clone() {
+                let Effect::Changes(change) = update.effect else {
+                    continue;
+                };
+                let result = changes
+                    .apply(change, value)
+                    .filter(|it| results.insert(*it));
+                if result.is_some_and(|it| accepts(changes, read, it))
+                    || results.len() > RESULTS_MAX
+                {
+                    return true;
+                }
+                newest.extend(result);
+            }
+        }
+    }
+    false
+}
+
+fn is_put(trace: &Trace, write: Effect) -> bool {
+    let Effect::Changes(change) = write else {
+        return true;
+    };
+    let change = trace.changes.get(change as usize);
+    change.is_some_and(|it| matches!(it.action, ItemAction::Put(_)))
 }
 
 fn accepts(changes: &mut ItemChanges<'_>, read: Effect, value: ValueId) -> bool {
@@ -149,14 +250,13 @@ fn accepts(changes: &mut ItemChanges<'_>, read: Effect, value: ValueId) -> bool 
     }
 }
 
-fn may_explain(changes: &mut ItemChanges<'_>, write: Effect, read: Effect) -> bool {
-    match write {
-        Effect::Writes(value) | Effect::Sees(value) => accepts(changes, read, value),
-        Effect::Changes(change) => match (changes.writes(change), read) {
-            (Some(value), _) => accepts(changes, read, value),
-            (None, Effect::Sees(shown)) if shown != ABSENT => changes.may_produce(change, shown),
-            (None, _) => true,
-        },
+fn may_explain(changes: &mut ItemChanges<'_>, write: &Write, read: Effect) -> bool {
+    match (write.value, write.effect, read) {
+        (Some(value), ..) => accepts(changes, read, value),
+        (_, Effect::Changes(change), Effect::Sees(shown)) if shown != ABSENT => {
+            changes.may_produce(change, shown)
+        }
+        _ => true,
     }
 }
 

@@ -8,9 +8,6 @@ use crate::register::search::{SearchResult, search};
 use crate::register::{ABSENT, Changes, Effect, Op, UNBOUNDED_US, ValueId};
 use crate::trace::{ItemChanges, Trace};
 
-/// The step limit of one component's search.
-const STEPS_MAX: u64 = 5_000;
-
 /// What a step does to one item.
 #[derive(Clone, Copy)]
 enum Action {
@@ -28,7 +25,7 @@ struct Product<'t> {
     states: IndexSet<Vec<ValueId>, FxBuildHasher>,
 }
 
-pub(super) fn run(trace: &Trace, members: &[Member<'_>]) -> SearchResult {
+pub(super) fn run(trace: &Trace, members: &[Member<'_>], steps_max: u64) -> SearchResult {
     let (mut ops, numbers) = steps(members);
     let mut numbers = numbers.into_iter();
     let mut steps = vec![(true, Vec::new()); ops.len()];
@@ -78,7 +75,7 @@ pub(super) fn run(trace: &Trace, members: &[Member<'_>]) -> SearchResult {
         // No state has the id that stands for absence.
         states: [Vec::new(), initial].into_iter().collect(),
     };
-    search(ABSENT + 1, &ops, &mut product, STEPS_MAX)
+    search(ABSENT + 1, &ops, &mut product, steps_max)
 }
 
 impl Changes for Product<'_> {
