@@ -116,7 +116,7 @@ fn violation_section(violation: &Violation) -> Markup {
             figure.wide tabindex="0" role="region" aria-label="The facts that contradict each other" { (PreEscaped(picture::svg(violation))) }
             ol { @for fact in &violation.witness.facts { li { (fact.words) } } }
             p.quiet {
-                "The broken rule is " (violation.rule.name()) ": " (violation.rule.about()) "."
+                "The broken rule is " (violation.title()) ": " (violation.about()) "."
                 @if !violation.clauses.is_empty() { " " (violation.clauses.join(", ")) "." }
             }
         }
@@ -134,7 +134,7 @@ fn inconclusive_list(report: &Report) -> Markup {
     entries.extend(report.hints());
     let unknowns = &report.verdict.unknowns;
     entries.extend(unknowns.iter().take(LISTED_MAX).map(|unknown| {
-        let (rule, subject) = (unknown.rule.name(), &unknown.subject);
+        let (rule, subject) = (unknown.rule.title(), &unknown.subject);
         format!("{rule} of {subject}: {}", unknown.reason)
     }));
     let unlisted_count = unknowns.len().saturating_sub(LISTED_MAX);
