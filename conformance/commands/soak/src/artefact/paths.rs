@@ -115,10 +115,14 @@ impl AdminClient<'_> {
                     .await
             }
             Path::PointInTime => {
+                let has_items =
+                    || self.caller.recorder.has_items("point-in-time-restore") == Some(true);
                 let restore = |kind| self.restore_to_point_in_time(operation(kind, 1), table);
                 match restore(Kind::RestoreToSecond).await {
-                    // On a real clock, the window may hold no time to name yet.
-                    Err(AdminError::Skipped(_)) => restore(Kind::RestoreToLatest).await,
+                    // On a real clock, the window may hold no time to name yet, or only one before the writes.
+                    Ok(()) | Err(AdminError::Skipped(_)) if !has_items() => {
+                        restore(Kind::RestoreToLatest).await
+                    }
                     result => result,
                 }
             }
