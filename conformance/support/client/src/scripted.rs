@@ -55,7 +55,7 @@ impl Target for Scripted {
             .lock()
             .unwrap()
             .push(request.operation.clone());
-        let body = serde_json::from_slice(&request.body).unwrap();
+        let body = serde_json::from_slice(&request.body).unwrap_or_default();
         let reply = self.script.lock().unwrap()(&request.operation, &body);
         Box::pin(ready(reply.map(|(status, body)| RawAnswer {
             status,

@@ -15,7 +15,7 @@ use super::service::{HookAction, TestService, shift_time, write_request};
 const RECOVERY_WINDOW_AGES_S: [f64; 2] = [100.0, 3_600.0];
 
 /// How many of the 200 drills on a correct service have to pass. Exports do not show every version of a busy key.
-const PASSED_MIN: u32 = 170;
+const PASSED_MIN: u32 = 180;
 
 /// Runs a drill on a service that restores `error_s` seconds away from the requested time. An update, a deletion and an
 /// insertion happen halfway between the two times. `age_s` is how long point-in-time recovery has been enabled.

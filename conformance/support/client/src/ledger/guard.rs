@@ -61,6 +61,15 @@ impl GuardedTarget {
                     Resource::Table(caller, table_name(&name).to_owned()),
                     self.is_foreign_table(caller, &name).await?,
                 ),
+                Reached::AnyTable(words) => match self.foreign_table_among(caller, &words).await {
+                    Ok(None) => continue,
+                    Ok(Some(table)) => (table, true),
+                    Err(error) => {
+                        return Err(Unreachable::Broken(format!(
+                            "{NOT_SENT}: {operation} is malformed, and the tables that it could change cannot be listed: {error}"
+                        )));
+                    }
+                },
                 Reached::Backup(arn) => {
                     let is_foreign = self.is_foreign_backup(caller, &arn).await?;
                     (Resource::Backup(caller, arn), is_foreign)
@@ -103,6 +112,23 @@ impl GuardedTarget {
             }
         }
         Ok(false)
+    }
+
+    async fn foreign_table_among(
+        &self,
+        caller: Caller,
+        words: &BTreeSet<String>,
+    ) -> Result<Option<Resource>, ListError> {
+        let backoff = Backoff::default();
+        let listed = Listing::TABLES
+            .read(self.inner.as_ref(), caller, json!({}), &backoff)
+            .await?;
+        let names = listed
+            .iter()
+            .filter_map(Value::as_str)
+            .filter(|it| !it.is_empty() && words.contains(*it));
+        let mut tables = names.map(|name| Resource::Table(caller, name.to_owned()));
+        Ok(tables.find(|table| !self.ledger().owns(table)))
     }
 
     async fn is_foreign_backup(&self, caller: Caller, arn: &str) -> Result<bool, Unreachable> {

@@ -1,8 +1,9 @@
 //! Reads from a request what it may change, on any service that could receive it.
 //!
 //! Parsers differ: one takes the first of two members with the same name and another the last, and some ignore the case of a
-//! name. So every reading counts. A request that allows no certain reading is an error, and the guard does not send it.
+//! name. So every reading counts. A request whose readings cannot be listed is an error, and the guard does not send it.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::de::{Deserializer as _, MapAccess, Visitor};
@@ -26,6 +27,8 @@ const READING_VERBS: [&str; 7] = [
 #[derive(Debug, PartialEq, Eq)]
 pub enum Reached {
     Table(String),
+    /// Whichever of these words is the name of a table.
+    AnyTable(BTreeSet<String>),
     Backup(String),
     /// The objects of a bucket whose keys begin with `prefix`.
     Files {
@@ -61,19 +64,17 @@ pub fn of(request: &Request) -> Result<Vec<Reached>, String> {
     if let Some(header) = header.filter(|it| !it.starts_with(SERVICE)) {
         return Err(format!("{header} is no operation of DynamoDB"));
     }
-    // Cases cut the last brace off to see the error, and a lenient parser reads the same members without it.
-    let closed;
-    let body = match serde_json::from_slice::<&RawValue>(&request.body) {
-        Err(error) if error.is_eof() => {
-            closed = [&request.body, &b"}"[..]].concat();
-            serde_json::from_slice(&closed).map_err(|_| error)
-        }
-        body => body,
+    let body = serde_json::from_slice::<&RawValue>(&request.body);
+    let body = body.map_err(|error| format!("its body is not JSON ({error})"));
+    // Cases and programs damage requests to see the error. Any word of such a request may be taken for its table.
+    let tables_or_words = |names: Result<Vec<String>, String>| match names {
+        Ok(names) => Ok(names.into_iter().map(Reached::Table).collect()),
+        Err(why) => Ok(vec![Reached::AnyTable(words(&request.body).ok_or(why)?)]),
     };
-    let body = body.map_err(|error| format!("its body is not JSON ({error})"))?;
-    let tables = |path| Ok(texts(body, path)?.into_iter().map(Reached::Table).collect());
+    let texts = |path| texts(body.clone()?, path);
+    let tables = |path| tables_or_words(texts(path));
     let statements = |path| {
-        let statements = texts(body, path)?;
+        let statements = texts(path)?;
         let written = statements.iter().map(|it| statement::written_table(it));
         let written: Vec<_> = written.collect::<Result<_, _>>()?;
         Ok(written.into_iter().flatten().map(Reached::Table).collect())
@@ -102,32 +103,26 @@ pub fn of(request: &Request) -> Result<Vec<Reached>, String> {
         "RestoreTableFromBackup" | "RestoreTableToPointInTime" => tables("TargetTableName"),
         "ImportTable" => tables("TableCreationParameters/TableName"),
         "TransactWriteItems" => tables("TransactItems/[]/*/TableName"),
-        "BatchWriteItem" => {
-            let mut tables = Vec::new();
-            for batch in select(body, "RequestItems")? {
-                tables.extend(members(batch)?.into_iter().map(|it| Reached::Table(it.0)));
-            }
-            Ok(tables)
-        }
+        "BatchWriteItem" => tables_or_words(body.clone().and_then(batch_tables)),
         "DeleteBackup" => Ok(Vec::from_iter(
-            texts(body, "BackupArn")?.into_iter().map(Reached::Backup),
+            texts("BackupArn")?.into_iter().map(Reached::Backup),
         )),
         "ExportTableToPointInTime" => {
             // With several prefixes, the whole bucket is taken to be reached.
-            let prefix = match texts(body, "S3Prefix")?.as_slice() {
-                [prefix] if body.get().contains("\"S3Prefix\"") => format!("{prefix}/"),
+            let prefix = match texts("S3Prefix")?.as_slice() {
+                [prefix] if body.clone()?.get().contains("\"S3Prefix\"") => format!("{prefix}/"),
                 _ => String::new(),
             };
             let files = |bucket| Reached::Files {
                 bucket,
                 prefix: prefix.clone(),
             };
-            Ok(texts(body, "S3Bucket")?.into_iter().map(files).collect())
+            Ok(texts("S3Bucket")?.into_iter().map(files).collect())
         }
         "ExecuteStatement" => statements("Statement"),
         "BatchExecuteStatement" => statements("Statements/[]/Statement"),
         "ExecuteTransaction" => statements("TransactStatements/[]/Statement"),
-        _ if members(body)?.is_empty() => Ok(Vec::new()),
+        _ if members(body.clone()?)?.is_empty() => Ok(Vec::new()),
         _ => Err("its operation is not known".to_owned()),
     }
 }
@@ -149,6 +144,30 @@ fn check_address(request: &Request) -> Result<(), String> {
     }
 }
 
+fn batch_tables(body: &RawValue) -> Result<Vec<String>, String> {
+    let mut tables = Vec::new();
+    for batch in select(body, "RequestItems")? {
+        tables.extend(members(batch)?.into_iter().map(|it| it.0));
+    }
+    Ok(tables)
+}
+
+/// Every run of the letters of table names in a body, with and without its `\u` escapes resolved. `None` unless it is text.
+fn words(body: &[u8]) -> Option<BTreeSet<String>> {
+    let text = str::from_utf8(body).ok().filter(|it| !it.contains('\0'))?;
+    let mut pieces = text.split("\\u");
+    let mut resolved = pieces.next()?.to_owned();
+    for piece in pieces {
+        let (digits, rest) = piece.split_at_checked(4).unwrap_or_default();
+        let code = u32::from_str_radix(digits, 16).ok();
+        resolved.push(code.and_then(char::from_u32).unwrap_or(' '));
+        resolved.push_str(rest);
+    }
+    let is_separator = |it: char| !it.is_ascii_alphanumeric() && !"_.-".contains(it);
+    let words = text.split(is_separator).chain(resolved.split(is_separator));
+    Some(words.map(str::to_owned).collect())
+}
+
 /// The members of an object, with repetitions. Their values stay unparsed.
 fn members(object: &RawValue) -> Result<Vec<(String, &RawValue)>, String> {
     struct Members;
@@ -164,18 +183,7 @@ fn members(object: &RawValue) -> Result<Vec<(String, &RawValue)>, String> {
         }
     }
     let members = serde_json::Deserializer::from_str(object.get()).deserialize_map(Members);
-    members.or_else(|_| mistyped(object, "an object"))
-}
-
-/// A value of another type than `expected` reaches nothing if no three letters in it could be a name. Cases send such values.
-fn mistyped<T>(value: &RawValue, expected: &str) -> Result<Vec<T>, String> {
-    let mut words = value.get().split(|it| "\"[]{}:, ".contains(it));
-    match words.all(|word| word.len() < 3) {
-        true => Ok(Vec::new()),
-        false => Err(format!(
-            "its body has something else where {expected} belongs"
-        )),
-    }
+    members.map_err(|_| "its body has something else where an object belongs".to_owned())
 }
 
 /// The values other than null at a path of member names. `[]` stands for the elements of a list, and `*` for the actions of a
@@ -190,7 +198,9 @@ fn select<'j>(body: &'j RawValue, path: &str) -> Result<Vec<&'j RawValue>, Strin
         for value in std::mem::take(&mut values) {
             if step == "[]" {
                 let elements = serde_json::from_str::<Vec<&RawValue>>(value.get());
-                values.extend(elements.or_else(|_| mistyped(value, "a list"))?);
+                values.extend(
+                    elements.map_err(|_| "its body has something else where a list belongs")?,
+                );
             } else {
                 let selected = members(value)?.into_iter().filter(|it| is_selected(&it.0));
                 values.extend(selected.map(|it| it.1));

@@ -164,6 +164,9 @@ async fn what_a_lenient_service_could_apply_to_a_foreign_table_is_not_sent() {
         (of("TagResource", tagging), false),
         (of("TruncateTable", r#"{"Name": "orders"}"#), false),
         (of("Nonsense", "{}"), true),
+        (of("PutItem", r#"{"TableName": "lb-1-t", "It"#), true),
+        (of("PutItem", r#"{"TableName": "\u006frders", "It"#), false),
+        (of("DeleteBackup", r#"{"BackupArn": "arn"#), false),
         (of("BatchWriteItem", r#"{"RequestItems": ["a"]}"#), true),
         (
             of("BatchWriteItem", r#"{"RequestItems": ["orders"]}"#),
@@ -173,7 +176,7 @@ async fn what_a_lenient_service_could_apply_to_a_foreign_table_is_not_sent() {
         // This service describes no table by its ARN.
         let (_, target) = guarded(|_, body| match body["TableName"].as_str() {
             Some(name) if name.starts_with("arn") => error(400, "ValidationException", ""),
-            _ => ok(json!({})),
+            _ => ok(json!({ "TableNames": ["orders"] })),
         });
         assert_eq!(target.call(&request).await.is_ok(), is_sent, "{request:?}");
     }
