@@ -60,8 +60,7 @@ impl Session<'_> {
         self.same_failure(step, failure, lacks_every_item).await
     }
 
-    /// The path of the table that this step's table was restored from, if that already shows all differences. Generated data
-    /// needs no such comparison, because its cases read each copy.
+    /// The path of the table that this step's table was restored from, if a Scan of that already shows all differences.
     pub(super) async fn earlier_path_to_blame(
         &mut self,
         index: usize,
@@ -70,16 +69,20 @@ impl Session<'_> {
     ) -> Option<RecoveryPath> {
         let Step::Items(step) = step else { return None };
         let (source, path) = RecoveryPath::source_of_copy(self.case, index, &step.items)?;
-        let is_listed = step.index.is_none() && data_reference(step.are.as_ref()).is_none();
         // Recordings of earlier releases lack these requests.
-        if !is_listed || !self.attempt.tape.flag("reads_source_of_copy", true) {
+        if step.index.is_some() || !self.attempt.tape.flag("reads_source_of_copy", true) {
             return None;
         }
-        let step = ItemsStep {
+        let mut step = ItemsStep {
             items: source.to_owned(),
             within_s: None,
             ..step.clone()
         };
+        let reference = step.are.iter_mut().flatten().next();
+        let reference = reference.and_then(Value::as_object_mut);
+        if let Some(reference) = reference.filter(|it| it.contains_key("$data")) {
+            reference.insert("scan_only".to_owned(), true.into());
+        }
         self.same_failure(step, failure, false).await.map(|_| path)
     }
 
