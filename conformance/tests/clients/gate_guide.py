@@ -1,0 +1,67 @@
+"""Follows docs/ci.md on a copy of ministack, and compares what each command prints with the page.
+
+Usage: LOOKBACK=PROGRAM gate_guide.py
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+# The sentence of the page after which the fix is undone.
+UNDO = "Take your line out again"
+
+
+def installed_ministack() -> Path:
+    """Install the emulator unless it is there, and return its virtual environment."""
+    peer = [ROOT / "conformance/peers/peer", "command", "ministack"]
+    command = subprocess.run(peer, check=True, capture_output=True, text=True).stdout
+    return Path(command.split()[-1]).parents[1]
+
+
+def shows(output: str, shown: str) -> bool:
+    """Return whether an output has the text of the page, in which an ellipsis stands for anything."""
+    parts = re.split("…\n?", shown)
+    return re.search(".*?".join(map(re.escape, parts)), output, re.S) is not None
+
+
+def follow(page: str, folder: Path) -> int:
+    """Run each command that the page shows with its output, and return how many outputs differ."""
+    peer = installed_ministack()
+    shutil.copytree(next(peer.glob("lib/*/site-packages/ministack")), folder / "src/ministack")
+    (folder / "lookback").symlink_to(Path(os.environ["LOOKBACK"]).resolve())
+    environment = os.environ | {
+        "PATH": os.pathsep.join([str(folder), str(peer / "bin"), os.environ["PATH"]]),
+        "PYTHONPATH": str(folder / "src"),
+        "AWS_ACCESS_KEY_ID": "dummy",
+        "AWS_SECRET_ACCESS_KEY": "dummy",
+        "AWS_EC2_METADATA_DISABLED": "true",
+    }
+    # Either would change the layout.
+    for name in ("CI", "GITHUB_ACTIONS"):
+        environment.pop(name, None)
+    service = folder / "src/ministack/services/dynamodb.py"
+    original = service.read_text(encoding="utf-8")
+    place = original.index("    public = ", original.index("def _delete_backup("))
+    compared, wrong = 0, 0
+    for step in re.finditer(f"```python\n([^`]*)```|```sh\n([^`]*)```\n\n```text\n([^`]*)```|{UNDO}", page):
+        fix, command, shown = step.groups()
+        if command is None:
+            service.write_text(original[:place] + (fix or "") + original[place:], encoding="utf-8")
+            continue
+        ended = subprocess.run(["sh", "-c", command], cwd=folder, env=environment, capture_output=True, text=True)
+        compared += 1
+        if not shows(ended.stdout, shown):
+            wrong += 1
+            print(f"docs/ci.md shows another output of:\n{command}\n{ended.stdout}{ended.stderr}")
+    print(f"{compared - wrong} of {compared} outputs are as docs/ci.md shows them")
+    return wrong if compared else 1
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as temporary:
+        sys.exit(1 if follow((ROOT / "docs/ci.md").read_text(encoding="utf-8"), Path(temporary)) else 0)
