@@ -25,6 +25,16 @@ fn loses_items(count: usize, suffix: &'static str) -> Layer {
     }))
 }
 
+/// A model whose index `by-group` is empty, in the tables whose names end in `suffix`.
+fn loses_index_entries(suffix: &'static str) -> Layer {
+    mutant("", "")
+        .when(move |_, call| {
+            call.text("IndexName") == "by-group" && call.table_name().ends_with(suffix)
+        })
+        .sets("/Items", json!([]))
+        .layer
+}
+
 /// The clause, the cause and the text of the failure of one case.
 fn finding(layer: &Layer, id: &str) -> (String, String, String) {
     let corpus = Corpus::load(&Source::BuiltIn).unwrap();
@@ -186,6 +196,21 @@ pub fn trials() -> Vec<Trial> {
             assert_eq!(found_cause, cause, "{text}");
         })
     });
+    // The control repeats only the reads that differed.
+    let wrong_indexes = [
+        ("backup", "-copy", "backup: "),
+        ("live-table", "", "live table: "),
+    ];
+    let wrong_indexes = wrong_indexes.map(|(name, suffix, cause)| {
+        trial(format!("blame-index-of-{name}"), move || {
+            let (_, found_cause, text) =
+                finding(&loses_index_entries(suffix), "data-backup/restores-numbers");
+            assert!(
+                found_cause.starts_with(cause) && text.contains("by-group"),
+                "{found_cause}\n{text}"
+            );
+        })
+    });
     let rows = rows.map(|(name, suffix, id, clause, cause)| {
         trial(format!("blame-{name}"), move || {
             let (found_clause, found_cause, text) = finding(&loses_items(1, suffix), id);
@@ -195,6 +220,7 @@ pub fn trials() -> Vec<Trial> {
     });
     rows.into_iter()
         .chain(empty_tables)
+        .chain(wrong_indexes)
         .chain(trials_of_other_calls())
         .collect()
 }

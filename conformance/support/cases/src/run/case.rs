@@ -171,6 +171,7 @@ fn new_session<'a>(
         written_tables: BTreeMap::new(),
         wrong_reads: BTreeMap::new(),
         step_label: String::new(),
+        control_places: Vec::new(),
         is_reading_bulk: false,
         last_exchange: None,
     }

@@ -18,34 +18,45 @@ use crate::tier::path::RecoveryPath;
 const BATCH_ITEMS_MAX: usize = 25;
 
 impl Session<'_> {
+    /// Whether to make a read of generated items, given the name that it has in `/Items/KIND/NAME`. After its Scan, a control
+    /// repeats only the reads that differed.
+    pub(super) fn needs_read(&self, name: &str) -> bool {
+        let mut places = self.control_places.iter();
+        self.control_places.is_empty() || places.any(|at| at.split('/').nth(3) == Some(name))
+    }
+
     /// If a live table shows all differences of this failed step: the failure of the comparison there.
     pub(super) async fn failure_on_live_table(
         &mut self,
         step: &Step,
         failure: &Failure,
     ) -> Option<Failure> {
-        let (mut are, within_s) = match step {
+        let (are, within_s) = match step {
             Step::Items(step) if step.index.is_none() => {
                 // A table that was restored under its old name is no control for itself.
                 let table = self.text(&step.items).await.ok()?;
                 self.written_tables.remove(&table);
                 (step.are.clone()?, step.within_s.clone())
             }
-            Step::Export(step) => (step.are.as_ref()?.as_array()?.clone(), None),
+            Step::Export(step) => {
+                let mut are = step.are.as_ref()?.as_array()?.clone();
+                let reference = are.first_mut().and_then(Value::as_object_mut);
+                if let Some(reference) = reference.filter(|it| it.contains_key("$data")) {
+                    reference.insert("scan_only".to_owned(), true.into());
+                }
+                (are, None)
+            }
             _ => return None,
         };
         // Recordings of earlier releases lack these requests.
         if !self.attempt.tape.flag("reads_live_table", true) {
             return None;
         }
-        // Only the reads that could show the same differences are repeated. Recordings of earlier releases have all of them.
+        // Recordings of earlier releases repeat every read, with every item.
         let is_brief = self.attempt.tape.flag("reads_live_table_briefly", true);
-        let is_of_plain_scan = |it: &Difference| it.at.matches('/').count() == 2;
-        let is_scan_enough = matches!(step, Step::Export(_))
-            || (is_brief && failure.differences.iter().all(is_of_plain_scan));
-        let reference = are.first_mut().and_then(Value::as_object_mut);
-        if let Some(reference) = reference.filter(|it| is_scan_enough && it.contains_key("$data")) {
-            reference.insert("scan_only".to_owned(), true.into());
+        if is_brief {
+            self.control_places =
+                Vec::from_iter(failure.differences.iter().map(|it| it.at.clone()));
         }
         let lacks_every_item = is_brief && failure.differences.iter().any(misses_every_item);
         let step = ItemsStep {
@@ -103,6 +114,7 @@ impl Session<'_> {
             false => self.run_items(&step).await,
         };
         (self.last_exchange, self.attempt.ambiguous_write) = saved;
+        self.control_places.clear();
         let Err(Stop::Fail(live)) = outcome else {
             return None;
         };

@@ -94,6 +94,8 @@ pub(super) struct Session<'a> {
     pub written_tables: BTreeMap<String, Value>,
     /// For each place at which a read of generated items last differed, the request of that read.
     pub wrong_reads: BTreeMap<String, Request>,
+    /// While a live table is read as a control: the places at which the other table differed. Empty otherwise.
+    pub control_places: Vec<String>,
     /// Whether generated items are being read. `last_exchange` then keeps only a page's raw bytes, because cloning its parsed
     /// JSON is slow.
     pub is_reading_bulk: bool,

@@ -70,10 +70,18 @@ impl Session<'_> {
         let mut differences = view.scan(self).await?;
         // Where the Scan is wrong, the other reads would only repeat its differences.
         if differences.is_empty() && !expected.scan_only {
-            differences.extend(view.look_up(self, &contents).await?);
-            differences.extend(view.scan_in_segments(self).await?);
-            differences.extend(view.query(self).await?);
-            for index in self.indexes(table, schema, expected.indexes).await? {
+            if self.needs_read("BatchGetItem") || self.needs_read("GetItem") {
+                differences.extend(view.look_up(self, &contents).await?);
+            }
+            if self.needs_read("segments") {
+                differences.extend(view.scan_in_segments(self).await?);
+            }
+            if self.needs_read("Query") {
+                differences.extend(view.query(self).await?);
+            }
+            let mut indexes = self.indexes(table, schema, expected.indexes).await?;
+            indexes.retain(|index| self.needs_read(index.name));
+            for index in indexes {
                 match view.read_index(self, index, index_within_s).await {
                     Ok(found) => differences.extend(found),
                     Err(Stop::Indeterminate(_)) if !differences.is_empty() => break,
