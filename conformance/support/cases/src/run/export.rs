@@ -36,6 +36,9 @@ impl Session<'_> {
             .await?;
         let mut description = self.wait_until_completed(&arn, within_s).await?;
         self.correct_destination(&arn, &mut description)?;
+        if description.get("ExportManifest").is_none() {
+            self.wait_for_neighbours(&arn, within_s).await?;
+        }
         let mut content = ExportContent {
             check: self.export_check(step).await?,
             ..ExportContent::default()
@@ -114,6 +117,37 @@ impl Session<'_> {
             }
             stop => Err(stop),
         }
+    }
+
+    /// Waits for the case's other exports under the same prefix. Without a manifest their files are read too, and the
+    /// differences must not depend on which of them are there yet.
+    async fn wait_for_neighbours(&mut self, arn: &str, within_s: f64) -> Result<(), Stop> {
+        let destination = |request: &Request| {
+            let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+            ["S3Bucket", "S3Prefix"].map(|member| body.get(member).cloned())
+        };
+        let own = self.export_requests.get(arn).map(destination);
+        let mut others = self.export_requests.clone();
+        others.retain(|other, request| other != arn && own == Some(destination(request)));
+        // Recordings of earlier releases lack these requests.
+        if !self
+            .attempt
+            .tape
+            .flag("awaits_neighbours", !others.is_empty())
+        {
+            return Ok(());
+        }
+        let last_exchange = self.last_exchange.take();
+        for other in others.keys() {
+            // How another export ends is the matter of its own step.
+            if let Err(lost @ Stop::TargetLost(_)) =
+                self.wait_until_completed(other, within_s).await
+            {
+                return Err(lost);
+            }
+        }
+        self.last_exchange = last_exchange;
+        Ok(())
     }
 
     /// Compares an export with the items and change records that the step lists explicitly.
