@@ -68,6 +68,13 @@ impl Driver {
                 continue;
             }
             self.set_deadline(time.now_us().saturating_add(wait_us));
+            if matches!(path, Path::Export | Path::PointInTime)
+                && admin.is_window_opening(table).await
+            {
+                let why = note(", because the recovery window has not opened yet; run longer");
+                self.record_failure(Err(AdminError::Skipped(why)));
+                continue;
+            }
             let result = admin.take(path, table).await;
             // A lack, a finding and a promise that the contract does not make are reported as such.
             let is_explained = matches!(

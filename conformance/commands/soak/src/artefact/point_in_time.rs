@@ -85,6 +85,14 @@ impl AdminClient<'_> {
         self.caller.target.describe().name == "aws"
     }
 
+    /// Whether a restore or export would first have to wait minutes of real time for the table's window to open.
+    pub(super) async fn is_window_opening(&self, table: &str) -> bool {
+        self.is_on_aws()
+            && self.set_recovery(table, true).await.is_ok()
+            && (self.poll_window(table, |_| true).await)
+                .is_ok_and(|it| it.latest_us <= it.earliest_us)
+    }
+
     /// Picks a random time on the target's clock and waits until it is restorable.
     pub(super) async fn time_to_restore(
         &self,
