@@ -39,12 +39,11 @@ impl Mortal {
             if number < self.last_call {
                 return call.await;
             }
-            if number == self.last_call {
-                if self.is_delivered {
-                    drop(call.await);
-                }
-                self.killed.notify_one();
+            if number == self.last_call && self.is_delivered {
+                drop(call.await);
             }
+            // A later call may get here while the last one is still being delivered.
+            self.killed.notify_one();
             // The drill is dropped here. Its threads outlive it, and end at an error that is not retried.
             tokio::time::sleep(Duration::from_millis(10)).await;
             Err(Unreachable::Broken("HTTP 403: killed".to_owned()).into())
