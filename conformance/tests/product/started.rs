@@ -60,6 +60,13 @@ fn a_service_that_loses_the_library_is_traced() {
 }
 
 #[test]
+#[cfg(target_arch = "x86_64")]
+fn a_service_that_does_not_start_under_the_library_is_traced() {
+    let command = format!("test -z \"$LD_PRELOAD\" && {}", service::command(""));
+    assert_pass_on(&command, &[LONG_WAIT]);
+}
+
+#[test]
 fn a_service_with_tls_signatures_and_a_port_for_s3_keeps_its_clock() {
     let command = format!("S3_PORT={{s3-port}} {}", service::command("tls signatures"));
     let ran = assert_pass_on(&command, &[LONG_WAIT, "export-incr/insert"]);

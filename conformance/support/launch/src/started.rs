@@ -7,6 +7,7 @@ mod instance;
 mod proof;
 
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use lookback_client::{ConnectOptions, Need, Target as _};
 use lookback_command::{CommandError, print_diagnostic};
@@ -14,6 +15,9 @@ use lookback_command::{CommandError, print_diagnostic};
 use crate::{LaunchSpec, PreloadedClock};
 pub use instance::{BrokenRequest, Instance};
 use proof::Unproved;
+
+/// A start that fails later has not failed because of the library, and is not tried again.
+const LOADING_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// A way to move the clock of a service from outside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,9 +106,12 @@ impl Launcher {
         let mut failures: Vec<String> = Vec::new();
         for mover in [Mover::Library, Mover::Tracer] {
             self.mover = Some(mover);
+            let started = Instant::now();
             let instance = match self.start().await {
                 Ok(instance) => instance,
-                Err(error) if mover == Mover::Library => return Err(error),
+                Err(error) if mover == Mover::Library && started.elapsed() > LOADING_TIME_MAX => {
+                    return Err(error);
+                }
                 Err(CommandError(why)) => {
                     let cause = why.lines().rfind(|line| !line.starts_with("(exit status"));
                     failures.push(format!(
@@ -112,7 +119,7 @@ impl Launcher {
                         mover.name(),
                         cause.unwrap_or_default()
                     ));
-                    break;
+                    continue;
                 }
             };
             if !instance.has_moved_clock() {
