@@ -119,7 +119,12 @@ impl TargetSetup {
     /// # Errors
     /// The clock cannot be advanced, or time stands still for some caller.
     pub async fn check_shared_clock(&self, connection: &At) -> Result<(), CommandError> {
-        match self.is_reference {
+        // A clock that Lookback moves is that of whole processes, and has its own proof.
+        let is_proved = self
+            .started
+            .as_ref()
+            .is_some_and(|it| it.1.has_moved_clock());
+        match self.is_reference || is_proved {
             true => Ok(()),
             false => super::owned::check_clock(self.target(), connection).await,
         }

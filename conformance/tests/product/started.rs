@@ -132,6 +132,20 @@ fn a_request_that_breaks_a_fresh_instance_too_fails_its_case() {
 }
 
 #[test]
+fn a_crash_outside_the_steps_of_a_case_is_shown() {
+    for (operation, status) in [("ListTables", 2), ("DeleteTable", 1)] {
+        let command = service::command(&format!("dies-of={operation}"));
+        let ran = run("check", &command, "--case ttl/never-configured-is-disabled");
+        let output = ran.out + &ran.err;
+        assert_eq!(ran.status, Some(status), "{output}");
+        assert!(
+            output.contains(&format!("cannot bear {operation}")),
+            "{output}"
+        );
+    }
+}
+
+#[test]
 fn a_request_that_breaks_one_instance_only_fails_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let (first, later) = (

@@ -17,6 +17,8 @@ pub use spec::LaunchSpec;
 
 /// How much of the end of a service's output is read.
 const OUTPUT_BYTES_MAX: u64 = 4096;
+/// How much of it is read for an excerpt.
+const EXCERPT_BYTES_MAX: u64 = 64 << 10;
 /// How many lines of a service's output an error shows.
 const OUTPUT_LINES_MAX: usize = 10;
 
@@ -109,8 +111,18 @@ impl Process {
         self.output.metadata().map_or(0, |it| it.len())
     }
 
+    /// The first and the last `edge_lines` of what the service has printed after its first `skipped_bytes`.
+    pub(crate) fn output_excerpt(&mut self, skipped_bytes: u64, edge_lines: usize) -> Vec<String> {
+        let text = self.output_end(skipped_bytes, EXCERPT_BYTES_MAX);
+        let mut lines = Vec::from_iter(text.lines().filter(|it| !it.trim().is_empty()));
+        if lines.len() > 2 * edge_lines + 1 {
+            lines.splice(edge_lines..lines.len() - edge_lines, ["..."]);
+        }
+        lines.into_iter().map(str::to_owned).collect()
+    }
+
     /// What the service has printed after its first `skipped_bytes`, or the last `bytes_max` of that.
-    pub(crate) fn output_end(&mut self, skipped_bytes: u64, bytes_max: u64) -> String {
+    fn output_end(&mut self, skipped_bytes: u64, bytes_max: u64) -> String {
         let mut text = Vec::new();
         let from = self
             .output_bytes()

@@ -132,7 +132,7 @@ impl Health {
         let result = tokio::select! {
             biased;
             result = run => result,
-            () = process_ends => Err(TargetLost(String::new())),
+            () = process_ends => Err(TargetLost(format!("{BROKEN_REASON_PREFIX}: its process has ended"))),
         };
         Ok(result.unwrap_or_else(|TargetLost(why)| indeterminate(case, why)))
     }

@@ -170,6 +170,10 @@ impl<F: FnMut(&CaseRun)> Pool<'_, F> {
 
     /// An idle instance, or else a new one.
     async fn take(&self) -> Result<(Arc<Instance>, Health), TargetLost> {
+        // The proof of its clock may have ended an instance.
+        self.idle
+            .borrow_mut()
+            .retain(|(instance, _)| !instance.has_ended());
         if let Some(idle) = self.idle.borrow_mut().pop() {
             return Ok(idle);
         }

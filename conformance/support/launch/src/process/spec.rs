@@ -30,7 +30,9 @@ impl LaunchSpec {
         let last_command = command.rsplit("&&").next().unwrap_or(command);
         let mut words = last_command.split_whitespace();
         let is_program = |word: &&str| {
-            !word.contains('=') && !word.starts_with('-') && !["env", "exec"].contains(word)
+            !word.contains('=')
+                && !word.starts_with('-')
+                && !["env", "exec", "nohup", "setsid"].contains(word)
         };
         let program = words
             .find(is_program)

@@ -7,7 +7,8 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use futures::future::BoxFuture;
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{
-    ChildLink, ConnectOptions, Description, Need, RawAnswer, Request, Target, Unreachable,
+    ChildLink, ConnectError, ConnectOptions, Description, Need, RawAnswer, Request, Target,
+    Unreachable,
 };
 use lookback_command::CommandError;
 
@@ -26,8 +27,8 @@ const PORT_CLOSING_TIMEOUT: Duration = Duration::from_secs(2);
 const OFFSET_MAX: Duration = Duration::from_secs(5 * 365 * 86_400);
 /// A smaller advance cannot be told from a slow response, so it is proved together with the next.
 const PROVABLE_ADVANCE_MIN: Duration = Duration::from_secs(60);
-/// How much of the output after a broken request is read.
-const CRASH_OUTPUT_BYTES_MAX: u64 = 64 << 10;
+/// How many lines a failed start shows from each end of the output.
+const START_OUTPUT_EDGE_LINES: usize = 6;
 
 /// One running process of a service, which is stopped on drop.
 pub struct Instance {
@@ -125,14 +126,28 @@ impl Recipe {
             } else if started.elapsed() > START_NOTICE_AFTER
                 && !std::mem::replace(&mut has_noticed, true)
             {
-                tracing::warn!("still waiting for {name} to answer at 127.0.0.1:{port}");
+                let output = process.output_tail();
+                let last_line = output.lines().last().unwrap_or("nothing");
+                tracing::warn!(
+                    "still waiting for {name} to answer at 127.0.0.1:{port}; it last printed: {last_line}"
+                );
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         };
-        Err(CommandError(format!(
-            "--start-cmd: {name} {problem}; it has to keep running, and listen on 127.0.0.1:{placeholder}. Its output ends with:\n{}",
-            process.output_tail()
-        )))
+        let problem =
+            format!("{problem}; it has to keep running, and listen on 127.0.0.1:{placeholder}");
+        Err(self.failure(process, &problem))
+    }
+
+    /// The error of a start, with the output. A usage text pushes its cause out of the last lines, so the first ones are kept too.
+    fn failure(&self, process: &mut Process, problem: &str) -> CommandError {
+        let output = process
+            .output_excerpt(0, START_OUTPUT_EDGE_LINES)
+            .join("\n");
+        CommandError(format!(
+            "--start-cmd: {} {problem}. It printed:\n{output}",
+            self.spec.name
+        ))
     }
 
     /// Starts the process. Returns it with the URLs of DynamoDB and of a separate S3, once both respond.
@@ -173,12 +188,22 @@ impl Instance {
             clock: clock.transpose().map_err(start_error)?,
             link: Arc::default(),
         };
-        let (running, url, s3_url) = recipe.start().await?;
+        let (mut running, url, s3_url) = recipe.start().await?;
         let mut options = launcher.options.clone();
         options.s3_endpoint = s3_url.or(options.s3_endpoint);
         let endpoint = options
             .connect_over(Some(&recipe.link), &url, &recipe.spec.name)
-            .await?;
+            .await;
+        let endpoint = endpoint.map_err(|error| {
+            let problem = match error {
+                ConnectError::Unreachable(_, why) => format!("does not answer ListTables ({why})"),
+                ConnectError::NotDynamoDb(_, why) => {
+                    format!("answers, but not as a DynamoDB does ({why})")
+                }
+                other => return other.into(),
+            };
+            recipe.failure(&mut running.process, &problem)
+        })?;
         let endpoint = endpoint.without(launcher.lacks.iter().copied());
         let mut description = endpoint.describe().clone();
         let has_moved_clock = recipe.clock.is_some() && !description.movable_clock;
@@ -284,9 +309,9 @@ impl Instance {
         std::mem::take(&mut lock(&self.broken_requests))
     }
 
-    /// What the process has printed since it got this request.
-    pub fn output_since(&self, broken: &BrokenRequest) -> String {
-        self.with_process(|it| it.output_end(broken.output_bytes, CRASH_OUTPUT_BYTES_MAX))
+    /// The first and the last `edge_lines` that the process has printed since it got this request.
+    pub fn output_since(&self, broken: &BrokenRequest, edge_lines: usize) -> Vec<String> {
+        self.with_process(|it| it.output_excerpt(broken.output_bytes, edge_lines))
     }
 
     /// See [`ChildLink::avoid_keep_alive`].

@@ -114,11 +114,8 @@ fn is_ordinary(request: &Request) -> bool {
 }
 
 fn output(instance: &Instance, broken: &BrokenRequest) -> String {
-    let output = instance.output_since(broken);
-    let mut lines = Vec::from_iter(output.lines().map(str::trim).filter(|it| !it.is_empty()));
-    if lines.len() > 2 * OUTPUT_EDGE_LINES {
-        lines.splice(OUTPUT_EDGE_LINES..lines.len() - OUTPUT_EDGE_LINES, ["..."]);
-    }
+    let output = instance.output_since(broken, OUTPUT_EDGE_LINES);
+    let lines = Vec::from_iter(output.iter().map(|it| it.trim()));
     if lines.is_empty() {
         "nothing".to_owned()
     } else {
