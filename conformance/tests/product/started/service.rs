@@ -37,6 +37,8 @@ struct Front {
     jobs: Mutex<BTreeMap<String, Instant>>,
     /// With `late-backups`: the later backup that has the items of each backup, once it exists.
     copies: Mutex<BTreeMap<String, Option<Value>>>,
+    /// For each of those later backups, the ARN and the time of the one that the client knows.
+    originals: Mutex<BTreeMap<String, (Value, Value)>>,
 }
 
 #[tokio::test]
@@ -55,6 +57,7 @@ async fn serve() {
         started: (Timestamp::now(), Instant::now()),
         jobs: Mutex::default(),
         copies: Mutex::default(),
+        originals: Mutex::default(),
     };
     let address = format!("127.0.0.1:{}", std::env::var("PORT").unwrap());
     let mut listener = TcpListener::bind(address).await.unwrap();
@@ -209,13 +212,14 @@ impl Front {
             && jobs.get(&table).is_some_and(|it| it.elapsed() < 2 * WORK)
     }
 
-    /// Returns whether a backup was changed into one that its thread has not read yet.
+    /// Returns whether a backup was changed into one that its thread has not read yet, or a restore into one of the original.
     fn hold_back_backup(self: &Arc<Self>, head: Parts, input: Value, output: &mut Value) -> bool {
         let mut copies = self.copies.lock().unwrap();
         if let Some(arn) = output.pointer("/BackupDetails/BackupArn").cloned()
             && self.traits.contains("late-backups")
         {
             copies.insert(arn.to_string(), None);
+            let created_s = output["BackupDetails"]["BackupCreationDateTime"].clone();
             let front = self.clone();
             tokio::spawn(async move {
                 let table = input["TableName"].to_string();
@@ -226,9 +230,28 @@ impl Front {
                 // If the table is gone, or is another one by now, the first backup stands.
                 let copy = created.pointer("/BackupDetails/BackupArn");
                 let copy = copy.filter(|_| created_at() == source).unwrap_or(&arn);
+                let original = (arn.clone(), created_s);
+                front
+                    .originals
+                    .lock()
+                    .unwrap()
+                    .insert(copy.to_string(), original);
                 let mut copies = front.copies.lock().unwrap();
                 copies.insert(arn.to_string(), Some(copy.clone()));
             });
+        }
+        for pointer in ["/TableDescription/RestoreSummary", "/Table/RestoreSummary"] {
+            if let Some(summary) = output.pointer_mut(pointer)
+                && let Some(original) = self
+                    .originals
+                    .lock()
+                    .unwrap()
+                    .get(&summary["SourceBackupArn"].to_string())
+            {
+                summary["SourceBackupArn"] = original.0.clone();
+                summary["RestoreDateTime"] = original.1.clone();
+                return true;
+            }
         }
         ["/BackupDetails", "/BackupDescription/BackupDetails"]
             .into_iter()
