@@ -146,6 +146,17 @@ fn a_crash_outside_the_steps_of_a_case_is_shown() {
 }
 
 #[test]
+fn a_case_that_crashes_does_not_pass_in_the_tier_of_data() {
+    let options = "--tier data --case restore/all-items";
+    let ran = run(
+        "check",
+        &service::command("dies-of=RestoreTableFromBackup"),
+        options,
+    );
+    assert_eq!(ran.status, Some(3), "{}{}", ran.out, ran.err);
+}
+
+#[test]
 fn a_request_that_breaks_one_instance_only_fails_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let (first, later) = (

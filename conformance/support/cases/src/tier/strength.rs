@@ -14,6 +14,11 @@ use crate::verdict::Failure;
 /// The clause by which reads return what was written.
 const LIVE_READS_CLAUSE: &str = "ITEM-024";
 
+/// The clause by which every request gets a response.
+const RESPONSE_CLAUSE: &str = "WIRE-002";
+/// How the step of a failure begins if its request has broken the service.
+pub(crate) const CRASH_STEP: &str = "crash ";
+
 /// The clauses that the failures of one case can rest on, and how well each is supported.
 #[derive(Clone, Debug)]
 pub struct CaseEvidence {
@@ -25,6 +30,8 @@ pub struct CaseEvidence {
     guarantees: Vec<(RecoveryPath, Strength)>,
     /// How well [`LIVE_READS_CLAUSE`] is supported.
     live_reads: Option<Strength>,
+    /// How well [`RESPONSE_CLAUSE`] is supported.
+    response: Option<Strength>,
 }
 
 impl CaseEvidence {
@@ -44,6 +51,7 @@ impl CaseEvidence {
         Self {
             case_strength,
             live_reads: strength(LIVE_READS_CLAUSE).filter(|_| !is_disputed),
+            response: strength(RESPONSE_CLAUSE),
             strongest_cited: strongest_cited.min().filter(|_| !is_disputed),
             guarantees: paths
                 .filter_map(|path| Some((path, strength(path.guarantee_clause())?)))
@@ -75,11 +83,14 @@ impl CaseEvidence {
     }
 
     /// Like [`Self::stronger_clause_for_wrong_data`], for the first data difference of a failure that has such a clause.
-    /// A difference that a live table shows too violates the clause of live reads.
+    /// A difference that a live table shows too violates the clause of live reads, and a crash that of responses.
     pub fn stronger_clause_for_failure(
         &self,
         failure: Option<&Failure>,
     ) -> Option<(Strength, &str)> {
+        if failure?.step.starts_with(CRASH_STEP) {
+            return self.response.map(|it| (it, RESPONSE_CLAUSE));
+        }
         let is_data = |finding: &Finding<'_>| finding.tier() == Some(Tier::Data);
         let mut data = finding::all(failure?).into_iter().filter(is_data);
         data.find_map(|it| {

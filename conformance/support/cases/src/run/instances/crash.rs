@@ -12,6 +12,8 @@ use crate::case::Case;
 use crate::pattern::Difference;
 use crate::pattern::difference::shortened;
 use crate::target::{Request, Target as _};
+use crate::tier::finding::early_end_location;
+use crate::tier::strength::CRASH_STEP;
 
 /// After this time, no case that waits on a real clock runs again.
 const WAITING_BUDGET: Duration = Duration::from_secs(120);
@@ -89,9 +91,15 @@ impl<F: FnMut(&CaseRun)> Pool<'_, F> {
             false if is_ordinary(&broken.request) => "none: the connection was closed",
             false => return None,
         };
+        // Otherwise the case would pass under `--tier data`.
+        let not_judged = Difference::words(
+            &early_end_location(Verdict::Indeterminate),
+            "the rest of the case",
+            "it was not run",
+        );
         has_broken_before.then(|| Failure {
-            step: format!("crash {operation}"),
-            differences: vec![Difference::words("(status)", "a response", got)],
+            step: format!("{CRASH_STEP}{operation}"),
+            differences: vec![Difference::words("(status)", "a response", got), not_judged],
             request: Some(format!(
                 "{operation} {}",
                 shortened(&String::from_utf8_lossy(body), REQUEST_CHARS_MAX)
