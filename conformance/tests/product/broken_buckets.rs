@@ -167,7 +167,7 @@ fn assert_failed(export: &Value) {
     assert_eq!(export["ExportStatus"], "FAILED", "{export}");
     assert_eq!(export["FailureCode"], "UNKNOWN", "{export}");
     assert!(export["FailureMessage"].is_string(), "{export}");
-    assert!(export.get("EndTime").is_some(), "{export}");
+    assert!(export.get("EndTime").is_none(), "{export}");
     assert!(export.get("ExportManifest").is_none(), "{export}");
 }
 
