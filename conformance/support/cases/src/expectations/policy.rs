@@ -27,9 +27,6 @@ pub struct Policy {
     /// How well each case's expectations are supported, by case id.
     #[doc(hidden)]
     pub case_evidence: BTreeMap<String, CaseEvidence>,
-    /// The ids of the cases that the catalogue has gained or changed since the expectation file was written.
-    #[doc(hidden)]
-    pub new_cases: BTreeSet<String>,
 }
 
 impl Policy {
@@ -48,10 +45,13 @@ impl Policy {
         }
         Self {
             rules,
-            new_cases,
             tier,
             case_evidence: cases
-                .map(|case| (case.id.clone(), CaseEvidence::of(corpus, case)))
+                .map(|case| {
+                    let mut evidence = CaseEvidence::of(corpus, case);
+                    evidence.is_new = new_cases.contains(&case.id);
+                    (case.id.clone(), evidence)
+                })
                 .collect(),
         }
     }
@@ -122,7 +122,7 @@ impl Policy {
     #[doc(hidden)]
     pub fn is_excused_as_new(&self, run: &CaseRun) -> bool {
         !self.rules.strict
-            && self.new_cases.contains(&run.id)
+            && self.case_evidence.get(&run.id).is_some_and(|it| it.is_new)
             && self.standing_even_if_new(run) != Standing::Expected
     }
 

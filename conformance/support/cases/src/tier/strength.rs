@@ -24,6 +24,8 @@ pub(crate) const CRASH_STEP: &str = "crash ";
 pub struct CaseEvidence {
     /// How well the case's own expectations are supported.
     pub case_strength: Strength,
+    /// Whether the catalogue has gained or changed the case since the expectation file was written.
+    pub(crate) is_new: bool,
     /// The best supported clause that the case cites, with its id.
     strongest_cited: Option<(Strength, String)>,
     /// For each kind of backup, export or import, how well its guarantee of right items is supported.
@@ -50,6 +52,7 @@ impl CaseEvidence {
         let paths = RecoveryPath::ALL.into_iter().filter(applies);
         Self {
             case_strength,
+            is_new: false,
             live_reads: strength(LIVE_READS_CLAUSE).filter(|_| !is_disputed),
             response: strength(RESPONSE_CLAUSE),
             strongest_cited: strongest_cited.min().filter(|_| !is_disputed),
