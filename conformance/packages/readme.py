@@ -57,7 +57,7 @@ def export(server: Server) -> str:
 def abridged(words: list[str]) -> list[str]:
     """Return the same command with less work."""
     shorter = [SHORTER.get(option, word) for option, word in zip(["", *words], words, strict=False)]
-    is_whole_catalogue = words[1:2] == ["check"] and not {"--case", "--filter", "--level"} & set(words)
+    is_whole_catalogue = words[1:2] == ["check"] and not {"--case", "--filter", "--level", "smoke"} & set(words)
     return [*shorter, "--filter", "backup-create/copies-*"] if is_whole_catalogue else shorter
 
 
