@@ -82,7 +82,7 @@ pub enum Command {
     /// Put a service under load, restore backups, and check them
     #[command(after_help = SOAK_EXAMPLES)]
     Soak(Box<SoakArgs>),
-    /// Check, show or summarize a recorded history
+    /// Check, show or summarise a recorded history
     History(HistoryArgs),
     /// Verify an export on disk or in S3, or compare it with others
     #[command(after_help = VERIFY_EXAMPLES, after_long_help = MORE_VERIFY_EXAMPLES)]
@@ -237,7 +237,7 @@ pub struct CheckArgs {
     /// group of cases or one case (docs/reports.md); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub lacks: Vec<String>,
-    /// The longest real wait of a case, in seconds; a movable clock needs none
+    /// The longest real wait of a case, in seconds; a movable clock skips waits, but not work that the service is still doing
     /// [default: 90; 7200 with --aws, 1800 with --resume too; with --profile quick or smoke 61, and 15 for a response that shows no progress]
     #[arg(long, value_name = "S", value_parser = seconds, help_heading = CASES)]
     pub max_wait: Option<Seconds>,

@@ -77,20 +77,51 @@ fn every_documented_command_parses() {
 }
 
 #[test]
-fn every_linked_file_exists() {
-    let mut count = 0;
+fn the_reference_of_commands_is_current() {
+    let parser = Cli::parser();
+    // `simulate` passes its words on to another program, which has a test of its own.
+    let commands = parser.get_subcommands();
+    let commands = commands.filter(|it| !it.is_hide_set() && it.get_name() != "simulate");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/commands.md");
+    crate::command_reference::assert_current(&page, "lookback", commands.collect());
+}
+
+/// The anchors that GitHub gives the headings of a page.
+fn anchors(page: &str) -> Vec<String> {
+    let headings = page.lines().filter(|it| it.starts_with('#'));
+    let anchor = |heading: &str| {
+        let words = heading.trim_start_matches(['#', ' ']).to_lowercase();
+        let is_kept = |it: char| it.is_alphanumeric() || " -_".contains(it);
+        words.replace(|it| !is_kept(it), "").replace(' ', "-")
+    };
+    headings.map(anchor).collect()
+}
+
+#[test]
+fn every_linked_file_and_heading_exists() {
+    let (mut count, mut broken) = (0, Vec::new());
     for (path, page) in pages() {
         let links = page
             .split("](")
             .skip(1)
             .filter_map(|rest| rest.split(')').next());
-        for link in links.filter(|link| !link.contains("://") && !link.starts_with('#')) {
+        for link in links.filter(|link| !link.contains("://")) {
             count += 1;
-            let file = link.split('#').next().unwrap();
-            let target = path.parent().unwrap().join(file);
-            assert!(target.exists(), "{}: {link}", path.display());
+            let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+            let target = match file {
+                "" => path.clone(),
+                _ => path.parent().unwrap().join(file),
+            };
+            let has_anchor = || {
+                let headings = anchors(&std::fs::read_to_string(&target).unwrap());
+                headings.iter().any(|it| it == anchor)
+            };
+            if !(target.exists() && (anchor.is_empty() || has_anchor())) {
+                broken.push(format!("{}: {link}", path.display()));
+            }
         }
     }
+    assert!(broken.is_empty(), "{broken:#?}");
     assert!(count > 40, "only {count} links were found");
 }
 

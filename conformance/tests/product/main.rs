@@ -12,6 +12,8 @@ mod broken_buckets;
 mod buckets;
 #[path = "../process/closed_port.rs"]
 mod closed_port;
+#[path = "../command_reference/mod.rs"]
+mod command_reference;
 mod connection;
 mod docs;
 mod drill;

@@ -215,3 +215,22 @@ fn jobs(args: &SimulateArgs) -> usize {
     let cores = || available_parallelism().map_or(1, NonZeroUsize::get);
     args.jobs.map_or_else(cores, usize::from)
 }
+
+#[cfg(test)]
+#[path = "../../../conformance/tests/command_reference/mod.rs"]
+mod command_reference;
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    #[test]
+    fn the_reference_of_commands_is_current() {
+        let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/commands.md");
+        let program = Cli::command();
+        let simulate = program.find_subcommand("simulate").unwrap();
+        command_reference::assert_current(&page, "simulate", vec![simulate]);
+    }
+}

@@ -123,7 +123,7 @@ impl CheckArgs {
         };
         if !self.is_external() {
             return Err(CommandError(
-                "--resume needs --endpoint or --aws: the embedded server ends with its run"
+                "--resume needs --endpoint or --aws: the run's own reference server ends with it"
                     .to_owned(),
             ));
         }

@@ -158,8 +158,8 @@ pub struct ExploreArgs {
     /// With --keep-going: shrink the first N causes [default: 0; 8 with --regressions]
     #[arg(long, value_name = "N", requires = "keep_going", help_heading = SHRINKING)]
     pub shrink: Option<usize>,
-    /// Maximum number of attempts to shrink one program; with --aws the default is 0, because each is billed
-    #[arg(long, value_name = "N", default_value = "1500", default_value_if("aws", "true", "0"), help_heading = SHRINKING)]
+    /// Maximum number of attempts to shrink one program [default: 1500; 0 with --aws, because each is billed]
+    #[arg(long, value_name = "N", default_value = "1500", hide_default_value = true, default_value_if("aws", "true", "0"), help_heading = SHRINKING)]
     pub shrink_tries: u32,
     /// Where shrunk programs are written as cases [default: traces/ of the corpus]
     #[arg(long, value_name = "DIR", help_heading = SHRINKING)]
@@ -206,7 +206,7 @@ impl ExploreArgs {
         let problem = if focus != Focus::Items && self.against != MODEL {
             "recovery programs are compared with the model; leave out --against, or add --focus items"
         } else if self.choices.is_some() && (focus != Focus::Recovery || self.url().is_some()) {
-            "--choices is for recovery programs on the model or the embedded server; leave it out"
+            "--choices is for recovery programs on the model or the reference server; leave it out"
         } else if self.aws.aws && self.at.endpoint.as_deref() == Some(MODEL) {
             "--aws cannot explore the model; leave out --endpoint"
         } else if self.sdk && focus == Focus::Items {

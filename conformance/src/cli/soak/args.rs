@@ -12,7 +12,7 @@ use crate::serve::ChoiceMode;
 /// The text after the options in the help.
 pub const EXAMPLES: &str = "\
 Examples:
-  lookback soak                                 the embedded reference server
+  lookback soak                                 a reference server of its own
   lookback soak --choices adversarial --seed 7  the worst documented behaviour
   lookback soak --start-cmd 'moto_server -p {port}'
   lookback soak --endpoint http://127.0.0.1:8000 --seconds 300 \\
@@ -50,19 +50,19 @@ pub struct SoakArgs {
     pub aws: AwsArgs,
     #[command(flatten)]
     pub budget: BudgetArgs,
-    /// Check a store that speaks PostgreSQL's protocol, by the commands of a profile: postgres, pgbackrest, barman,
+    /// Check a store that speaks PostgreSQL's protocol, by the commands of a store profile: postgres, pgbackrest, barman,
     /// yugabyte, or a TOML file (docs/postgresql.md)
     #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["endpoint", "clock_url", "choices", "profile", "regressions", "faults"])]
     pub sql: Option<String>,
     /// An empty database of that store, or several [default: a server that the run starts]
     #[arg(long, value_name = "URL", requires = "sql", help_heading = SQL_HEADING)]
     pub url: Vec<String>,
-    /// Print every command of the profile, test that the shell can read it and that its programs are installed; run nothing
+    /// Print every command of the store profile, test that the shell can read it and that its programs are installed; run nothing
     #[arg(long, requires = "sql", help_heading = SQL_HEADING)]
     pub dry_run: bool,
-    /// How long the load lasts, in seconds of the service's clock. The default is 600 with --aws, and on a movable clock, where
-    /// that takes a fraction of the time
-    #[arg(long, value_name = "S", default_value = "120", default_value_if("sql", IsPresent, "15"), default_value_if("aws", "true", "600"), value_parser = parse_seconds)]
+    /// How long the load lasts, in seconds of the service's clock [default: 120 on a real clock; 600 on a movable one, where
+    /// that takes a fraction of the time, and with --aws; 15 with --sql]
+    #[arg(long, value_name = "S", default_value = "120", hide_default_value = true, default_value_if("sql", IsPresent, "15"), default_value_if("aws", "true", "600"), value_parser = parse_seconds)]
     pub seconds: f64,
     /// Whether the command line left `--seconds` out.
     #[arg(skip)]
@@ -81,7 +81,8 @@ pub struct SoakArgs {
     #[arg(long, value_name = "CMD", requires = "endpoint", help_heading = RESTART_HEADING)]
     pub restart_cmd: Option<String>,
     /// What the service promises: dynamodb, dynamodb-observed, dynamodb-exclusive, snapshot, log-prefix, statement, postgresql,
-    /// yugabytedb, or a file [default: dynamodb; with --start-cmd dynamodb-exclusive; with --sql what its profile names; a run of --regressions keeps its own]
+    /// yugabytedb, or a file [default: dynamodb with --endpoint or --aws; with --sql what the store profile names; else
+    /// dynamodb-exclusive; a run of --regressions keeps its own]
     #[arg(long, value_name = "NAME|FILE")]
     pub contract: Option<String>,
     /// What the service does not offer, so that the run does not use it: a feature such as pitr, exports or ion, or an
@@ -100,16 +101,16 @@ pub struct SoakArgs {
     /// First repeat the runs in this folder, which found violations before; a new violation is added, one JSON file each
     #[arg(long, value_name = "DIR")]
     pub regressions: Option<PathBuf>,
-    /// Concurrent clients, each with one call at a time
-    #[arg(long, value_name = "N", default_value = "16", default_value_if("sql", IsPresent, "8"), value_parser = clap::value_parser!(u32).range(1..=1000), help_heading = LOAD_HEADING)]
+    /// Concurrent clients, each with one call at a time [default: 16; 8 with --sql]
+    #[arg(long, value_name = "N", default_value = "16", hide_default_value = true, default_value_if("sql", IsPresent, "8"), value_parser = clap::value_parser!(u32).range(1..=1000), help_heading = LOAD_HEADING)]
     pub clients: u32,
     /// The mix of operations: drawn (random weights from the seed, some of them zero), steady (some of everything), or a JSON
     /// file
     #[arg(long, value_name = "NAME|FILE", default_value = "drawn", help_heading = LOAD_HEADING)]
     pub profile: String,
     /// How long unfinished backups, restores and exports may take after the load, and a new table to become ACTIVE, in
-    /// seconds; a movable clock is advanced by hours first, and with --aws the default is 1800
-    #[arg(long, value_name = "S", default_value = DEFAULT_MAX_WAIT_S, default_value_if("sql", IsPresent, "300"), default_value_if("aws", "true", "1800"), value_parser = parse_seconds, help_heading = LOAD_HEADING)]
+    /// seconds; a movable clock is advanced by hours first [default: 120; 300 with --sql; 1800 with --aws]
+    #[arg(long, value_name = "S", default_value = DEFAULT_MAX_WAIT_S, hide_default_value = true, default_value_if("sql", IsPresent, "300"), default_value_if("aws", "true", "1800"), value_parser = parse_seconds, help_heading = LOAD_HEADING)]
     pub max_wait: f64,
     /// The step limit of the search for a valid order of an item's operations; raise it if a search was given up
     #[arg(long, value_name = "N", default_value_t = lookback_checker::Options::default().steps_max, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Checker")]

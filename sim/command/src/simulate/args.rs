@@ -37,7 +37,7 @@ Examples:
 The first finding of each kind is shrunk and saved (docs/simulation.md).
 
 Exit status: 0 nothing was found, 1 something was found (a violation, an operation that does not finish, logs that differ, \
-a planted bug that escapes, a declared situation that was not reached), 2 the run could not be made, 130 Ctrl-C ended it.
+a planted bug that escapes, a rare situation that was not reached), 2 the run could not be made, 130 Ctrl-C ended it.
 
 After the first Ctrl-C, runs under way finish, and the results are printed and written to the file of --json. The second one \
 ends the process at once.";
@@ -88,7 +88,7 @@ pub struct SimulateArgs {
     /// Concurrent seeds, each on its own thread [default: the cores of this machine]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024), help_heading = CAMPAIGNS)]
     pub jobs: Option<u16>,
-    /// Stop when every declared situation was reached and the last quarter of the seeds (100 at least) added no coverage;
+    /// Stop when every rare situation was reached and the last quarter of the seeds (100 at least) added no coverage;
     /// --seeds is the upper limit
     #[arg(long, conflicts_with_all = ["mutants", "meta", "plan", "seed", "shard"], help_heading = CAMPAIGNS)]
     pub until_flat: bool,
