@@ -21,7 +21,7 @@ use crate::failure::Failure;
 use crate::storage::StoreId;
 
 pub(crate) use content::{Changes, ExportContent};
-pub(crate) use filter::{Filter, reject_empty_filter};
+pub(crate) use filter::{Filter, check_filter_form};
 pub(crate) use kms_key::missing_kms_key_failure;
 pub use output::{BegunExport, DueExport, ExportProgress, PartialExport};
 pub(crate) use registry::{Exports, export_arn};

@@ -195,10 +195,16 @@ pub(super) fn message(shape: &Shape, log: ViolationLog, body: &[u8]) -> Option<S
     if violations.is_empty() {
         return None;
     }
-    if let Some(member) = violations.iter().find_map(Violation::missing_parameter) {
+    let request: Value = serde_json::from_slice(body).unwrap_or_default();
+    let lacks = |member| request.get(member).is_none_or(Value::is_null);
+    // AWS record 19.18 in `corpus/records`.
+    let lacks_table = shape.name == "RestoreTableToPointInTimeInput"
+        && (lacks("TargetTableName") || lacks("SourceTableName") && lacks("SourceTableArn"));
+    let missing = violations.iter().find_map(Violation::missing_parameter);
+    let missing = missing.map(|member| member.name.as_str());
+    if let Some(name) = missing.or(lacks_table.then_some("TableName")) {
         return Some(format!(
-            "The parameter '{}' is required but was not present in the request",
-            member.name
+            "The parameter '{name}' is required but was not present in the request"
         ));
     }
     // The table's name is checked before the rest of this request (AWS record 19.12 in `corpus/records`).
@@ -211,7 +217,6 @@ pub(super) fn message(shape: &Shape, log: ViolationLog, body: &[u8]) -> Option<S
     if let Some(text) = bounds_message(shape, &violations) {
         return Some(text);
     }
-    let request: Value = serde_json::from_slice(body).unwrap_or_default();
     if let [violation] = violations.as_slice()
         && let ([Step::Member(member)], Constraint::EnumValues(_)) =
             (violation.steps.as_slice(), violation.constraint)

@@ -12,11 +12,14 @@ use lookback_protocol::wire::export::FilterSpecification;
 
 use super::Export;
 
-/// Rejects a FilterSpecification without expressions.
+/// The checks that need no table. As in a Scan, they precede its lookup.
 ///
 /// # Errors
-/// A ValidationException.
-pub(crate) fn reject_empty_filter(specification: &FilterSpecification) -> Result<(), ServiceError> {
+/// There is no expression, or a placeholder is malformed.
+pub(crate) fn check_filter_form(
+    specification: &FilterSpecification,
+    values: Option<&BTreeMap<String, AttributeValue>>,
+) -> Result<(), ServiceError> {
     if specification.filter_expression.is_none()
         && specification.projection_expression.is_none()
         && specification.key_condition_expression.is_none()
@@ -25,7 +28,7 @@ pub(crate) fn reject_empty_filter(specification: &FilterSpecification) -> Result
             "Invalid Request: Invalid FilterSpecification: The specification can not be empty",
         ));
     }
-    Ok(())
+    Placeholders::new(specification.expression_attribute_names.as_ref(), values).map(drop)
 }
 
 /// A parsed FilterSpecification.

@@ -9,6 +9,8 @@ use crate::tenant::access_denied;
 
 /// A well-formed backup ARN of the caller's account.
 pub(crate) struct ParsedBackupArn<'a> {
+    /// The ARN without a final line feed, which the service ignores (record 19.17).
+    pub text: &'a str,
     pub key: BackupKey,
     /// The region in the ARN. DescribeBackup and DeleteBackup ignore it; a restore checks it.
     pub region: &'a str,
@@ -20,6 +22,7 @@ pub(crate) fn parse_backup_arn<'a>(
     caller: &Caller,
 ) -> Result<ParsedBackupArn<'a>, ServiceError> {
     let invalid = || ServiceError::validation("Invalid Backup ARN");
+    let text = text.strip_suffix('\n').unwrap_or(text);
     let arn = Arn::parse(text).ok_or_else(invalid)?;
     let Some(("backup", id)) = arn.child else {
         return Err(invalid());
@@ -36,6 +39,7 @@ pub(crate) fn parse_backup_arn<'a>(
         ));
     }
     Ok(ParsedBackupArn {
+        text,
         key: BackupKey {
             id: id.to_owned(),
             table: arn.table.to_owned(),

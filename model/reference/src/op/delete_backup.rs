@@ -12,8 +12,8 @@ pub(crate) fn delete_backup(
     call: &Call<'_>,
     input: &DeleteBackupInput,
 ) -> Result<DeleteBackupOutput, ServiceError> {
-    let arn = &input.backup_arn;
-    let parsed_arn = parse_backup_arn(arn, call.caller)?;
+    let parsed_arn = parse_backup_arn(&input.backup_arn, call.caller)?;
+    let arn = parsed_arn.text;
     let (tenant, storage) = service.tenant_and_storage(call.caller);
     let backup = tenant
         .backup(&parsed_arn.key, call.now_us)
@@ -30,7 +30,7 @@ pub(crate) fn delete_backup(
     }
     let backup = survival::remove_backup(tenant, storage, &parsed_arn.key)
         .ok_or_else(|| backup_not_found(arn))?;
-    let description = backup.describe(arn.clone(), "DELETED", call.now_us);
+    let description = backup.describe(arn.to_owned(), "DELETED", call.now_us);
     Ok(DeleteBackupOutput {
         backup_description: Some(description),
     })

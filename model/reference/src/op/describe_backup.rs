@@ -15,9 +15,9 @@ pub(crate) fn describe_backup(
     let tenant = service.tenant(call.caller);
     let backup = tenant
         .backup(&parsed_arn.key, call.now_us)
-        .ok_or_else(|| backup_not_found(&input.backup_arn))?;
+        .ok_or_else(|| backup_not_found(parsed_arn.text))?;
     let description = backup.describe(
-        input.backup_arn.clone(),
+        parsed_arn.text.to_owned(),
         backup.status(call.now_us),
         call.now_us,
     );

@@ -15,8 +15,8 @@ use super::restore_table_to_point_in_time::recovery_disabled_error;
 use crate::calendar::{truncate_to_milliseconds, truncate_to_seconds};
 use crate::client_tokens::TokenLookup;
 use crate::export::{
-    Export, ExportContent, ExportStage, Filter, export_arn, missing_kms_key_failure,
-    reject_empty_filter,
+    Export, ExportContent, ExportStage, Filter, check_filter_form, export_arn,
+    missing_kms_key_failure,
 };
 use crate::ids::generated_token;
 use crate::promises::backup_band::backup_snapshot;
@@ -34,8 +34,10 @@ pub(crate) fn export_table_to_point_in_time(
 ) -> Result<ExportTableToPointInTimeOutput, ServiceError> {
     let source_table = TableReference::parse(&input.table_arn, call.caller)?;
     check_encryption(input)?;
+    let mut filter_values = None;
     if let Some(filter) = &input.filter_specification {
-        reject_empty_filter(filter)?;
+        filter_values = values_from_wire(filter.expression_attribute_values.clone())?;
+        check_filter_form(filter, filter_values.as_ref())?;
     }
     let scope = export_scope(input)?;
     if let Some(arn) = find_idempotent_export(service, call, input)? {
@@ -60,14 +62,9 @@ pub(crate) fn export_table_to_point_in_time(
         ExportScope::Now | ExportScope::Instant(_) => None,
     };
     let window = window.ok_or_else(|| recovery_disabled_error(source_table.name))?;
-    let filter_values = match &input.filter_specification {
-        Some(filter) => {
-            let values = values_from_wire(filter.expression_attribute_values.clone())?;
-            Filter::parse(filter, values.as_ref(), &schema)?;
-            values
-        }
-        None => None,
-    };
+    if let Some(filter) = &input.filter_specification {
+        Filter::parse(filter, filter_values.as_ref(), &schema)?;
+    }
 
     let serial = service.next_serial();
     let request_time_us = truncate_to_milliseconds(call.now_us);

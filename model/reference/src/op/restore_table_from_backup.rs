@@ -15,9 +15,9 @@ pub(crate) fn restore_table_from_backup(
     call: &Call<'_>,
     input: &RestoreTableFromBackupInput,
 ) -> Result<RestoreTableFromBackupOutput, ServiceError> {
-    let arn = &input.backup_arn;
     let target = &input.target_table_name;
-    let parsed_arn = parse_backup_arn(arn, call.caller)?;
+    let parsed_arn = parse_backup_arn(&input.backup_arn, call.caller)?;
+    let arn = parsed_arn.text;
     if parsed_arn.region != call.caller.region && input.sse_specification_override.is_none() {
         return Err(ServiceError::validation(
             "Invalid Request: sseSpecificationOverride must be provided for cross-region restores",
@@ -53,7 +53,7 @@ pub(crate) fn restore_table_from_backup(
         source: backup.store,
         snapshot: backup.snapshot,
         origin: RestoreOrigin {
-            source_backup_arn: Some(arn.clone()),
+            source_backup_arn: Some(arn.to_owned()),
             source_table_arn: backup.source.arn.clone(),
             restored_to_us: backup.created_us,
         },

@@ -16,12 +16,11 @@ use crate::storage::Snapshot;
 use crate::table::{Billing, RestoreOrigin, Window};
 use crate::tenant::table_not_found;
 
-/// The source table. The not-found message depends on whether it was given by ARN.
+/// The source table.
 struct Source {
     /// The account and region of the table.
     owner: Caller,
     name: String,
-    by_arn: bool,
 }
 
 pub(crate) fn restore_table_to_point_in_time(
@@ -64,7 +63,8 @@ pub(crate) fn restore_table_to_point_in_time(
         .ok_or_else(|| table_not_found(&source.name))
         .and_then(|tenant| tenant.table_for_backup(&source.name, call.now_us))
         .map_err(|error| {
-            if source.by_arn {
+            // A table of another region is not named (conflict C9).
+            if source.owner != *call.caller {
                 ServiceError::new(error.code, "Table not found")
             } else {
                 error
@@ -137,7 +137,6 @@ fn source(input: &RestoreTableToPointInTimeInput, caller: &Caller) -> Result<Sou
         (Some(name), None) => Ok(Source {
             owner: caller.clone(),
             name: name.clone(),
-            by_arn: false,
         }),
         (None, Some(text)) => {
             let arn = Arn::parse(text)
@@ -157,7 +156,6 @@ fn source(input: &RestoreTableToPointInTimeInput, caller: &Caller) -> Result<Sou
             Ok(Source {
                 owner,
                 name: arn.table.to_owned(),
-                by_arn: true,
             })
         }
     }

@@ -15,7 +15,7 @@ pub(super) struct CapacityOverride<'a> {
 
 impl CapacityOverride<'_> {
     /// The restored capacity and on-demand limits under `billing`. The inherited values apply where the request has
-    /// none. On-demand limits that set no member change nothing.
+    /// none, for each on-demand limit by itself (record 19.19).
     pub fn apply(
         &self,
         billing: Billing,
@@ -65,11 +65,18 @@ impl CapacityOverride<'_> {
                 }
                 false => "Cannot override ProvisionedThroughput unless BillingMode is PROVISIONED",
             }),
-            _ if limit_name.is_none() => Ok((Throughput::default(), inherited_limits.cloned())),
-            _ => Ok((
-                Throughput::default(),
-                on_demand_limits(None, billing, self.on_demand)?,
-            )),
+            _ => {
+                let limit = |member: fn(&OnDemandThroughput) -> Option<i64>| {
+                    let given = self.on_demand.and_then(member);
+                    given.or_else(|| inherited_limits.and_then(member))
+                };
+                let limits = OnDemandThroughput {
+                    max_read_request_units: limit(|it| it.max_read_request_units),
+                    max_write_request_units: limit(|it| it.max_write_request_units),
+                };
+                let limits = on_demand_limits(None, billing, Some(&limits))?;
+                Ok((Throughput::default(), limits))
+            }
         }
     }
 }

@@ -179,6 +179,74 @@ fn a_point_in_time_restore_checks_its_source_before_a_missing_time() {
     }
 }
 
+/// Record 19.17.
+#[test]
+fn a_line_feed_after_a_backup_arn_is_ignored() {
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("music");
+    let arn = aws.backup("music");
+    let line = format!("{arn}\n");
+    aws.restore_with(&line, "copy", json!({}));
+    for operation in ["DescribeBackup", "DeleteBackup"] {
+        let response = aws.ok(operation, json!({"BackupArn": line}));
+        let details = &response["BackupDescription"]["BackupDetails"];
+        assert_eq!(details["BackupArn"], arn);
+    }
+}
+
+/// Record 19.18 and conflict C9.
+#[test]
+fn a_point_in_time_restore_names_what_is_missing() {
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table_with_pitr("music");
+    let required = || {
+        validation_error("The parameter 'TableName' is required but was not present in the request")
+    };
+    let not_found = |message: &str| error_response("TableNotFoundException", message);
+    let by_arn = |arn: String| json!({"SourceTableArn": arn, "TargetTableName": "copy", "SSESpecificationOverride": {"Enabled": true}});
+    let elsewhere = table_arn("gone").replace("us-east-1", "eu-west-2");
+    for (input, error) in [
+        (json!({}), required()),
+        (json!({"SourceTableName": "music"}), required()),
+        (json!({"SourceTableName": "gone"}), required()),
+        (json!({"TargetTableName": "c d"}), required()),
+        (
+            by_arn(table_arn("gone")),
+            not_found("Table not found: gone"),
+        ),
+        (by_arn(elsewhere), not_found("Table not found")),
+    ] {
+        let input = merged(input, json!({"UseLatestRestorableTime": true}));
+        assert_eq!(aws.expect_error("RestoreTableToPointInTime", input), error);
+    }
+}
+
+/// Record 19.19.
+#[test]
+fn an_override_of_one_on_demand_limit_keeps_the_other() {
+    let mut aws = TestService::with_fixed_delays();
+    let limits = |reads: i64, writes: i64| json!({"MaxReadRequestUnits": reads, "MaxWriteRequestUnits": writes});
+    let index = |limits: Value| {
+        let index = global_index("by-genre", "genre", "ALL", None);
+        merged(index, json!({"OnDemandThroughput": limits}))
+    };
+    let settings = json!({
+        "BillingMode": "PAY_PER_REQUEST", "ProvisionedThroughput": null,
+        "OnDemandThroughput": limits(11, 12), "GlobalSecondaryIndexes": [index(limits(21, 22))],
+    });
+    aws.create_table_with("music", merged(indexed_table_parameters(), settings));
+    let arn = aws.backup("music");
+    let overrides = json!({
+        "OnDemandThroughputOverride": {"MaxReadRequestUnits": 30},
+        "GlobalSecondaryIndexOverride": [index(json!({"MaxWriteRequestUnits": 40}))],
+    });
+    aws.restore_with(&arn, "copy", overrides);
+    let copy = aws.describe("copy");
+    assert_eq!(copy["OnDemandThroughput"], limits(30, 12));
+    let index = &copy["GlobalSecondaryIndexes"][0];
+    assert_eq!(index["OnDemandThroughput"], limits(21, 40));
+}
+
 /// Records 19.12 to 19.14.
 #[test]
 fn names_periods_and_flags_are_read_as_measured() {

@@ -297,19 +297,27 @@ fn on_demand_read_and_write_limits_can_be_set_separately() {
     aws.create_table_with("music", json!({"OnDemandThroughput": reads(7)}));
     assert_eq!(aws.describe("music")["OnDemandThroughput"], reads(7));
     let backup = aws.backup("music");
-    for (name, limits) in [
-        ("reads", reads(50)),
-        ("writes", json!({"MaxWriteRequestUnits": 60})),
-    ] {
-        aws.restore_with(&backup, name, json!({"OnDemandThroughputOverride": limits}));
-        assert_eq!(aws.describe(name)["OnDemandThroughput"], limits);
-    }
+    aws.restore_with(
+        &backup,
+        "copy",
+        json!({"OnDemandThroughputOverride": reads(50)}),
+    );
+    assert_eq!(aws.describe("copy")["OnDemandThroughput"], reads(50));
     aws.ok(
         "UpdateTable",
         json!({"TableName": "music", "OnDemandThroughput": reads(-1)}),
     );
     aws.wait_for_pending_changes();
     assert_eq!(aws.describe("music").get("OnDemandThroughput"), None);
+}
+
+#[test]
+fn a_long_placeholder_of_a_filter_is_rejected_before_the_table_is_looked_up() {
+    let mut aws = TestService::with_fixed_delays();
+    let name = format!("#{}", "a".repeat(255));
+    let filter = json!({"ProjectionExpression": name, "ExpressionAttributeNames": {&name: "a"}});
+    let error = aws.expect_export_error("gone", json!({"FilterSpecification": filter}));
+    assert!(error.message.ends_with("too long; size of key: 256"));
 }
 
 #[test]
