@@ -1,6 +1,8 @@
 // Keeps the application's clock at the server's time.
 import { createHook } from "node:async_hooks";
 
+import { Sleeps } from "./sleeps";
+
 /** A test runner's fake `Date`. */
 export interface Timers {
   install(): void;
@@ -12,6 +14,7 @@ export interface Timers {
 type Control = (move: object) => Promise<number>;
 
 export class ApplicationClock {
+  readonly sleeps = new Sleeps();
   private serverMs = 0;
   private queue: Promise<unknown> = Promise.resolve();
   private installed = false;
@@ -34,6 +37,7 @@ export class ApplicationClock {
           elapse();
           callback.apply(timer, values);
         }, delayMs);
+        this.sleeps.noteTimer(timer, Number(delayMs));
         return timer;
       },
     });
@@ -43,6 +47,7 @@ export class ApplicationClock {
     this.installed = true;
     return () => {
       this.installed = false;
+      this.sleeps.clear();
       this.timers.uninstall();
       globalThis.setTimeout = realSetTimeout;
       hook.disable();
@@ -80,6 +85,7 @@ export class ApplicationClock {
           elapse();
           resolve(value);
         };
+        this.sleeps.noteTimer(resource as NodeJS.Timeout, timer._idleTimeout);
       },
     });
   }

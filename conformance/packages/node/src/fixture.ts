@@ -30,6 +30,8 @@ function sharedKeysWarning(): (key: string) => void {
 /** Registers the hooks, and returns a view of whichever server is current. */
 export function fixture(runner: Runner, { syncClock, scope = "test", ...options }: FixtureOptions): Server {
   if (scope !== "test" && scope !== "suite") throw new TypeError(`unknown scope "${scope}": use "test" or "suite"`);
+  // Only sleeps that move the clock can outlast a restore.
+  if (syncClock && options.choices === "adversarial" && !options.replay) options.longWaits ??= true;
   let server: Server | undefined;
   let deactivate: (() => void) | undefined;
   let running = 0;

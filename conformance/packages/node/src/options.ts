@@ -37,6 +37,8 @@ export interface Options {
   singleAccount?: boolean;
   /** A file that `lookback rehearse` saved. */
   replay?: string;
+  /** Restores take up to an hour, and polls do not shorten that; default: with `syncClock` and adversarial choices. */
+  longWaits?: boolean;
   port?: number;
   listen?: string;
   s3?: string;

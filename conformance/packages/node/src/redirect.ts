@@ -60,17 +60,17 @@ function isServed(header: (name: string) => unknown): boolean {
   );
 }
 
-function relayFor(agent: http.Agent, request: http.ClientRequest): Relay | undefined {
+function routeFor(agent: http.Agent, request: http.ClientRequest): (typeof routes)[number] | undefined {
   if (agent === directAgent || !isServed((name) => request.getHeader(name))) return undefined;
   const host = String(request.getHeader("host"));
   const addressed = routes.find((route) => route.host === host);
-  if (String(request.getHeader("user-agent")).includes(EXPLICIT_CLIENT)) return addressed?.relay;
+  if (String(request.getHeader("user-agent")).includes(EXPLICIT_CLIENT)) return addressed;
   const active = routes.at(-1);
   const agents = agentsByHost.get(host);
   if (host === active?.host) agents?.add(agent);
   // The SDK creates a new agent for each request with an Expect header.
   const followsFixture = agents && (agents.has(agent) || request.hasHeader("expect"));
-  return (followsFixture || isDefaultHost(host) ? active : addressed)?.relay;
+  return followsFixture || isDefaultHost(host) ? active : addressed;
 }
 
 function interceptAgents(): () => void {
@@ -79,8 +79,9 @@ function interceptAgents(): () => void {
   };
   const original = prototype.addRequest;
   prototype.addRequest = function (request, ...rest) {
-    const relay = relayFor(this, request);
+    const { relay, clock } = routeFor(this, request) ?? {};
     if (!relay) return original.call(this, request, ...rest);
+    clock?.sleeps.noteCall(request);
     original.call(directAgent, Object.assign(request, { agent: directAgent }), { host: "127.0.0.1", port: relay.port });
   };
   return () => (prototype.addRequest = original);

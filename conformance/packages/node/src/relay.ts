@@ -9,6 +9,10 @@ import type { ApplicationClock } from "./clock";
 /** Its requests are never redirected. */
 export const directAgent = new http.Agent();
 
+/** A poll, and a response on which a waiter sleeps. */
+const POLL = /\.(Describe|List)/;
+const UNFINISHED = /Status":"(CREATING|UPDATING|DELETING|IN_PROGRESS|ENABLING|DISABLING)"|#ResourceNotFoundException/;
+
 export interface Target {
   endpoint: string;
   clock?: ApplicationClock;
@@ -28,7 +32,7 @@ export async function startRelay(target: Target, bucketOf: (host: string) => str
     const bucket = bucketOf(request.headers.host ?? "");
     // A client with a proxy sends an absolute URL.
     const path = (bucket ? `/${bucket}` : "") + request.url?.replace(/^https?:\/\/[^/]*/, "");
-    const headers = { ...request.headers, host: new URL(target.endpoint).host, connection: "close" };
+    const headers: http.IncomingHttpHeaders = { ...request.headers, host: new URL(target.endpoint).host, connection: "close" };
     headers.authorization &&= headers.authorization.replace(/(?<=Credential=)[^/]+/, target.accessKey);
     const upstream = http.request(target.endpoint, { method: request.method, path, headers, agent: directAgent });
     // The server may reject a request and close the connection before the body is sent.
@@ -36,6 +40,9 @@ export async function startRelay(target: Target, bucketOf: (host: string) => str
     request.on("error", () => upstream.destroy()).pipe(upstream);
     const [answer] = (await once(upstream, "response").finally(() => target.clock?.sync())) as [http.IncomingMessage];
     response.writeHead(answer.statusCode ?? 500, answer.rawHeaders);
+    if (POLL.test(String(headers["x-amz-target"]))) {
+      answer.on("data", (chunk) => UNFINISHED.test(String(chunk)) && target.clock?.sleeps.noteUnfinishedPoll());
+    }
     pipeline(answer, response, () => undefined);
   }
   // A broken connection, which may be an injected fault, reaches the client as one.

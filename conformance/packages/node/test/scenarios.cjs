@@ -1,6 +1,6 @@
 // The first tests that a user writes, for Jest and Vitest. Each runs REPETITIONS times, on a new server.
 const { setTimeout: sleep } = require("node:timers/promises");
-const { DynamoDB } = require("@aws-sdk/client-dynamodb");
+const { DynamoDB, waitUntilTableExists } = require("@aws-sdk/client-dynamodb");
 const { STS } = require("@aws-sdk/client-sts");
 const { Server } = require("lookback-dynamodb");
 
@@ -76,6 +76,38 @@ module.exports = ({ afterAll, beforeAll, describe, expect, test, timers, useLook
     await write("good");
     timers.advanceTimersByTime(DAY_MS);
     expect((await lookback.now()).toISOString()).toBe("2026-01-02T00:00:00.000Z");
+  });
+
+  const patience = { syncClock: true, choices: "adversarial", seed: 1 };
+  const waitFor = (TableName, maxWaitTime) => waitUntilTableExists({ client: db, maxWaitTime }, { TableName });
+  const startRestore = (TargetTableName) =>
+    db.restoreTableToPointInTime({ SourceTableName: TableName, TargetTableName, UseLatestRestorableTime: true });
+
+  scenario("a short waiter gives up on a long restore, and patient ones end", patience, async () => {
+    await deploy();
+    await Promise.all(["one", "two"].map(startRestore));
+    await expect(waitFor("one", 500)).rejects.toThrow("TIMEOUT");
+    const patient = waitFor("one", 7200);
+    expect(await Promise.race([patient, sleep(200_000, "too late")])).toBe("too late");
+    while ((await db.describeTable({ TableName: "two" })).Table.TableStatus !== "ACTIVE") await sleep(60_000);
+    await patient;
+  });
+
+  scenario("a timer that follows no poll is real", patience, async () => {
+    await deploy();
+    await startRestore("one");
+    await db.describeTable({ TableName: "one" });
+    await tables();
+    const [before, timer] = [Date.now(), setTimeout(() => undefined, 60_000)];
+    await sleep(50);
+    clearTimeout(timer);
+    expect(Date.now() - before).toBeLessThan(1000);
+  });
+
+  scenario("without long waits a poll ends a restore", { ...patience, longWaits: false }, async () => {
+    await deploy();
+    await startRestore("one");
+    await waitFor("one", 60);
   });
 
   scenario("an export", { syncClock: true }, async (lookback) => {
