@@ -48,9 +48,8 @@ jobs:
           cp target/simulate/dist/lookback-simulate programs/
           programs/lookback simulate --meta --seeds 2
       - run: |
-          pip install wheel
-          pip wheel --no-deps --wheel-dir dist ./conformance/packages/python
-          wheel tags --remove --platform-tag ${{ matrix.wheel }} dist/*.whl
+          pip install hatchling wheel 'auditwheel>=6.8; sys_platform == "linux"'
+          python conformance/packages/wheels.py build programs dist ${{ matrix.wheel }}
       - run: npm install --omit=optional && node pack.mjs "../../../programs/lookback$EXE" ../../../dist ${{ matrix.machine }}
         working-directory: conformance/packages/node
       - run: tar -C programs -czf dist/lookback-${{ matrix.machine }}.tar.gz .

@@ -36,7 +36,8 @@ class Programs(BuildHookInterface[Any]):
         """Add the programs, and mark the wheel as one for this platform and any Python."""
         ready = os.environ.get("LOOKBACK_PROGRAMS")
         folder = Path(ready) if ready else build(Path(self.root).parents[2])
-        for name in PROGRAMS:
+        # The wheel for an older C library has no simulation.
+        for name in [PROGRAMS[0], *(name for name in PROGRAMS[1:] if (folder / name).exists())]:
             build_data["shared_scripts"][str((folder / name).resolve(strict=True))] = name
         platform = next(tag for tag in platform_tags() if not tag.startswith(("manylinux", "musllinux")))
         build_data.update(pure_python=False, tag=f"py3-none-{platform}")

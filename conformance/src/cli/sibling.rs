@@ -40,7 +40,7 @@ pub fn run(command: &str, arguments: &[OsString]) -> Result<u8, CommandError> {
     Err(CommandError(if error.kind() == io::ErrorKind::NotFound {
         format!(
             "`lookback {command}` needs the program {PROGRAM} beside this one or on the PATH. The Python and npm packages \
-             for Linux and macOS contain it; or run in a checkout: \
+             contain it for macOS, and for Linux with a recent glibc; or run in a checkout: \
              RUSTFLAGS='--cfg madsim' cargo install --locked --path sim/command"
         )
     } else {
