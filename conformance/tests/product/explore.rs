@@ -1,6 +1,7 @@
 //! Runs item programs on the model, and on a model with a bug, which must be found, shrunk and reported.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use lookback_conformance::case::load;
 use lookback_conformance::corpus::Source;
@@ -13,6 +14,7 @@ use lookback_conformance::explore::difference::Kind;
 use lookback_conformance::explore::known::{Class, Classification, KnownCauses, Matchers};
 use lookback_conformance::explore::report::{CauseReport, Report, RunInfo};
 use lookback_conformance::explore::shrink::shrink;
+use lookback_conformance::explore::{exploration::Exploration, recovery::Explorer, save};
 use lookback_conformance::target::Target;
 use lookback_conformance::target::model::Model;
 use lookback_reference::{Buckets, ChoiceKind, Choices, Service, Settings};
@@ -147,6 +149,38 @@ async fn the_summary_has_no_dangling_separator() {
     // The line of an operation that returned no error ends after its parameters.
     assert!(text.contains(" parameters\n"), "{text}");
     assert!(!text.contains("; \n"), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stop_while_shrinking_saves_the_program_as_it_is() {
+    let mut pair = pair(forward_only_model(), &KnownCauses::default());
+    let plan = plan(50_000, false);
+    let info = RunInfo {
+        target: "forward",
+        against: "model",
+        seed: plan.seed,
+        took_s: 0.0,
+        command: "test",
+    };
+    let report = Report::new(info, run_campaign(&pair, &plan).await);
+    let run = Exploration::new(report, Default::default());
+    // The signal arrives during the first run of the shrinker.
+    let state = Arc::new((AtomicBool::new(false), AtomicU32::new(0)));
+    let shared = Arc::clone(&state);
+    pair.target = Arc::new(move || {
+        shared.0.store(true, Ordering::Relaxed);
+        shared.1.fetch_add(1, Ordering::Relaxed);
+        forward_only_model()()
+    });
+    let (folder, mut options) = (tempfile::tempdir().unwrap(), save::Options::default());
+    (options.folder, options.tries_max) = (Some(folder.path().to_owned()), 3_000);
+    let saver = save::Saver::new(&options, &Source::BuiltIn, &run);
+    let explorer = Explorer::new(model(), Default::default());
+    let saving = saver.save(&explorer, &pair, &plan, &state.0, |_| {});
+    saving.await.unwrap();
+    assert_eq!(saver.done.load(Ordering::Relaxed), 1);
+    // One run shows the difference again, and one checks the case.
+    assert!(state.1.load(Ordering::Relaxed) <= 2, "{state:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -15,7 +15,7 @@ use crate::difference::Cause;
 use crate::exploration::Exploration;
 use crate::recovery::{Explorer, Finding};
 use crate::report::CauseReport;
-use crate::shrink::shrink;
+use crate::shrink::shrink_until;
 
 /// Which findings are saved, and where.
 #[derive(Clone, Debug, Default)]
@@ -118,8 +118,8 @@ impl<'a> Saver<'a> {
         (self.recovery.len() + self.items.len()) as u64
     }
 
-    /// Shrinks and saves each finding, and reports it to `observe`. `pair` and `plan` rerun item programs; no further one
-    /// is shrunk once `stop` is set.
+    /// Shrinks and saves each finding, and reports it to `observe`. `pair` and `plan` rerun item programs; once `stop` is
+    /// set, the current one is saved as it is, and no further one is shrunk.
     ///
     /// # Errors
     /// A case cannot be written.
@@ -154,12 +154,13 @@ impl<'a> Saver<'a> {
             .iter()
             .take_while(|_| !stop.load(Ordering::Relaxed))
         {
-            let Some(shrunk) = shrink(
+            let Some(shrunk) = shrink_until(
                 pair,
                 plan,
                 cause_report.first().0,
                 &cause_report.cause,
                 tries_max,
+                stop,
             )
             .await
             else {

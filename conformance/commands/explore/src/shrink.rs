@@ -1,6 +1,6 @@
 //! Shrinks a program to the smallest one to which two services still respond differently.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use lookback_traffic::program::{Program, program};
 
@@ -29,6 +29,19 @@ pub async fn shrink(
     cause: &Cause,
     tries_max: u32,
 ) -> Option<Shrunk> {
+    let never = AtomicBool::new(false);
+    shrink_until(pair, plan, program_number, cause, tries_max, &never).await
+}
+
+/// Like [`shrink`], but returns the smallest program so far once `stop` is set.
+pub(crate) async fn shrink_until(
+    pair: &Pair,
+    plan: &Plan,
+    program_number: u64,
+    cause: &Cause,
+    tries_max: u32,
+    stop: &AtomicBool,
+) -> Option<Shrunk> {
     static NEXT_ID: AtomicU64 = AtomicU64::new(0);
     let reproduce = async |candidate: &Program| {
         let table_name_tag = format!("s{}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
@@ -41,7 +54,9 @@ pub async fn shrink(
     let mut difference = reproduce(&best).await?;
     let mut tries = 0;
     let mut has_candidate = tree.simplify();
-    while has_candidate && tries < tries_max {
+    while has_candidate && tries < tries_max && !stop.load(Ordering::Relaxed) {
+        // A service in this process never waits, so nothing else would get to set `stop`.
+        tokio::task::yield_now().await;
         let candidate = tree.current();
         tries += 1;
         has_candidate = match reproduce(&candidate).await {
