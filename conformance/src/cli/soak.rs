@@ -254,7 +254,8 @@ impl LoadSettings {
                 interrupted: true,
             });
         };
-        if let Some(instance) = soak_target.instance.as_ref().filter(|it| it.has_ended()) {
+        let ended_instance = soak_target.instance.as_ref().filter(|it| it.has_ended());
+        if let Some(instance) = ended_instance {
             print_diagnostic(&format!(
                 "{} has ended. Its output ends with:\n{}",
                 soak_target.name,
@@ -277,7 +278,8 @@ impl LoadSettings {
         report.about = Location::add_to_text(location, &about);
         report.command = command;
         report.took_s = took_s;
-        let status = write_reports(args, &report, &json!(plan.profile), location)?;
+        report.has_crashed = ended_instance.is_some() && report.recorded.interrupted;
+        let status = write_reports(args, &mut report, &json!(plan.profile), location)?;
         if let Some(violation) = report.verdict.violations.first()
             && let (Some(folder), None) = (&args.regressions, regression_file)
         {
@@ -337,16 +339,19 @@ impl LoadSettings {
 /// Prints the report, writes `--json` and `--html`, and returns the exit status.
 fn write_reports(
     args: &SoakArgs,
-    report: &Report,
+    report: &mut Report,
     profile: &Value,
     location: Option<&Location>,
 ) -> Result<u8, CommandError> {
+    // Programs get the names of the history.
+    let json = args.json.as_ref();
+    let json = json.map(|path| (path, report::json(report, profile)));
+    if args.sql.is_some() {
+        sql::name_statements(report);
+    }
     print(&report::text(report));
-    if let Some(path) = &args.json {
-        lookback_command::write(
-            path,
-            &Location::add_to_json(location, report::json(report, profile)),
-        )?;
+    if let Some((path, json)) = json {
+        lookback_command::write(path, &Location::add_to_json(location, json))?;
         print(&format!("wrote {}\n", path.display()));
     }
     if let Some(path) = &args.html {

@@ -250,6 +250,8 @@ fn a_soak_ends_when_its_service_does() {
     );
     assert_eq!(ran.status, Some(3), "{}{}", ran.out, ran.err);
     assert!(ran.err.contains("has ended"), "{}", ran.err);
+    assert!(ran.out.contains("the service crashed"), "{}", ran.out);
+    assert!(!ran.out.contains("interrupted"), "{}", ran.out);
 }
 
 #[test]

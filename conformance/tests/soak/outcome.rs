@@ -93,7 +93,8 @@ const UNKNOWN: (i32, &str) = (3, "unknown");
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_default_run_has_edge_case_data_an_incremental_export_and_a_system_backup() {
-    let history = assert_soak_outcome(None, PASS, "system-backup").await;
+    let history = assert_soak_outcome(None, PASS, " incremental-export, ").await;
+    assert!(history.contains("system-backup"));
     let incremental = history
         .lines()
         .filter(|line| line.contains("INCREMENTAL_EXPORT"));

@@ -18,6 +18,7 @@
 //! relate the two clocks.
 
 mod filter;
+mod kinds;
 mod parse;
 mod stats;
 mod tables;
@@ -27,6 +28,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 
 pub use filter::Filter;
+#[doc(hidden)]
+pub use kinds::Kinds;
 pub use parse::{HistoryError, Location, Problem, Reader, Truncation, read};
 pub use stats::{Latency, OperationStats, Stats, Tally};
 pub use write::{append_line, to_lines};
@@ -37,6 +40,10 @@ pub use crate::compat::Place;
 
 /// The version of the format that is written. Older versions stay readable.
 pub const VERSION: u32 = 1;
+
+/// The client under which a soak records what it polls and lists, for all its other clients.
+#[doc(hidden)]
+pub const POLLING_CLIENT: u32 = 9_999;
 
 /// Everything that one recorder saw.
 #[derive(Clone, Debug, Default)]

@@ -445,7 +445,7 @@ impl ControlCall {
 
     /// Describes this call and its outcome as an event of a witness.
     fn fact(&self, outcome: &str) -> Fact {
-        let client_name = format!("client {}", self.client);
+        let client_name = crate::witness::client_name(self.client);
         let label = format!("{} {outcome}", self.operation);
         let interval_us = (self.sent_us, self.returned_us);
         Fact {

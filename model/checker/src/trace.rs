@@ -55,7 +55,7 @@ pub use values::Values;
 pub(crate) use values::read_text;
 
 use crate::contract::Contract;
-use crate::history::{Fault, Header, History};
+use crate::history::{ClockMove, Fault, Header, History};
 use crate::register::{Op, ValueId};
 use crate::verdict::Rule;
 
@@ -88,8 +88,9 @@ pub struct Trace {
     pub artefacts: Vec<TracedArtefact>,
     /// How the target's clock relates to the recorder's.
     pub clock: Clock,
-    /// Injected faults and jumps of the target's clock, which reports show as context.
+    /// Injected faults, which reports show as context.
     pub faults: Vec<Fault>,
+    pub(crate) clock_moves: Vec<ClockMove>,
     /// When the history ends; [`crate::register::OPEN`] after a regular end, since no unrecorded write can follow.
     pub end_us: i64,
     /// The number of entries that could not be checked, by reason.

@@ -19,7 +19,7 @@ use crate::verdict::{Fact, Role, Source};
 /// How many characters of a value a report shows.
 const VALUE_CHARS_MAX: usize = 72;
 
-/// Faults and clock jumps within this time of a contradiction are reported as context.
+/// Faults within this time of a contradiction are reported as context.
 const FAULT_CONTEXT_DISTANCE_US: i64 = 5_000_000;
 
 /// Whether an operation leaves the item as it is.
@@ -41,6 +41,14 @@ pub(crate) fn format_time(us: i64) -> String {
     TimeFormat::at(us).time(us)
 }
 
+/// The name of a client in reports.
+pub(crate) fn client_name(client: u32) -> String {
+    match client {
+        crate::history::POLLING_CLIENT => "the poller".to_owned(),
+        _ => format!("client {client}"),
+    }
+}
+
 /// The name of a backup, restore or export in reports.
 pub(crate) fn artefact_name(artefact: &TracedArtefact) -> String {
     let kind = artefact.kind.replace('-', " ");
@@ -55,9 +63,9 @@ pub(crate) fn call_name(trace: &Trace, source: OpSource) -> String {
     match source {
         OpSource::Call(call) => match trace.calls.get(call as usize) {
             Some(call) => format!(
-                "{} of client {} at {}",
+                "{} of {} at {}",
                 call.operation_name(),
-                call.client,
+                client_name(call.client),
                 format_time(call.at_us)
             ),
             None => "a call".to_owned(),
@@ -177,7 +185,7 @@ pub(crate) fn fact(
         }
         OpSource::Call(call) => match trace.calls.get(call as usize) {
             Some(call) => Fact {
-                lane: format!("client {}", call.client),
+                lane: client_name(call.client),
                 shown_us: (call.at_us, call.answered_us),
                 allowed_us: vec![(traced.op.lo_us, traced.op.hi_us)],
                 ..Fact::of(
@@ -235,7 +243,7 @@ pub(crate) fn artefact_fact(
     }
 }
 
-/// The injected faults and clock jumps that are close in time to the given events.
+/// The injected faults that are close in time to the given events, and the moves of the clock between them.
 pub(crate) fn surrounding_faults(trace: &Trace, facts: &[Fact]) -> Vec<Fact> {
     let calls = facts.iter().map(|fact| fact.shown_us);
     let from_us = calls.clone().map(|(from_us, _)| from_us).min();
@@ -255,30 +263,42 @@ pub(crate) fn surrounding_faults(trace: &Trace, facts: &[Fact]) -> Vec<Fact> {
         fault.at_us >= from_us.saturating_sub(FAULT_CONTEXT_DISTANCE_US)
             && fault.at_us <= to_us.saturating_add(FAULT_CONTEXT_DISTANCE_US)
     });
-    nearby_faults
-        .map(|fault| {
-            let note = fault.note.as_deref().unwrap_or_default();
-            Fact {
-                lane: "faults".to_owned(),
-                what: fault.kind.clone(),
-                shown_us: (fault.at_us, fault.at_us),
-                words: format!("{}: {} {note}", format_time(fault.at_us), fault.kind)
-                    .trim_end()
-                    .to_owned(),
-                ..Fact::of(
-                    if fault.kind == "clock-moved" {
-                        Role::ClockMove
-                    } else {
-                        Role::Fault
-                    },
-                    fault.call.map_or(Source::Other, Source::Call),
-                )
-            }
-        })
-        .collect()
+    let faults = nearby_faults.map(|fault| {
+        let note = fault.note.as_deref().unwrap_or_default();
+        let source = fault.call.map_or(Source::Other, Source::Call);
+        let words = format!("{} {note}", fault.kind);
+        Fact::of(Role::Fault, source).at(fault.at_us, &fault.kind, words.trim_end())
+    });
+    let mut context: Vec<Fact> = faults.chain(clock_moves(trace, from_us, to_us)).collect();
+    context.sort_by_key(|fact| fact.shown_us);
+    context
+}
+
+/// All moves of the clock in a period as one event. A reader needs only to know how much of that time was not real.
+fn clock_moves(trace: &Trace, from_us: i64, to_us: i64) -> Option<Fact> {
+    let moves = trace.clock_moves.iter();
+    let moves = moves.filter(|it| (from_us..to_us).contains(&it.at_us));
+    let first_us = moves.clone().next()?.at_us;
+    let total_us = moves.fold(0, |sum: i64, it| sum.saturating_add(it.moved_us));
+    let words = format!(
+        "from here on, the clock was moved by {} in all",
+        format_duration(total_us)
+    );
+    Some(Fact::of(Role::ClockMove, Source::Other).at(first_us, "clock-moved", &words))
 }
 
 impl Fact {
+    /// Makes this an instant in the lane of faults.
+    fn at(self, at_us: i64, what: &str, words: &str) -> Self {
+        Self {
+            lane: "faults".to_owned(),
+            what: what.to_owned(),
+            shown_us: (at_us, at_us),
+            words: format!("{}: {words}", format_time(at_us)),
+            ..self
+        }
+    }
+
     /// An event with this role and source, and all other fields empty.
     pub(crate) fn of(role: Role, source: Source) -> Self {
         Self {

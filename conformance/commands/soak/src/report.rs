@@ -8,7 +8,7 @@ use std::fmt;
 
 use lookback_checker::conclusion::Conclusion;
 use lookback_checker::differences::Differences;
-use lookback_checker::history::{Entry, Stats};
+use lookback_checker::history::{Entry, Kinds, Stats};
 use lookback_checker::{Contract, Options, Verdict, judge};
 use lookback_command::counted;
 use serde::Serialize;
@@ -35,6 +35,9 @@ pub struct Report {
     pub command: String,
     /// The real duration of the run, in seconds.
     pub took_s: f64,
+    /// Whether the run ended early because the process of its service did.
+    #[doc(hidden)]
+    pub has_crashed: bool,
 }
 
 /// The wrong items of one backup, restore or export.
@@ -79,6 +82,7 @@ impl Report {
             about: String::new(),
             command: String::new(),
             took_s: 0.0,
+            has_crashed: false,
             recorded,
         }
     }
@@ -118,7 +122,9 @@ impl Report {
         } else if self.stats.artefact_items == 0 {
             unjudged.push("no backup, restore or export held an item".to_owned());
         }
-        if *interrupted {
+        if self.has_crashed {
+            unjudged.push("the service crashed".to_owned());
+        } else if *interrupted {
             unjudged.push("the run was interrupted".to_owned());
         }
         conclusion
@@ -127,10 +133,11 @@ impl Report {
     /// The backups, restores and exports that have wrong items, in the order in which they were read.
     pub fn wrong_items(&self) -> Vec<WrongItems<'_>> {
         let mut formats = BTreeMap::new();
-        let mut wrong = Vec::new();
+        let (mut kinds, mut wrong) = (Kinds::default(), Vec::new());
         for entry in &self.recorded.history.entries {
             match entry {
                 Entry::Call(call) if call.op == "ExportTableToPointInTime" => {
+                    kinds.add(call);
                     let input: Value = serde_json::from_str(call.input.get()).unwrap_or_default();
                     let format = input.get("ExportFormat").and_then(Value::as_str);
                     formats.extend(format.map(|format| (call.id, format.to_owned())));
@@ -139,7 +146,7 @@ impl Report {
                     let counts = self.verdict.differences.get(&artefact.id);
                     wrong.extend(counts.map(|counts| WrongItems {
                         artefact: artefact.id,
-                        kind: &artefact.kind,
+                        kind: kinds.of(artefact),
                         table: &artefact.table,
                         format: artefact.call.and_then(|id| formats.get(&id).cloned()),
                         counts: *counts,

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use lookback_checker::history::POLLING_CLIENT;
 use lookback_client::wrapper::Pending;
 use lookback_client::{Answer, Description, RawAnswer, Request, Target, Unreachable};
 
@@ -15,8 +16,6 @@ const RECORDED: [&str; 4] = [
     "ListBackups",
     "DescribeContinuousBackups",
 ];
-/// The client number of those calls, above that of any other client.
-const POLLING_CLIENT: u32 = 9_999;
 
 /// Only the recorder may advance the target's clock, and never during a call, so a wait is a sleep on the recorder's clock.
 pub(crate) struct Unrecorded<'a> {

@@ -100,7 +100,9 @@ pub fn text(report: &Report) -> String {
             &format!("{table}: gone, though it was never deleted"),
         );
     }
-    if report.recorded.interrupted {
+    if report.has_crashed {
+        line("ended", "early: the service crashed");
+    } else if report.recorded.interrupted {
         line("ended", "early: what came after is not known");
     }
     text.push_str(&latency_table(stats));
@@ -164,6 +166,7 @@ pub fn json(report: &Report, profile: &Value) -> String {
         "command": report.command,
         "took_s": report.took_s,
         "interrupted": report.recorded.interrupted,
+        "crashed": report.has_crashed,
         "profile": profile,
         "wrong_items": report.wrong_items(),
         "lacks": report.recorded.notes.lacks,
@@ -178,7 +181,7 @@ pub fn json(report: &Report, profile: &Value) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use lookback_checker::history::read;
     use lookback_checker::{Contract, Options};
 
@@ -187,7 +190,7 @@ mod tests {
 
     /// A report of the checker's sample history, with an unsupported operation, an incomplete check, a violation and a
     /// lost table.
-    fn example() -> Report {
+    pub fn example() -> Report {
         let golden = include_bytes!("../../../../model/checker/tests/history/golden.jsonl");
         let history = read(golden).unwrap();
         let mut notes = Notes::default();
@@ -216,6 +219,18 @@ mod tests {
     #[test]
     fn the_text_shows_load_notes_and_verdict() {
         insta::assert_snapshot!(text(&example()));
+    }
+
+    #[test]
+    fn each_tile_of_the_page_has_a_number_of_the_verdict() {
+        let page = example().html(None);
+        for tile in [
+            "<dt>Violations</dt><dd>0<",
+            r#"<dt>Failed</dt><dd class="bad">1<"#,
+            r#"<dt>Lost</dt><dd class="bad">1<"#,
+        ] {
+            assert!(page.contains(tile), "{tile}");
+        }
     }
 
     #[test]

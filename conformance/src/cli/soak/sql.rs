@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use lookback_checker::history::{Header, Stats, VERSION};
+use lookback_checker::verdict::Witness;
 use lookback_command::counted;
 use serde_json::json;
 
@@ -18,6 +19,18 @@ use crate::soak::run::Progress;
 use crate::sql::dry::dry_run;
 use crate::sql::store::without_password;
 use crate::sql::{Plan, Profile, soak};
+
+/// The operations under which the history records statements, and what readers see instead. A name precedes those that it contains.
+const STATEMENTS: [(&str, &str); 8] = [
+    ("CreateTable", "CREATE TABLE"),
+    ("TransactGetItems", "read transaction"),
+    ("TransactWriteItems", "write transaction"),
+    ("GetItem", "SELECT"),
+    ("Scan", "SELECT *"),
+    ("PutItem", "UPSERT"),
+    ("UpdateItem", "UPDATE"),
+    ("DeleteItem", "DELETE"),
+];
 
 /// Runs the command and returns its exit status. `profile_name` selects the backup and restore commands: a built-in set
 /// or a TOML file.
@@ -89,7 +102,33 @@ async fn run_plan(
     report.about = describe_run(plan, &report.stats);
     report.command = repeat_command(args, profile_name, plan.seed);
     report.took_s = took_s;
-    write_reports(args, &report, &json!(profile_name), None)
+    write_reports(args, &mut report, &json!(profile_name), None)
+}
+
+/// Replaces DynamoDB's operations by SQL in the texts of a report. The load's own keys and values have no such words.
+pub fn name_statements(report: &mut Report) {
+    let in_sql = |text: &str| {
+        let replace = |text: String, (operation, sql): &(&str, &str)| text.replace(operation, sql);
+        STATEMENTS.iter().fold(text.to_owned(), replace)
+    };
+    let operations = std::mem::take(&mut report.stats.operations).into_iter();
+    report.stats.operations = operations.map(|(name, it)| (in_sql(&name), it)).collect();
+    let verdict = &mut report.verdict;
+    let mut texts = Vec::new();
+    for violation in &mut verdict.violations {
+        let Witness { summary, facts, .. } = &mut violation.witness;
+        texts.push(summary);
+        texts.extend(
+            facts
+                .iter_mut()
+                .flat_map(|it| [&mut it.what, &mut it.words]),
+        );
+    }
+    let unknowns = verdict.unknowns.iter_mut();
+    texts.extend(unknowns.flat_map(|it| [&mut it.subject, &mut it.reason]));
+    for text in texts {
+        *text = in_sql(text);
+    }
 }
 
 /// Describes the run, with the number of restores of each kind.
@@ -128,8 +167,30 @@ fn repeat_command(args: &SoakArgs, profile_name: &str, seed: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::repeat_command;
+    use super::{name_statements, repeat_command};
     use crate::cli::soak::command::tests::parse;
+    use crate::cli::soak::report;
+
+    #[test]
+    fn the_report_speaks_of_statements() {
+        let mut example = report::tests::example();
+        let lost_write = include_bytes!(
+            "../../../../corpus/traces/backup-lacks-a-write-of-a-minute-before.jsonl"
+        );
+        let history = lookback_checker::history::read(lost_write).unwrap();
+        example.verdict = lookback_checker::judge(&history, &example.contract, &Default::default());
+        name_statements(&mut example);
+        for text in [report::text(&example), example.html(None)] {
+            assert!(
+                text.contains(": UPSERT {") && text.contains("SELECT *"),
+                "{text}"
+            );
+            assert!(
+                !text.contains("PutItem") && !text.contains("Scan"),
+                "{text}"
+            );
+        }
+    }
 
     #[test]
     fn the_repeat_command_keeps_the_search_budget() {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use super::{Entry, Header, History, Return, Truncation};
+use super::{Entry, Header, History, Kinds, Return, Truncation};
 
 /// The statistics of a history. They are deterministic, including their order.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -31,7 +31,8 @@ pub struct Stats {
     pub operations: BTreeMap<String, OperationStats>,
     /// The number of calls per table; 0 for a declared table without calls.
     pub tables: BTreeMap<String, u64>,
-    /// The number of backups, restores and exports, by kind.
+    /// The number of backups, restores and exports, by kind. The artefacts of one call count once, such as the tables of
+    /// one restored database.
     pub artefacts: BTreeMap<String, u64>,
     /// The total number of items in all backups, restores and exports.
     pub artefact_items: u64,
@@ -87,6 +88,9 @@ pub struct Tally {
     pending_calls: BTreeMap<u64, PendingCall>,
     /// How often each latency occurred, by operation.
     latencies: BTreeMap<String, BTreeMap<u64, u64>>,
+    kinds: Kinds,
+    /// The calls whose artefacts have been counted.
+    counted_calls: BTreeSet<u64>,
     return_count: u64,
     first_us: Option<i64>,
     last_us: Option<i64>,
@@ -115,6 +119,7 @@ impl Tally {
                 self.extend_time_span(call.at_us);
                 self.clients.insert(call.client);
                 self.stats.calls += 1;
+                self.kinds.add(call);
                 for table in call.tables() {
                     increment(&mut self.stats.tables, &table);
                 }
@@ -128,7 +133,9 @@ impl Tally {
             }
             Entry::Return(returned) => self.add_return(returned),
             Entry::Artefact(artefact) => {
-                increment(&mut self.stats.artefacts, &artefact.kind);
+                if artefact.call.is_none_or(|id| self.counted_calls.insert(id)) {
+                    increment(&mut self.stats.artefacts, self.kinds.of(artefact));
+                }
                 self.stats.artefact_items += artefact.items.len() as u64;
             }
             Entry::Fault(fault) => {

@@ -95,7 +95,7 @@ pub(super) fn violation(
 
 /// Describes a call and its outcome as an event of a witness.
 pub(super) fn call_fact(role: Role, call: &CallSummary, outcome: &str) -> Fact {
-    let client_name = format!("client {}", call.client);
+    let client_name = crate::witness::client_name(call.client);
     let label = format!("{} {outcome}", call.operation);
     Fact {
         words: format!(

@@ -27,7 +27,7 @@ use super::{
     Trace, TracedCall, UnknownWrites, Values,
 };
 use crate::contract::Contract;
-use crate::history::{Call, Entry, Fault, Header, Return, Table};
+use crate::history::{Call, ClockMove, Entry, Fault, Header, Return, Table};
 use crate::register::{Effect, UNBOUNDED_US, ValueId};
 use crate::verdict::Rule;
 
@@ -62,6 +62,7 @@ pub struct Builder {
     may_infer_offset: bool,
     pub(super) clock: Clock,
     pub(super) faults: Vec<Fault>,
+    pub(super) clock_moves: Vec<ClockMove>,
     /// The initial items of declared tables: table name id, time of the declaration, key id and value.
     pub(super) initial_items: Vec<(u32, i64, u32, ValueId)>,
     /// Calls whose request was delivered twice by an injected fault, and so may have taken effect twice.
@@ -253,12 +254,7 @@ impl Builder {
                 self.last_us = self
                     .last_us
                     .max(clock_jump.at_us.saturating_add(clock_jump.moved_us));
-                self.faults.push(Fault {
-                    at_us: clock_jump.at_us,
-                    kind: "clock-moved".to_owned(),
-                    call: None,
-                    note: Some(format!("by {} s", clock_jump.moved_us as f64 / 1e6)),
-                });
+                self.clock_moves.push(*clock_jump);
             }
             Entry::Estimate(estimate) => self.clock.add(*estimate),
             Entry::End(_) => self.end_us = UNBOUNDED_US,

@@ -52,10 +52,7 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
     for unresolved in unresolved_ops {
         resolver.assign_to_item(&builder, unresolved);
     }
-    let has_injected_faults = builder
-        .faults
-        .iter()
-        .any(|fault| fault.kind != "clock-moved");
+    let has_injected_faults = !builder.faults.is_empty();
     builder
         .restores
         .finish(&builder.calls_with_recorded_content, has_injected_faults);
@@ -105,6 +102,7 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
         artefact_origins,
         clock: builder.clock,
         faults: builder.faults,
+        clock_moves: builder.clock_moves,
         end_us: builder.end_us,
         unread: builder.unchecked_counts,
         requests_restore_or_export: builder.requests_restore_or_export,

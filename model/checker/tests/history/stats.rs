@@ -74,6 +74,22 @@ fn clock_moves_are_excluded_from_latency_and_duration() {
     assert!((stats.returns_per_s - 5_000.0).abs() < 1e-6);
 }
 
+#[test]
+fn artefacts_count_once_for_each_call_and_by_what_it_requested() {
+    let lines = [
+        r#"{"call":{"id":1,"at_us":1,"op":"restore of export","in":{}}}"#,
+        r#"{"return":{"id":1,"at_us":2,"out":{}}}"#,
+        r#"{"artefact":{"id":1,"kind":"export","table":"a","call":1,"items":[]}}"#,
+        r#"{"artefact":{"id":2,"kind":"export","table":"b","call":1,"items":[]}}"#,
+        r#"{"call":{"id":2,"at_us":3,"op":"ExportTableToPointInTime","in":{"ExportType":"INCREMENTAL_EXPORT"}}}"#,
+        r#"{"return":{"id":2,"at_us":4,"out":{}}}"#,
+        r#"{"artefact":{"id":3,"kind":"export-at","table":"a","call":2,"items":[]}}"#,
+    ];
+    let counts = Stats::of(&parse_lines(&lines).unwrap()).artefacts;
+    let counts = Vec::from_iter(counts.iter().map(|(kind, count)| (kind.as_str(), *count)));
+    assert_eq!(counts, [("export", 1), ("incremental-export", 1)]);
+}
+
 proptest! {
     #[test]
     fn every_call_is_counted_once(history in any::history()) {

@@ -99,6 +99,25 @@ fn a_restored_table_has_the_billing_mode_of_the_override() {
 }
 
 #[test]
+fn an_export_that_a_listing_omits_is_not_said_to_have_expired() {
+    let listing = [
+        ("DescribeExport", "ListExports"),
+        (
+            r#"{"ExportDescription":"#,
+            r#"{"ExportSummaries":[],"Other":"#,
+        ),
+    ];
+    let violation = &judged(FAILS_LATER, &listing).violations[0];
+    assert_eq!(
+        (violation.witness.headline(), violation.title()),
+        (
+            "An export is missing from a complete listing",
+            "control-plane"
+        )
+    );
+}
+
+#[test]
 fn a_completed_export_stays_completed() {
     for status in ["FAILED", "IN_PROGRESS"] {
         let violation = &judged(FAILS_LATER, &[("FAILED", status)]).violations[0];

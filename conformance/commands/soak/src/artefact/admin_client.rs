@@ -102,7 +102,7 @@ impl Admin for AdminClient<'_> {
             };
             let paused = visibility.pause(&target).await;
             if self.caller.time.is_stopped() {
-                return Err(format!("{operation}: interrupted").into());
+                return Err(format!("{operation}: not done when the run ended").into());
             }
             paused.map_err(|_| missing)?;
         }

@@ -114,7 +114,7 @@ impl AdminClient<'_> {
             }
             let paused = wait.pause(&target).await;
             if self.caller.time.is_stopped() {
-                return Err("ListBackups: interrupted".to_owned().into());
+                return Err("ListBackups: not done when the run ended".to_owned().into());
             }
             paused.map_err(|_| AdminError::NoSystemBackup)?;
         }

@@ -166,7 +166,9 @@ impl Driver {
                 None => return Ok(items),
             }
         }
-        Err(AdminError::Inconclusive("Scan: interrupted".to_owned()))
+        Err(AdminError::Inconclusive(
+            "Scan: not done when the run ended".to_owned(),
+        ))
     }
 }
 

@@ -55,7 +55,7 @@ pub(crate) async fn create_within(
             return Ok(Err(timed_out));
         }
     }
-    Err(format!("{name}: interrupted"))
+    Err(format!("{name}: not done when the run ended"))
 }
 
 impl Driver {

@@ -155,7 +155,7 @@ impl Driver {
                 return Err(failure);
             }
             if self.caller.time.is_stopped() {
-                return Err(format!("{operation}: interrupted").into());
+                return Err(format!("{operation}: not done when the run ended").into());
             }
             let paused = wait.pause(&target).await;
             paused.map_err(|timed_out| {

@@ -26,8 +26,8 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
     let faults: u64 = stats.faults.values().sum();
     let conclusion = report.conclusion();
     let failure_count: u32 = report.recorded.notes.contradictions.values().sum();
-    let lost_tables = &report.recorded.lost;
-    let violation_count = (violations.len() + lost_tables.len()) as u64 + u64::from(failure_count);
+    let (violation_count, lost_count) =
+        (violations.len() as u64, report.recorded.lost.len() as u64);
     let timeline_label = format!(
         "{}, {} and {}",
         counted(stats.calls, "call"),
@@ -45,12 +45,15 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
                 @if verdict.decided.artefacts > 0 { p { "Decided: " (verdict.decided) "." } }
                 p.quiet { (report.about) ", by the contract " (report.contract.name) }
                 dl.figures {
-                    (figure("Violations", violation_count, "of what the contract promises", violation_count > 0))
+                    (figure("Violations", violation_count, "in the history", violation_count > 0))
+                    @if failure_count > 0 { (figure("Failed", failure_count.into(), "backups, restores, exports or reads", true)) }
+                    @if lost_count > 0 { (figure("Lost", lost_count, "tables that were never deleted", true)) }
                     (figure("Calls", stats.calls, &format!("{:.0} each second", stats.calls as f64 / report.took_s.max(0.001)), false))
                     (figure("Backups, restores, exports", recovered_datasets, &format!("with {}", counted(stats.artefact_items, "item")), false))
                     (figure("Faults", faults, "injected", false))
                 }
             }
+            @if report.has_crashed { p { "The service crashed, and the run ended early." } }
             @if !wrong_items.is_empty() {
                 h2 { "Wrong items" }
                 ul {

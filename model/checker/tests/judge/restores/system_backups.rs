@@ -1,6 +1,9 @@
 //! Deleting a table with point-in-time recovery (PITR) must leave a SYSTEM backup that ListBackups shows.
 
 use lookback_checker::Outcome::{Pass, Violation};
+use lookback_checker::history::{Entry, POLLING_CLIENT};
+use lookback_checker::verdict::Witness;
+use lookback_checker::{Contract, judge};
 use serde_json::{Value, json};
 
 use super::CallLog;
@@ -142,4 +145,30 @@ fn no_system_backup_is_due_if_pitr_may_have_been_off() {
         .delete_table()
         .list_backups(&[])
         .assert_outcome(Pass);
+}
+
+#[test]
+fn a_missing_system_backup_is_shown_with_the_poller_and_one_move_of_the_clock() {
+    let mut log = deleted_with_pitr();
+    for _ in 0..16 {
+        log.1 += 1_000;
+        let moved = json!({"at_us": log.1 * 1_000, "moved_us": 500_000});
+        log.0.line(log.1, json!({"clock": moved}));
+    }
+    log.1 += 1_000;
+    let mut history = log.list_backups(&[]).0.history();
+    for entry in &mut history.entries {
+        if let Entry::Call(call) = entry
+            && call.op == "ListBackups"
+        {
+            call.client = POLLING_CLIENT;
+        }
+    }
+    let verdict = judge(&history, &Contract::dynamodb(), &Default::default());
+    let violation = &verdict.violations[0];
+    assert_eq!(violation.title(), "control-plane");
+    let Witness { facts, context, .. } = &violation.witness;
+    assert_eq!(facts[2].lane, "the poller");
+    assert_eq!(context.len(), 1);
+    assert!(context[0].words.ends_with("moved by 8 s in all"));
 }
