@@ -3,9 +3,9 @@
     wheels.py build PROGRAMS FOLDER TAG
     wheels.py check WHEEL...
 
-On Linux, `lookback` is static and runs wherever TAG says, while the simulation needs the glibc that it was built with. So
-there are two wheels: one with both programs and the tag that auditwheel finds, which pip prefers, and one with TAG and
-without the simulation. It needs the packages hatchling, wheel and, on Linux, auditwheel.
+On Linux, `lookback` is static and runs wherever TAG says, while the simulation needs the glibc that it was built with.
+So there are two wheels: one with both programs and the tag that auditwheel finds, which pip prefers, and one with TAG
+and without the simulation. It needs the packages hatchling, wheel and, on Linux, auditwheel.
 """
 
 import json
