@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::session::{Session, Stop};
 use crate::case::{EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S};
-use crate::target::{Request, retry};
+use crate::target::{Caller, Request, retry};
 use crate::verdict::reason::CUT_SHORT;
 
 /// A wait of such a length ends only when the recovery window has passed its start by [`WINDOW_MARGIN_S`].
@@ -39,7 +39,8 @@ pub(super) struct Timed {
 impl Timed {
     /// Takes note of a request that has succeeded.
     pub fn note(&mut self, request: &Request) {
-        if !["UpdateContinuousBackups", "UpdateTimeToLive"].contains(&request.operation.as_str()) {
+        let operations = ["UpdateContinuousBackups", "UpdateTimeToLive", "DeleteTable"];
+        if !operations.contains(&request.operation.as_str()) {
             return;
         }
         let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
@@ -48,6 +49,12 @@ impl Timed {
             return;
         };
         match text("/TimeToLiveSpecification/AttributeName") {
+            // A successor of the same name keeps its expired items.
+            None if request.operation == "DeleteTable" => {
+                if request.caller == Caller::Own {
+                    self.expiring.remove(&table);
+                }
+            }
             None => drop(self.recovering.insert(table)),
             Some(name)
                 if body.pointer("/TimeToLiveSpecification/Enabled") == Some(&json!(true)) =>
