@@ -1,5 +1,6 @@
 //! Mutants for settings of tables (clauses `TAG-*`, `TTL-*` and `STREAM-*`).
 
+use crate::content::is_expired;
 use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
@@ -77,6 +78,40 @@ pub fn mutants() -> Vec<Mutant> {
             .on("UpdateTimeToLive")
             .on_error("ValidationException")
             .handles(|_, call| time_to_live_response(&call)),
+        mutant("expiry-outlasts-its-disabling", "TTL-001")
+            .does("Items go on expiring after time to live was disabled.")
+            .handles(|model, call| reap(model, &call, Overlooked::Disabling)),
+        mutant("renewed-item-expires", "TTL-006")
+            .does("An item is deleted at the first expiry time that it had.")
+            .handles(|model, call| reap(model, &call, Overlooked::Renewal)),
+        mutant("former-attribute-expires-items", "TTL-005")
+            .does("The attribute that time to live had first goes on expiring items.")
+            .handles(|model, call| reap(model, &call, Overlooked::Change)),
+        mutant("successor-inherits-the-reaper", "TABLE-004")
+            .does("The items of a re-created table expire by the attribute of the deleted one.")
+            .handles(|model, call| reap(model, &call, Overlooked::Deletion)),
+        mutant("namesake-shares-the-reaper", "TABLE-004")
+            .does(
+                "Time to live also deletes the items of the table of that name in another region.",
+            )
+            .handles(|model, call| reap(model, &call, Overlooked::Region)),
+        mutant("class-changes-count-for-ever", "TABLE-020")
+            .does("A table name can change its class only twice, however much time passes.")
+            .on("UpdateTable")
+            .with_members("TableClass")
+            .handles(|model, call| {
+                if model.recall(call.table_name()).list("").len() >= 2 {
+                    return Reply::error(
+                        "LimitExceededException",
+                        "Only 2 updates of the TableClass",
+                    );
+                }
+                let reply = model.forward(&call);
+                if reply.is_ok() {
+                    model.append_remembered(call.table_name(), json!(true));
+                }
+                reply
+            }),
         mutant("describe-ttl-succeeds-on-creating-table", "TTL-008")
             .does("DescribeTimeToLive answers also for a table that is CREATING.")
             .on("DescribeTimeToLive")
@@ -101,6 +136,68 @@ pub fn mutants() -> Vec<Mutant> {
                 model.call("UpdateTable", request);
             }),
     ]
+}
+
+/// What a wrong deletion of expired items does not take note of.
+#[derive(Clone, Copy, PartialEq)]
+enum Overlooked {
+    Disabling,
+    Renewal,
+    Change,
+    Deletion,
+    Region,
+}
+
+/// Deletes expired items before each read, in addition to the model's own deletions.
+fn reap(model: &mut Model, call: &Call, overlooked: Overlooked) -> Reply {
+    let table = call.table_name();
+    let name = match overlooked {
+        Overlooked::Region => table.to_owned(),
+        _ => format!("{} {table}", model.caller().region),
+    };
+    let (first_name, ttl) = (
+        format!("first {name}"),
+        &call.body["TimeToLiveSpecification"],
+    );
+    if ttl["Enabled"] == true {
+        let first = model.remember_first(&first_name, ttl["AttributeName"].clone());
+        let keeps_first = overlooked == Overlooked::Change;
+        model.remember(
+            &name,
+            if keeps_first {
+                first
+            } else {
+                ttl["AttributeName"].clone()
+            },
+        );
+    } else if ttl["Enabled"] == false && overlooked != Overlooked::Disabling
+        || call.is("DeleteTable") && overlooked != Overlooked::Deletion
+    {
+        model.memory.remove(&name);
+    }
+    let attribute = model.recall(&name);
+    if let Some(attribute) = attribute
+        .as_str()
+        .filter(|_| call.is("Scan GetItem UpdateItem"))
+    {
+        for item in model.items(table) {
+            let first = model.remember_first(format!("{name} {}", item["pk"]), item.clone());
+            let seen = if overlooked == Overlooked::Renewal {
+                &first
+            } else {
+                &item
+            };
+            // Only what the model would have deleted too: two days late at most, and nothing ancient.
+            let is_due = |days: f64| is_expired(seen, attribute, model.now_s() - days * 86_400.0);
+            if is_due(2.0) && !is_due(1_800.0) {
+                model.call(
+                    "DeleteItem",
+                    json!({ "TableName": table, "Key": { "pk": item["pk"] } }),
+                );
+            }
+        }
+    }
+    model.forward(call)
 }
 
 /// A successful response to UpdateTimeToLive.
