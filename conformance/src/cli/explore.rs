@@ -181,6 +181,8 @@ impl Session<'_> {
         settings.gate = self.expectations.gate(args.tier);
         settings.programs.has_situations =
             args.update_expectations || !self.expectations.predates_situations();
+        settings.programs.has_every_state =
+            args.update_expectations || !self.expectations.predates_every_state();
         let sdk = SdkCheck::default();
         let factory = if args.sdk {
             sdk.wrap(target.factory.clone())
@@ -331,11 +333,15 @@ impl Session<'_> {
             ),
             _ => {}
         }
-        if self.expectations.predates_situations()
+        if self.expectations.predates_every_state()
             && !args.update_expectations
             && run.recovery.programs > 0
         {
-            notes.push("situations were left out, because the expectations were written without them: run once with --update-expectations\n".to_owned());
+            let omitted = match self.expectations.predates_situations() {
+                true => "situations",
+                false => "the states before and after situations",
+            };
+            notes.push(format!("{omitted} were left out, because the expectations were written without them: run once with --update-expectations\n"));
         }
         notes.extend(location.map(|it| format!("ran in {it}\n")));
         print(&(run.text(&self.known) + &notes.concat()));

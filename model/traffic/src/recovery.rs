@@ -14,6 +14,7 @@ mod generate;
 mod probe;
 pub mod races;
 mod script;
+mod shared_waits;
 mod shrink;
 #[doc(hidden)]
 pub mod situation;

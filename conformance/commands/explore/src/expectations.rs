@@ -29,6 +29,9 @@ pub struct Expectations {
     /// Whether the recovery programs of that run had situations.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     situations: bool,
+    /// Whether they also recovered the states before and after each situation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    every_state: bool,
 }
 
 impl Expectations {
@@ -57,6 +60,12 @@ impl Expectations {
     #[doc(hidden)]
     pub fn predates_situations(&self) -> bool {
         self.seed.is_some() && !self.situations
+    }
+
+    /// Like [`Self::predates_situations`], for the states before and after each situation.
+    #[doc(hidden)]
+    pub fn predates_every_state(&self) -> bool {
+        self.seed.is_some() && !self.every_state
     }
 
     /// A filter that fails the run on any unexpected difference of severity `tier` or higher.
@@ -100,6 +109,7 @@ impl Expectations {
         if run.recovery.programs > 0 || !run.recovery.left_out.is_empty() {
             updated.left_out = Some(run.recovery.left_out.keys().cloned().collect());
             updated.situations = run.recovery.programs == 0 || !run.recovery.situations.is_empty();
+            updated.every_state = updated.situations;
         }
         for name in run.recovery.left_out.keys() {
             updated.recovery.remove(&missing_feature_cause(name));

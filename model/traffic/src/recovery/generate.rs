@@ -32,6 +32,9 @@ pub struct Programs {
     /// Whether programs also recover items while other things go on (docs/exploration.md). Without that, a seed gives the
     /// programs of the releases that had no situations.
     pub has_situations: bool,
+    /// Whether the states before and after a situation are recovered too. Without that, a seed gives the programs of 07437955.
+    #[doc(hidden)]
+    pub has_every_state: bool,
 }
 
 impl Default for Programs {
@@ -41,6 +44,7 @@ impl Default for Programs {
             wait_s_max: 80 * DAY_S,
             has_small_data: false,
             has_situations: true,
+            has_every_state: true,
         }
     }
 }
@@ -73,6 +77,7 @@ impl Programs {
                 .filter(|_| !self.has_small_data)
                 .map_or(Kind::Mixed, |(kind, _)| *kind),
             full_wait_per_mille: rng.pick(1_000, &[1_000, 900, 500]),
+            has_every_state: self.has_every_state,
             ..Generator::new(rng, self.wait_s_max)
         };
         let data = if self.has_small_data {
@@ -157,6 +162,7 @@ struct Generator {
     /// The chance that [`Self::wait_out_tolerance`] waits for the whole tolerance.
     full_wait_per_mille: u32,
     wait_s_max: u64,
+    has_every_state: bool,
 }
 
 impl Generator {
@@ -169,6 +175,7 @@ impl Generator {
             dataset_kind: Kind::Mixed,
             full_wait_per_mille: 1_000,
             wait_s_max,
+            has_every_state: true,
         }
     }
 

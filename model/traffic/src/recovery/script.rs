@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::situation::Pair;
+use super::situation::{Pair, Situation};
 use super::state::{Prediction, Reason, State};
 use super::timeline::{BACKUP_TOLERANCE_S, JOB_S_MAX, RESTORABLE_LAG_S_MAX, Version, VersionRange};
 use super::{Id, Program, Step};
@@ -28,6 +28,8 @@ pub struct Script {
     needs: BTreeSet<&'static str>,
     /// Whether a service that cannot bring a situation about ends the case as unsupported, instead of failing it.
     excuses_missing_features: bool,
+    /// If set, only these recovered tables are read in every way. The others get one Scan, which costs a service far less.
+    thoroughly_read: Option<BTreeSet<Id>>,
 }
 
 /// The program step that a case step was generated from, and what it checks.
@@ -86,11 +88,20 @@ impl Program {
         self.append_to(Script::default())
     }
 
-    /// Like [`Self::script`], for the catalogue, in which other cases judge the features that situations need.
+    /// Like [`Self::script`], for crossings in the catalogue. They share their waits, and other cases judge the features that they
+    /// need.
     #[doc(hidden)]
     pub fn catalogue_script(&self) -> Script {
-        self.append_to(Script {
+        // A token has no bearing on how a copy can be read.
+        let results = self.steps.iter().filter_map(|step| match step {
+            Step::Crossed { pair, result, .. } if pair.situation != Situation::TokenReplayed => {
+                Some(*result)
+            }
+            _ => None,
+        });
+        self.with_shared_waits().append_to(Script {
             excuses_missing_features: true,
+            thoroughly_read: Some(results.collect()),
             ..Script::default()
         })
     }

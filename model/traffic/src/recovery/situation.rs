@@ -5,6 +5,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::timeline::{BACKUP_TOLERANCE_S, PITR_TOLERANCE_S};
+
 /// A way in which items come back. An import reads the files of a full export.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -26,6 +28,19 @@ impl Path {
         Self::Incremental,
         Self::Import,
     ];
+
+    /// Whether it reads a past time from the table's recovery window.
+    pub(super) fn needs_history(self) -> bool {
+        matches!(self, Self::PointInTime | Self::Export | Self::Incremental)
+    }
+
+    /// How far from a capture a write has to be, so that it is known to be on one side of it.
+    pub(super) fn tolerance_s(self) -> u64 {
+        match self {
+            Self::PointInTime => PITR_TOLERANCE_S,
+            _ => BACKUP_TOLERANCE_S,
+        }
+    }
 }
 
 macro_rules! situations {

@@ -70,6 +70,102 @@ fn every_pair_of_situation_and_path_ends_in_a_comparison_of_items() {
     assert_eq!(&all - &fixed.collect(), BTreeSet::new());
 }
 
+/// What a crossing brings back: for each table and export that holds recovered items, the number of their version, if there is only one.
+fn recovered_versions(program: &Program) -> Vec<Option<usize>> {
+    let (mut state, mut versions) = (State::default(), Vec::new());
+    for part in program.steps().iter().flat_map(Step::parts) {
+        assert_eq!(state.apply(part), Some(Prediction::Succeeds), "{part:?}");
+        let range = match part {
+            Step::RestoreBackup { target, .. }
+            | Step::RestoreToTime { target, .. }
+            | Step::ImportExport { target, .. } => state.tables[&target.id].timeline.current(),
+            Step::Export { export, .. } => state.exports[export].versions,
+            _ => continue,
+        };
+        let is_period = matches!(
+            part,
+            Step::Export {
+                scope: Scope::Incremental { .. },
+                ..
+            }
+        );
+        versions.push((is_period || range.is_single_version()).then_some(range.newest.number));
+    }
+    versions
+}
+
+#[test]
+fn every_situation_has_different_states_before_during_and_after_it() {
+    for pair @ Pair { situation, path } in Pair::all() {
+        let expected = match (situation, path) {
+            (Situation::Neighbour, Path::SystemBackup) => 2,
+            // A write during a backup may or may not be in it.
+            (Situation::WrittenDuringJob, Path::Backup) => 2,
+            (_, Path::SystemBackup) => 1,
+            (Situation::EndOfRetention, _) if path.needs_history() => 2,
+            (Situation::Neighbour, _) => 4,
+            (Situation::ManyBackups, Path::Backup) => 5,
+            _ => 3,
+        };
+        let program = Program::crossing(path, &[situation], 1).with_shared_waits();
+        let states = BTreeSet::from_iter(recovered_versions(&program).into_iter().flatten());
+        assert!(states.len() >= expected, "{}: {states:?}", pair.name());
+    }
+}
+
+#[test]
+fn sharing_waits_loses_no_step_and_fits_two_paths_into_a_minute() {
+    let is_wait = |step: &&Step| matches!(step, Step::Wait { .. } | Step::WaitForLag);
+    for path in Path::ALL {
+        for (topic, situations) in Situation::TOPICS {
+            let program = Program::crossing(path, situations, 1);
+            let shared = program.with_shared_waits();
+            let [before, after] =
+                [&program, &shared].map(|it| it.steps().iter().filter(|it| !is_wait(it)).count());
+            assert_eq!(before, after, "{path:?} {topic}");
+            // Only an on-demand backup on the side needs more than the minute.
+            let is_short = matches!(path, Path::PointInTime | Path::SystemBackup);
+            let [before, after] =
+                [&program, &shared].map(|it| recovered_versions(it).iter().flatten().count());
+            assert!(
+                before <= after || is_short && *topic == "backups",
+                "{path:?} {topic}"
+            );
+            let waits_s = shared.steps().iter().map(|step| match step {
+                Step::Wait { duration_s } => *duration_s,
+                _ => 0,
+            });
+            let is_timed = ["expiry", "edges"].contains(topic);
+            assert!(
+                !is_short || is_timed || waits_s.sum::<u64>() <= 61,
+                "{path:?} {topic}"
+            );
+        }
+    }
+}
+
+/// Expectations of `explore` rely on this. The hashes are those of commit 07437955.
+#[test]
+fn a_seed_still_gives_its_released_programs() {
+    for (wait_s_max, expected) in [
+        (Programs::default().wait_s_max, 17_649_862_624_950_427_677),
+        (90, 9_170_477_584_092_219_979),
+        (2_000, 6_783_903_602_902_579_962),
+    ] {
+        let programs = Programs {
+            wait_s_max,
+            has_every_state: false,
+            ..Programs::default()
+        };
+        let steps = Vec::from_iter((0..160).map(|it| programs.draw(7, it).steps));
+        let text = serde_json::to_vec(&steps).unwrap();
+        let hash = text.iter().fold(0_u64, |hash, it| {
+            hash.wrapping_mul(31).wrapping_add(u64::from(*it))
+        });
+        assert_eq!(hash, expected, "{wait_s_max}");
+    }
+}
+
 #[test]
 fn a_missing_feature_leaves_out_only_the_situations_that_need_it() {
     let situations = [

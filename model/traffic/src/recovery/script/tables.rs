@@ -125,7 +125,10 @@ impl Writer<'_> {
     /// Checks the items and indexes of a restored or imported table as soon as it is ACTIVE.
     pub(super) fn verify_new_table(&mut self, table: Id, index_clause: &'static str) -> Option<()> {
         self.await_active(table)?;
-        self.expect_items(table, json!({ "indexes": "listed" }))?;
+        match &self.script.thoroughly_read {
+            Some(tables) if !tables.contains(&table) => self.scan(table),
+            _ => self.expect_items(table, json!({ "indexes": "listed" })),
+        }?;
         let definition = &self.state.tables.get(&table)?.definition;
         if definition.indexes.is_some() {
             self.origin.is_needed_for_recovery = false;

@@ -44,6 +44,12 @@ impl State {
             let at = mark.and_then(|mark| self.saved_times.get(&mark));
             at.is_some_and(|at| self.now.since(*at).s_min >= age_s)
         };
+        // An export that was accepted needs neither its table (EXPORT-FULL-019) nor the table's recovery window any more.
+        if let (Step::Export { .. }, Step::DeleteTable { .. } | Step::SetRecovery { .. }) =
+            (first, second)
+        {
+            return true;
+        }
         (is_write || starts_job(second))
             && match *first {
                 Step::Change { change, .. } => {
