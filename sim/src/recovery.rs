@@ -10,6 +10,7 @@ mod bounds;
 mod client;
 mod coverage;
 mod driver;
+mod expiry;
 mod exports;
 mod imports;
 mod scenario;

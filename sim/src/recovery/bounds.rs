@@ -173,7 +173,12 @@ impl Client {
             &restore_input("surplus"),
         )?;
         if last == Err(ErrorCode::LimitExceededException) {
-            return Some(());
+            // Restores that have ended do not count.
+            sleep_us(2 * HOUR_US).await;
+            let input = restore_input("surplus");
+            return self
+                .accepted(Operation::RestoreTableToPointInTime, &input)
+                .map(drop);
         }
         let has_ended = |target| {
             let body = self.outcome(Operation::DescribeTable, &json!({ "TableName": target }));

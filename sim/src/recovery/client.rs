@@ -33,6 +33,9 @@ const TRANSIENT_ERRORS: [ErrorCode; 3] = [
     ErrorCode::ContinuousBackupsUnavailableException,
 ];
 
+/// The operations that take from a running job what it reads.
+const INTERRUPTIONS: [Operation; 2] = [Operation::DeleteTable, Operation::UpdateContinuousBackups];
+
 /// A client with its own number in the history and its own random stream.
 pub(super) struct Client {
     pub driver: Rc<Driver>,
@@ -50,7 +53,7 @@ pub(super) enum Role {
     Repeating,
     /// It runs the first step of a `Step::Together`, and reports when its job has started.
     Leading(Cell<Option<oneshot::Sender<()>>>),
-    /// It runs the second step. Before its first job or write, it lets the first step begin, and waits for that report.
+    /// It runs the second step. Before its first job, write or interruption, it lets the first step begin, and waits for that report.
     Following(Cell<Option<(oneshot::Sender<()>, oneshot::Receiver<()>)>>),
 }
 
@@ -127,7 +130,7 @@ impl Client {
         let (driver, operation) = (&self.driver, request.operation());
         let starts_job = JOB_OPERATIONS.contains(&operation.name());
         if let Role::Following(channels) = &self.role
-            && (starts_job || table.is_some())
+            && (starts_job || table.is_some() || INTERRUPTIONS.contains(&operation))
             && let Some((begin, started)) = channels.take()
         {
             drop(begin);

@@ -40,6 +40,14 @@ crate::sometimes::coverage_points! {
     OldestTimeRestored "oldest-time-restored";
     /// An export is imported and compared.
     ExportImported "export-imported";
+    /// An export completes although its table is deleted directly after the request.
+    DeletedDuringExport "table-deleted-during-an-export";
+    /// An export completes although recovery is disabled, or its period shortened, directly after the request.
+    RecoveryChangedDuringExport "recovery-changed-during-an-export";
+    /// An import leaves out invalid items, and its table has the others.
+    BadItemsImported "import-with-bad-items";
+    /// Expiry times are renewed, and time to live is disabled and enabled again.
+    ExpiryRenewed "expiry-renewed-and-disabled";
     /// An export or an import fails because the object store does.
     ExportOrImportFailed "transfer-failed";
     /// A request is lost.

@@ -80,6 +80,10 @@ pub(super) async fn run(
         tasks: RefCell::default(),
     });
     let client = Client::new(&driver);
+    if scenario.expiry {
+        let client = Client::new(&driver);
+        driver.spawn(async move { client.check_life_of_expiry().await });
+    }
     let mut completed_in_a_row = 0;
     for step in &scenario.steps {
         if let Step::Crossed { pair, steps, .. } = *step {
@@ -297,7 +301,8 @@ impl Client {
     }
 
     /// Runs two steps so that the second makes its decisive call directly after the job of the first has started.
-    async fn execute_together(&self, [first, second]: &[Step; 2]) -> Option<()> {
+    async fn execute_together(&self, steps: &[Step; 2]) -> Option<()> {
+        let [first, second] = steps;
         // A dropped sender is the signal, so a step that is abandoned does not hold up the other.
         let ((begin, may_begin), (started, has_started)) = (oneshot::channel(), oneshot::channel());
         let leader = Self::with_role(&self.driver, Role::Leading(Cell::new(Some(started))));
@@ -308,7 +313,16 @@ impl Client {
             leader.execute(first).await
         };
         let (first, second) = join(leading, async move { follower.execute(second).await }).await;
-        first.and(second)
+        first.and(second)?;
+        if let [Step::Export { .. }, other] = steps {
+            let is_deletion = matches!(other, Step::DeleteTable { .. });
+            self.driver
+                .count_if(is_deletion, CoveragePoint::DeletedDuringExport);
+            let is_change = matches!(other, Step::SetRecovery { .. });
+            self.driver
+                .count_if(is_change, CoveragePoint::RecoveryChangedDuringExport);
+        }
+        Some(())
     }
 
     /// Saves a time, and starts writes just before, at and after it on the newest table with point-in-time recovery.

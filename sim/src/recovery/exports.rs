@@ -23,6 +23,7 @@ use super::OBJECT_STORE_FAILURE;
 use super::backups::wait_until_restorable;
 use super::client::{Client, Reply, Role, epoch_seconds, merged, string_at, timestamp_us_at};
 use super::coverage::CoveragePoint;
+use super::imports::BAD_ITEMS_FAILURE;
 use crate::runtime::{now_us, sleep_us};
 
 pub(super) const BUCKET: &str = "simulation";
@@ -314,8 +315,8 @@ impl Client {
         })
     }
 
-    /// Polls an export or an import until it ends. If it completed, returns its description, which the response holds
-    /// in `description_field`. `status_pointer` is the JSON pointer of the status within that description.
+    /// Polls an export or an import until it ends. If it has read all its input, returns its description, which the
+    /// response holds in `description_field`. `status_pointer` is the JSON pointer of the status within that description.
     pub async fn wait_until_completed(
         &self,
         operation: Operation,
@@ -329,15 +330,19 @@ impl Client {
                 .cloned()
         };
         let description = self.poll(operation, input, &[], if_finished).await?;
-        if string_at(&description, status_pointer) == Some("COMPLETED") {
+        let code = string_at(&description, "/FailureCode").unwrap_or_default();
+        let is_import = operation == Operation::DescribeImport;
+        if string_at(&description, status_pointer) == Some("COMPLETED")
+            || is_import && code == BAD_ITEMS_FAILURE
+        {
             return Some(description);
         }
-        let code = string_at(&description, "/FailureCode").unwrap_or_default();
-        self.driver.ensure(
-            code == OBJECT_STORE_FAILURE,
-            "an export or import fails without a fault",
-            code,
-        )?;
+        let violation_message = match is_import {
+            true => "an import fails without a fault",
+            false => "an accepted export fails without a fault (EXPORT-FULL-018, EXPORT-FULL-019)",
+        };
+        self.driver
+            .ensure(code == OBJECT_STORE_FAILURE, violation_message, code)?;
         self.driver.count(CoveragePoint::ExportOrImportFailed);
         None
     }

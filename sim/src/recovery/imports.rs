@@ -6,7 +6,7 @@ use std::sync::Arc;
 use lookback_checker::history::{self, Entry};
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::export::ExportRecord;
-use lookback_protocol::value::Item;
+use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::Operation;
 use lookback_traffic::artefact::raw;
 use lookback_traffic::dataset::{Activity, Dataset};
@@ -18,6 +18,9 @@ use super::client::{Client, merged, string_at};
 use super::coverage::CoveragePoint;
 use super::exports::BUCKET;
 use crate::runtime::now_us;
+
+/// The `FailureCode` of an import that has left out items (IMPORT-016).
+pub(super) const BAD_ITEMS_FAILURE: &str = "ItemValidationError";
 
 /// The members of an ImportTable request that describe its source files.
 fn source_fields(prefix: &str, format: &str, compression: &str) -> Value {
@@ -37,6 +40,7 @@ impl Client {
             source,
             &self.table(export.table)?.data,
             &export.items(),
+            0,
             target,
         )
         .await?;
@@ -65,9 +69,14 @@ impl Client {
             .collect();
         let prefix = format!("import-{}/", target.id);
         let items_per_object = items.len().div_ceil(object_count.max(1).into()).max(1);
+        let mut bad_count = 0;
         for (number, chunk) in items.chunks(items_per_object).enumerate() {
             let mut bytes = Vec::new();
             for item in chunk {
+                if self.driver.scenario.bad_items && self.rng.chance(200) {
+                    format.write_record(&ExportRecord::Item(self.spoilt(item)), &mut bytes);
+                    bad_count += 1;
+                }
                 format.write_record(&ExportRecord::Item(Arc::clone(item)), &mut bytes);
             }
             self.driver
@@ -78,18 +87,35 @@ impl Client {
             source_fields(&prefix, format.name(), "NONE"),
             &data,
             &items,
+            bad_count,
             target,
         )
         .await
     }
 
+    /// An item that can be parsed but not stored (IMPORT-018): it has no keys, or keys of a wrong type.
+    fn spoilt(&self, item: &Item) -> Arc<Item> {
+        let has_keys = self.rng.chance(500);
+        let names = item
+            .keys()
+            .filter(|_| has_keys)
+            .cloned()
+            .chain(["stray".to_owned()]);
+        Arc::new(
+            names
+                .map(|name| (name, AttributeValue::Bool(true)))
+                .collect(),
+        )
+    }
+
     /// Imports the files that `source` describes into a new table with the schema of `data`, and scans the table.
-    /// `items` is the content of the files.
+    /// The files hold `items`, and `bad_count` invalid ones.
     async fn import(
         &self,
         source: Value,
         data: &Dataset,
         items: &[Arc<Item>],
+        bad_count: u64,
         target: NewTable,
     ) -> Option<()> {
         let name_number = target.name;
@@ -122,13 +148,25 @@ impl Client {
                     .ok()?,
                 items: raw(items),
             }));
-        self.wait_until_completed(
-            Operation::DescribeImport,
-            &input,
-            "ImportTableDescription",
-            "/ImportStatus",
-        )
-        .await?;
+        let description = self
+            .wait_until_completed(
+                Operation::DescribeImport,
+                &input,
+                "ImportTableDescription",
+                "/ImportStatus",
+            )
+            .await?;
+        let count = |member| description.get(member).and_then(Value::as_u64);
+        let is_completed = string_at(&description, "/ImportStatus") == Some("COMPLETED");
+        self.driver.ensure(
+            is_completed == (bad_count == 0)
+                && count("ErrorCount") == Some(bad_count)
+                && count("ImportedItemCount") == Some(items.len() as u64),
+            "the status or the counts of an import do not match its invalid items (IMPORT-016)",
+            &name,
+        )?;
+        self.driver
+            .count_if(bad_count > 0, CoveragePoint::BadItemsImported);
         let table = self.wait_for_new_table(name, data).await?;
         self.check_indexes(&table.name, &self.scan(&table.name).await?)
             .await?;

@@ -3,7 +3,7 @@
 use std::num::NonZeroU8;
 
 use lookback_protocol::time::{DAY_US, SECOND_US};
-use lookback_traffic::recovery::{Burst, Program, Programs, Step};
+use lookback_traffic::recovery::{Burst, Format, Id, Program, Programs, Scope, Step};
 use serde::{Deserialize, Serialize};
 
 use crate::plan::{Plan, Profile, Rates};
@@ -30,7 +30,68 @@ pub struct Scenario {
     /// The `Limit` of scans and listings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) page_size: Option<NonZeroU8>,
+    /// Whether another client takes time to live through its life meanwhile.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) expiry: bool,
+    /// Whether imported files have invalid items among the valid ones.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) bad_items: bool,
     pub(super) steps: Vec<Step>,
+}
+
+/// The first id of [`interrupted_export`]. No program has as many steps.
+const INTERRUPTED_ID: Id = 5_000;
+
+/// An export whose table is deleted, or loses the exported time from its recovery window, as soon as the export has been accepted.
+/// The table is like the first one of `program`. Only the model is held to this: no document says what DynamoDB does then.
+fn interrupted_export(program: &Program, rng: &SeededRng) -> Option<Vec<Step>> {
+    let [table, from, to, export] = [0, 1, 2, 3].map(|it| INTERRUPTED_ID + it);
+    let mut create = program.steps().first()?.clone();
+    let Step::CreateTable { target, .. } = &mut create else {
+        return None;
+    };
+    (target.id, target.name) = (table, table);
+    let set_recovery = |period_days| Step::SetRecovery { table, period_days };
+    let delete = Step::DeleteTable {
+        table,
+        system_backup: None,
+    };
+    let scopes = [
+        Scope::Full { mark: None },
+        Scope::Full { mark: Some(from) },
+        Scope::Incremental {
+            from,
+            to,
+            new_image_only: false,
+        },
+    ];
+    let export = Step::Export {
+        table,
+        export,
+        format: Format::Json,
+        scope: *rng.pick(&scopes)?,
+    };
+    let interruptions = [delete.clone(), set_recovery(None), set_recovery(Some(1))];
+    let (write, wait) = (Step::Write { table }, |duration_s| Step::Wait {
+        duration_s,
+    });
+    Some(vec![
+        create,
+        set_recovery(Some(35)),
+        write.clone(),
+        wait(61),
+        Step::Mark { mark: from },
+        wait(61),
+        write.clone(),
+        wait(1_000),
+        Step::Mark { mark: to },
+        wait(61),
+        write,
+        // The saved times are then outside a period of one day.
+        wait(2 * 86_400),
+        Step::Together(Box::new([export, rng.pick(&interruptions)?.clone()])),
+        delete,
+    ])
 }
 
 /// The generator rarely emits bursts of calls, which are slow on a real service. This appends a burst to a third
@@ -62,6 +123,11 @@ impl Scenario {
         let pick = |values: &[u32]| rng.pick(values).copied().unwrap_or(0);
         let mut programs = Programs::default();
         programs.has_small_data = true;
+        // The further states of a situation make a run much longer.
+        programs.has_every_state = rng.chance(250);
+        let program = programs.draw(seed, 0);
+        let first_steps = interrupted_export(&program, &rng).filter(|_| rng.chance(250));
+        let program = Program::new(first_steps.iter().flatten().chain(program.steps()).cloned());
         Self {
             seed,
             writers: 3,
@@ -70,7 +136,9 @@ impl Scenario {
             duplicated_per_mille: pick(&[0, 0, 10, 40]),
             clock_skew_ms_max: pick(&[0, 500, 90_000]),
             final_restores: true,
-            steps: with_burst(&programs.draw(seed, 0), &rng),
+            steps: with_burst(&program, &rng),
+            expiry: rng.chance(250),
+            bad_items: rng.chance(500),
             page_size: NonZeroU8::new(pick(&[0, 0, 7, 20]) as u8),
         }
     }

@@ -22,7 +22,9 @@ pub struct ShrunkScenario {
     pub finished: bool,
 }
 
-const SIMPLIFICATIONS: [fn(&mut Scenario); 8] = [
+const SIMPLIFICATIONS: [fn(&mut Scenario); 10] = [
+    |it| it.expiry = false,
+    |it| it.bad_items = false,
     |it| it.lost_per_mille = 0,
     |it| it.late_per_mille = 0,
     |it| it.duplicated_per_mille = 0,

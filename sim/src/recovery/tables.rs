@@ -81,7 +81,7 @@ impl Client {
     }
 
     /// Waits until a table and its indexes are ACTIVE, and returns its description.
-    async fn wait_until_active(&self, name: &str) -> Option<Value> {
+    pub async fn wait_until_active(&self, name: &str) -> Option<Value> {
         let if_active = |body: &Value| {
             let table = body.get("Table")?;
             let indexes_ready =
@@ -119,7 +119,7 @@ impl Client {
     /// Makes a call, and records it and its retries as a single call. A retry that fails with one of
     /// `already_done_errors` shows that an earlier attempt succeeded; a response with the table's `description` is then
     /// recorded in place of the lost one.
-    async fn call_recorded_once(
+    pub async fn call_recorded_once(
         &self,
         operation: Operation,
         input: &Value,

@@ -4,6 +4,7 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::{DAY_US, MILLISECOND_US, MINUTE_US};
 use lookback_protocol::wire::backup::{DeleteBackupOutput, DescribeBackupInput};
 use lookback_protocol::wire::continuous_backups::UpdateContinuousBackupsOutput;
+use lookback_protocol::wire::ttl::UpdateTimeToLiveOutput;
 use lookback_protocol::wire::{Request, Response};
 use lookback_reference::Service;
 use lookback_sim::time::now_us;
@@ -27,6 +28,11 @@ pub(super) fn apply_altered(
                 .point_in_time_recovery_enabled =>
         {
             return Ok(UpdateContinuousBackupsOutput::default().into());
+        }
+        (Bug::ExpiryStaysOn, Request::UpdateTimeToLive(input))
+            if !input.time_to_live_specification.enabled =>
+        {
+            return Ok(UpdateTimeToLiveOutput::default().into());
         }
         (Bug::DeletionIgnored, Request::DeleteBackup(input)) => {
             let backup_arn = input.backup_arn.clone();
@@ -115,6 +121,20 @@ pub(super) fn apply_altered(
         }
         (Bug::IndexEntryLost, Response::Scan(output)) if reads_index => {
             drop(output.items.as_mut().and_then(Vec::pop))
+        }
+        (Bug::ExportFailsWithTable, Response::DescribeExport(output)) => {
+            if let Some(export) = &mut output.export_description {
+                let table = json!({ "TableName": export.table_arn });
+                if call(service, "DescribeTable", &table, "/Table/KeySchema").is_empty() {
+                    export.export_status = Some("FAILED".to_owned());
+                }
+            }
+        }
+        (Bug::BadItemsOverlooked, Response::DescribeImport(output)) => {
+            let import = &mut output.import_table_description;
+            if import.error_count > Some(0) && import.import_status.as_deref() == Some("FAILED") {
+                import.import_status = Some("COMPLETED".to_owned());
+            }
         }
         (Bug::ExportUnlisted, Response::ListExports(output)) => {
             drop(output.export_summaries.as_mut().and_then(Vec::pop))

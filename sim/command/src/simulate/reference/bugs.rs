@@ -86,4 +86,12 @@ bugs! {
     OldImagesDropped "old-images-dropped" "EXPORT-INCR-024";
     /// ListExports omits the last export of each page.
     ExportUnlisted "export-not-listed" "EXPORT-API-015";
+    /// An export fails if its table is deleted before it has completed.
+    ExportFailsWithTable "export-fails-with-its-table" "EXPORT-FULL-019";
+    /// An import that has left out invalid items is reported as COMPLETED.
+    BadItemsOverlooked "import-overlooks-bad-items" "IMPORT-016";
+    /// An item is deleted at the expiry time that it had first, although that was renewed.
+    RenewalIgnored "renewed-item-expires" "TTL-005";
+    /// Disabling time to live is acknowledged, and items go on expiring.
+    ExpiryStaysOn "expiry-outlasts-its-disabling" "TTL-001";
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::{DAY_US, SECOND_US};
 use lookback_protocol::wire::backup::{BackupSummary, DescribeBackupOutput};
-use lookback_protocol::wire::{Operation, Request, Response};
+use lookback_protocol::wire::{Operation, Request, Response, WireValue};
 use lookback_reference::Service;
 use lookback_sim::time::now_us;
 use serde_json::{Map, Value, json};
@@ -28,6 +28,8 @@ pub struct FaultyProxy {
     rate_limited_calls_us: Vec<i64>,
     /// Throttled CreateBackup requests, which are executed anyway before the next ListBackups.
     deferred: Vec<Request>,
+    /// For each table with a time to live, by the key `pk`: the first expiry time of each item, in seconds.
+    first_expiries_s: BTreeMap<String, BTreeMap<String, i64>>,
 }
 
 #[derive(Default)]
@@ -52,6 +54,7 @@ impl FaultyProxy {
             replacements: BTreeMap::new(),
             rate_limited_calls_us: Vec::new(),
             deferred: Vec::new(),
+            first_expiries_s: BTreeMap::new(),
         }
     }
 
@@ -126,6 +129,7 @@ impl FaultyProxy {
     /// Applies the bug's side effects before a request reaches the model.
     fn before_request(&mut self, service: &mut Service, request: &Request) {
         match request {
+            _ if self.bug == Bug::RenewalIgnored => self.delete_at_first_expiry(service, request),
             Request::Scan(scan) => {
                 if let Some(items) = self.replacements.remove(&scan.table_name) {
                     replace_items(service, &scan.table_name, items);
@@ -146,6 +150,39 @@ impl FaultyProxy {
                 for table in changed_tables(request) {
                     let snapshots = self.snapshots.entry(table.clone()).or_default();
                     snapshots.push((now_us(), scan(service, table)));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// A reaper that notes when an item is due, and does not look at the item again.
+    fn delete_at_first_expiry(&mut self, service: &mut Service, request: &Request) {
+        match request {
+            Request::UpdateTimeToLive(input) => {
+                self.first_expiries_s
+                    .entry(input.table_name.clone())
+                    .or_default();
+            }
+            Request::PutItem(input) => {
+                if let Some(expiries_s) = self.first_expiries_s.get_mut(&input.table_name)
+                    && let Some(WireValue::S(key)) = input.item.get("pk")
+                    && let Some(WireValue::N(at_s)) = input.item.get("expires_s")
+                    && let Ok(at_s) = at_s.parse()
+                {
+                    expiries_s.entry(key.clone()).or_insert(at_s);
+                }
+            }
+            Request::Scan(input) => {
+                let expiries_s = self
+                    .first_expiries_s
+                    .get(&input.table_name)
+                    .into_iter()
+                    .flatten();
+                for (key, _) in expiries_s.filter(|(_, at_s)| **at_s < now_us() / SECOND_US) {
+                    let item =
+                        json!({ "TableName": input.table_name, "Key": { "pk": { "S": key } } });
+                    call(service, "DeleteItem", &item, "");
                 }
             }
             _ => {}
