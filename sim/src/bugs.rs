@@ -1,6 +1,6 @@
 //! Bugs that can be planted in the specimen. Each is a switch that the affected code reads.
 //!
-//! To add one, add a line to the table and `plan.has(Bug::...)` at the faulty code. Where several bugs meet in one algorithm,
+//! To add one, add an entry to the end of the table and `plan.plants(PlantedBug::...)` at the faulty code. Where several bugs meet in one algorithm,
 //! they are read in *hooks*, the functions of a module `planted`. Without its bug, a hook returns what it is given, returns
 //! false or does nothing, so a reader of the algorithm can skip it.
 //!
@@ -13,16 +13,35 @@ use serde::{Deserialize, Serialize};
 
 use crate::plan::Profile;
 
-/// Defines the enum from a table of description, variant, name and the profile that exposes the bug.
+/// Defines both enums from a table of description, variant, name and the profile that exposes the bug.
 macro_rules! bugs {
-    ($(#[doc = $about:literal] $variant:ident $name:literal $profile:literal;)*) => {
-        /// A deliberate defect that can be switched on to test the checker. Serialised as its name.
+    ($(#[doc = $about:literal] $variant:ident $name:literal $profile:literal;)*
+     --- later --- $($later:tt)*) => {
+        /// The planted bugs of the first releases. Serialised as their names.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         #[serde(try_from = "String", into = "String")]
         pub enum Bug { $(#[doc = $about] $variant,)* }
 
         impl Bug {
-            /// All planted bugs.
+            /// All variants.
+            pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
+
+            pub(crate) fn planted(self) -> PlantedBug {
+                match self { $(Self::$variant => PlantedBug::$variant,)* }
+            }
+        }
+
+        bugs! { $(#[doc = $about] $variant $name $profile;)* $($later)* }
+    };
+    ($(#[doc = $about:literal] $variant:ident $name:literal $profile:literal;)*) => {
+        /// A deliberate defect that can be switched on to test the checker. Serialised as its name.
+        #[doc(hidden)]
+        #[non_exhaustive]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+        pub enum PlantedBug { $(#[doc = $about] #[serde(rename = $name)] $variant,)* }
+
+        impl PlantedBug {
+            /// All planted bugs. Those of [`Bug`] come first, in the same order.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
 
             /// Its name on the command line.
@@ -178,6 +197,32 @@ bugs! {
     TornUploadAccepted "torn-upload-accepted" "torn";
     /// DeleteTable returns while the table's partitions still accept writes.
     DeletionAnsweredEarly "deletion-answered-early" "swarm";
+    --- later ---
+    /// A restore skips the first record of each segment.
+    FirstRecordOfASegmentSkipped "first-record-of-a-segment-skipped" "swarm";
+}
+
+/// Plans and campaigns hold a [`Bug`], which can get no variant. A later bug therefore stands in the name of their profile, as
+/// `swarm+NAME`, like a bug of the reference model.
+impl PlantedBug {
+    /// The same bug in the released enum; `None` for a later one.
+    pub(crate) fn released(self) -> Option<Bug> {
+        Bug::ALL.get(self as usize).copied()
+    }
+
+    /// Splits the name of a profile into the name without its later bug, and that bug.
+    pub(crate) fn split_off(profile: &str) -> (&str, Option<Self>) {
+        let split = profile.rsplit_once('+').and_then(|(rest, name)| {
+            let mut later = Self::ALL.iter().skip(Bug::ALL.len());
+            Some((rest, later.find(|bug| bug.name() == name).copied()?))
+        });
+        split.map_or((profile, None), |(rest, bug)| (rest, Some(bug)))
+    }
+
+    /// The bug of a plan or a campaign, from its two members that can hold one.
+    pub(crate) fn of(released: Option<Bug>, profile: &str) -> Option<Self> {
+        released.map_or_else(|| Self::split_off(profile).1, |bug| Some(bug.planted()))
+    }
 }
 
 impl TryFrom<String> for Bug {
@@ -195,6 +240,21 @@ impl From<Bug> for String {
 }
 
 impl Bug {
+    /// Its name on the command line.
+    pub fn name(self) -> &'static str {
+        self.planted().name()
+    }
+
+    /// What is wrong, in a sentence.
+    pub fn about(self) -> &'static str {
+        self.planted().about()
+    }
+
+    /// The name of the profile (cluster, load and fault settings) under which the bug is detected.
+    pub fn shown_by(self) -> &'static str {
+        self.planted().shown_by()
+    }
+
     /// The profile under which the bug is detected, for this seed.
     pub fn profile(self, seed: u64) -> Profile {
         // A test checks that every profile in the table exists.
@@ -210,21 +270,36 @@ impl Bug {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::campaign::Kind;
+    use crate::plan::Plan;
 
     #[test]
     fn every_bug_names_an_existing_profile() {
-        for bug in Bug::ALL {
-            for seed in [1, 2, 17] {
-                let profile = bug.profile(seed);
-                assert_eq!(profile.name, bug.shown_by());
-                assert_eq!(Profile::named(&profile.name, seed), Some(profile));
-            }
+        for bug in PlantedBug::ALL {
+            let profile = Profile::named(bug.shown_by(), 1).unwrap();
+            assert_eq!(profile.name, bug.shown_by());
+        }
+    }
+
+    #[test]
+    fn a_saved_plan_plants_its_bug_and_changes_nothing_else() {
+        for &bug in PlantedBug::ALL {
+            let kind = Kind::planting(bug.shown_by(), bug);
+            assert_eq!(kind.planted_bug(), Some(bug));
+            assert_eq!(kind.profile_without_bug(), bug.shown_by());
+            let mut plan = Plan::from_json(&kind.plan(1).unwrap().to_json()).unwrap();
+            assert_eq!(plan.planted_bug(), Some(bug));
+            (plan.bug, plan.profile.name) = (None, bug.shown_by().to_owned());
+            assert_eq!(
+                plan,
+                Plan::new(1, Profile::named(bug.shown_by(), 1).unwrap())
+            );
         }
     }
 
     #[test]
     fn every_bug_has_a_description() {
-        for bug in Bug::ALL {
+        for bug in PlantedBug::ALL {
             assert!(bug.about().ends_with('.'), "{bug:?}: {}", bug.about());
         }
     }

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::control::{ControlRead, TableMap};
 use crate::host::Host;
 use crate::machine::Command;
@@ -54,7 +54,7 @@ impl GroupClient {
         rpc: Rpc,
         idempotent: bool,
     ) -> Option<Outcome> {
-        let retries_writes = self.host.world.plan.has(Bug::WriteSentTwice);
+        let retries_writes = self.host.world.plan.plants(PlantedBug::WriteSentTwice);
         let mut leader_hint = self.host.leaders.borrow().get(&group).copied();
         for attempt in 0..ATTEMPTS_MAX {
             let node = leader_hint.or_else(|| nodes.get(attempt % nodes.len().max(1)).copied())?;

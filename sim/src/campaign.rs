@@ -10,7 +10,7 @@ use std::fmt;
 use lookback_traffic::AdminOperationKind;
 use serde::{Deserialize, Serialize};
 
-use crate::bugs::Bug;
+use crate::bugs::{Bug, PlantedBug};
 use crate::finding::Finding;
 use crate::plan::{Plan, Profile};
 use crate::run::Report;
@@ -34,6 +34,27 @@ pub struct Kind {
 }
 
 impl Kind {
+    /// The campaign of a profile with this bug, in place of any that the profile names.
+    #[doc(hidden)]
+    pub fn planting(profile: &str, bug: PlantedBug) -> Self {
+        let ((profile, _), mutant) = (PlantedBug::split_off(profile), bug.released());
+        let profile = match mutant {
+            Some(_) => profile.to_owned(),
+            None => format!("{profile}+{}", bug.name()),
+        };
+        Self { profile, mutant }
+    }
+
+    #[doc(hidden)]
+    pub fn planted_bug(&self) -> Option<PlantedBug> {
+        PlantedBug::of(self.mutant, &self.profile)
+    }
+
+    #[doc(hidden)]
+    pub fn profile_without_bug(&self) -> &str {
+        PlantedBug::split_off(&self.profile).0
+    }
+
     /// The plan of a seed; `None` if the profile is unknown.
     pub fn plan(&self, seed: u64) -> Option<Plan> {
         let plan = Plan::new(seed, Profile::named(&self.profile, seed)?);

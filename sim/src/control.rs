@@ -22,7 +22,7 @@ pub use export::{Export, Span};
 pub use lineage::Source;
 pub use work::Work;
 
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::message::{GroupId, NodeId, Outcome};
 use crate::partition::PartitionMeta;
 
@@ -225,7 +225,12 @@ impl Control {
     }
 
     /// Applies a command that the leader proposed when its clock showed `at_us`.
-    pub fn apply(&mut self, at_us: i64, command: &ControlCommand, bug: Option<Bug>) -> Outcome {
+    pub fn apply(
+        &mut self,
+        at_us: i64,
+        command: &ControlCommand,
+        bug: Option<PlantedBug>,
+    ) -> Outcome {
         // Planted bugs that lose committed entries can lose a table.
         debug_assert!(
             bug.is_some()

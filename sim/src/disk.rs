@@ -15,6 +15,8 @@ use crate::storage::Records;
 
 /// Poll interval while the disk is full.
 const FULL_POLL_INTERVAL_US: i64 = 20_000;
+/// The chance that a prefix of the unsynced appends survives a crash.
+const PREFIX_SURVIVES_PER_MILLE: u32 = 500;
 
 /// A value with a deterministic byte encoding.
 pub trait Encode: Debug {
@@ -197,8 +199,7 @@ impl<W: Encode> Disk<W> {
             }
             let lost_rename = file.replacement.take().is_some();
             let appended = std::mem::take(&mut file.appended);
-            // Half of the time, a prefix of the unsynced appends survives.
-            if !lost_rename && rng.chance(500) {
+            if !lost_rename && rng.chance(PREFIX_SURVIVES_PER_MILLE) {
                 let mut bytes = Vec::new();
                 for value in appended {
                     value.write_to(&mut bytes);

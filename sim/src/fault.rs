@@ -1,7 +1,7 @@
 //! Fault injection. Faults are scheduled from the seed before the run, so that shrinking can remove them one by one.
 //!
-//! A new kind needs a module here, a variant of [`Fault`] and a rate in the profile. Faults overlap, so a kind that undoes
-//! its effect registers it in [`ActiveFaults`].
+//! A kind of fault is a [`FaultKind`] in a module here, such as [`full_disk`], and a line in [`KINDS`]. Faults overlap, so a kind
+//! that undoes its effect registers it in [`ActiveFaults`].
 
 mod active;
 mod clock_jump;
@@ -14,22 +14,126 @@ mod lying_disk;
 mod network_partition;
 mod objects;
 mod outage;
+mod released;
 mod slow_disk;
 #[cfg(test)]
 mod tests;
 mod torn_uploads;
 
-use std::fmt;
 use std::rc::Rc;
 
 pub use active::ActiveFaults;
 pub use during_operation::Moment;
+use futures::future::LocalBoxFuture;
+pub use released::Fault;
 use serde::{Deserialize, Serialize};
 
-use crate::message::{CONTROL_PLANE_GROUP, GroupId, NodeId};
+use crate::message::NodeId;
 use crate::plan::Profile;
 use crate::rng::{SeededRng, Stream};
 use crate::world::World;
+
+/// All kinds. They draw from one random stream in this order, so a new one goes to the end, where it moves no other fault.
+static KINDS: &[&FaultKind] = &[
+    &crash::CRASH,
+    &crash::LEADER_LOSS,
+    &network_partition::CUT,
+    &slow_disk::SLOW_DISK,
+    &objects::OBJECTS,
+    &clock_jump::CLOCK_JUMP,
+    &drift::DRIFT,
+    &delay::DELAY,
+    &full_disk::FULL_DISK,
+    &lying_disk::LYING_DISK,
+    &torn_uploads::TORN_UPLOADS,
+    &outage::RACK_OUTAGE,
+    &outage::CONTROL_OUTAGE,
+    &outage::STORM,
+    &during_operation::LOSS_AT,
+    #[cfg(test)]
+    &tests::LATER,
+];
+
+/// A kind of fault.
+struct FaultKind {
+    /// Its name in plans.
+    name: &'static str,
+    /// `None` if the schedule of another kind draws this one too.
+    schedule: Option<Schedule>,
+    /// What happens, for a timeline.
+    describe: fn(Injection) -> String,
+    /// Causes the fault, and ends it after the given number of microseconds.
+    inject: fn(&Rc<World>, Injection, i64) -> LocalBoxFuture<'_, ()>,
+}
+
+/// How the faults of a kind are drawn.
+struct Schedule {
+    /// `None` if the profile has no such faults.
+    mean_interval_us: fn(&Profile) -> Option<i64>,
+    lasts_us_max: i64,
+    draw: fn(&Draws<'_>) -> Injection,
+}
+
+/// One fault of any kind. Plans hold it as a [`Fault`].
+#[derive(Clone, Copy)]
+struct Injection {
+    kind: &'static FaultKind,
+    /// What it hits: a node, a rack or the selector of a group; 0 if the kind has no choice.
+    target: u64,
+    /// Its strength or variety, in the kind's own unit; 0 if the kind has none.
+    amount: i64,
+}
+
+impl FaultKind {
+    fn with(&'static self, target: impl Into<u64>, amount: impl Into<i64>) -> Injection {
+        Injection {
+            kind: self,
+            target: target.into(),
+            amount: amount.into(),
+        }
+    }
+}
+
+impl Injection {
+    /// The target as a node or a rack.
+    fn node(self) -> NodeId {
+        NodeId::try_from(self.target).unwrap_or(NodeId::MAX)
+    }
+
+    /// The amount as a count or a rate per mille.
+    fn count(self) -> u32 {
+        u32::try_from(self.amount).unwrap_or(0)
+    }
+}
+
+/// The target of a kind that has no choice.
+const NO_TARGET: u64 = 0;
+
+/// What a [`Schedule`] draws from.
+struct Draws<'a> {
+    rng: &'a SeededRng,
+    profile: &'a Profile,
+    /// The only node whose disk may lose synced data, so that every group keeps two reliable replicas.
+    unreliable_node: NodeId,
+}
+
+impl Draws<'_> {
+    /// A storage node.
+    fn node(&self) -> NodeId {
+        storage_node(self.rng, self.profile)
+    }
+
+    /// A number that picks one of the groups that exist when the fault begins.
+    fn group_selector(&self) -> u64 {
+        u64::try_from(self.rng.between(0, GROUP_SELECTOR_MAX)).unwrap_or(0)
+    }
+}
+
+const GROUP_SELECTOR_MAX: i64 = 1_000;
+
+fn storage_node(rng: &SeededRng, profile: &Profile) -> NodeId {
+    NodeId::try_from(rng.between(1, i64::from(profile.nodes))).unwrap_or(1)
+}
 
 /// A fault with its start time and duration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,188 +144,37 @@ pub struct ScheduledFault {
     /// How long it lasts, in microseconds.
     pub lasts_us: i64,
     /// The fault to inject.
+    #[serde(with = "released")]
     pub fault: Fault,
-}
-
-/// A fault.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Fault {
-    /// A node crashes, and starts again.
-    Crash(NodeId),
-    /// A Raft group's leader crashes and restarts. The number selects among the groups that exist at that time.
-    LeaderLoss(GroupId),
-    /// A node is partitioned from the network. The flags say whether it loses outgoing and incoming messages.
-    Cut(NodeId, bool, bool),
-    /// A node's disk syncs are slower by this factor.
-    SlowDisk(NodeId, i64),
-    /// Object store calls fail at this rate per mille.
-    Objects(u32),
-    /// A node's clock jumps permanently by this many microseconds, up to the maximum clock skew.
-    ClockJump(NodeId, i64),
-    /// A node's clock drifts by this many microseconds a second, up to the maximum clock skew.
-    Drift(NodeId, i64),
-    /// Messages from and to a node are slower by this factor.
-    Delay(NodeId, i64),
-    /// A node's disk is full.
-    FullDisk(NodeId),
-    /// A node's disk acknowledges syncs without making the data durable; then the node crashes.
-    LyingDisk(NodeId),
-    /// Uploads to the object store are truncated at this rate per mille.
-    TornUploads(u32),
-    /// All storage nodes of a rack crash at once.
-    RackOutage(u32),
-    /// All nodes of the control plane crash at once.
-    ControlOutage,
-    /// A node crashes this many times in a row.
-    Storm(NodeId, u32),
-    /// A group's leader crashes during an operation. 0 is the control plane; any other number selects a group.
-    LossAt(Moment, GroupId),
-}
-
-impl fmt::Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let percent = |per_mille: &u32| f64::from(*per_mille) / 10.0;
-        let ms = |us: &i64| *us as f64 / 1e3;
-        match self {
-            Self::Crash(node) => write!(f, "node {node} crashes"),
-            Self::LeaderLoss(_) => write!(f, "the leader of a group crashes"),
-            Self::Cut(node, true, false) => write!(f, "messages from node {node} are lost"),
-            Self::Cut(node, false, true) => write!(f, "messages to node {node} are lost"),
-            Self::Cut(node, ..) => write!(f, "node {node} is cut off"),
-            Self::SlowDisk(node, times) => {
-                write!(f, "the disk of node {node} is {times} times as slow")
-            }
-            Self::Objects(per_mille) => {
-                write!(
-                    f,
-                    "{} % of calls to the object store fail",
-                    percent(per_mille)
-                )
-            }
-            Self::ClockJump(node, amount_us) => {
-                write!(f, "the clock of node {node} jumps by {} ms", ms(amount_us))
-            }
-            Self::Drift(node, amount_us) => {
-                write!(
-                    f,
-                    "the clock of node {node} gains {} ms a second",
-                    ms(amount_us)
-                )
-            }
-            Self::Delay(node, times) => {
-                write!(f, "messages of node {node} take {times} times as long")
-            }
-            Self::FullDisk(node) => write!(f, "the disk of node {node} is full"),
-            Self::LyingDisk(node) => {
-                write!(
-                    f,
-                    "the disk of node {node} acknowledges syncs without writing"
-                )
-            }
-            Self::TornUploads(per_mille) => {
-                write!(f, "{} % of uploads arrive in part", percent(per_mille))
-            }
-            Self::RackOutage(rack) => write!(f, "all storage nodes of rack {rack} crash"),
-            Self::ControlOutage => write!(f, "all nodes of the control plane crash"),
-            Self::Storm(node, times) => write!(f, "node {node} crashes {times} times in a row"),
-            Self::LossAt(moment, group) => {
-                let who = if *group == CONTROL_PLANE_GROUP {
-                    "the control plane"
-                } else {
-                    "a group"
-                };
-                let when = match moment {
-                    Moment::Split => "a partition is split",
-                    Moment::Build => "a backup or an export is built",
-                    Moment::Restore => "a table is restored",
-                };
-                write!(f, "the leader of {who} crashes while {when}")
-            }
-        }
-    }
 }
 
 /// The fault-free time at the start, during which the tables are created.
 const FAULT_FREE_START_US: i64 = 2_000_000;
+const LASTS_US_MIN: i64 = 50_000;
 
 /// Generates the faults of a run from its seed, in the order of time.
 pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
-    let rng = SeededRng::new(seed, Stream::Faults);
-    let rates = &profile.rates;
-    let nodes = i64::from(profile.nodes);
-    let node = || NodeId::try_from(rng.between(1, nodes)).unwrap_or(1);
-    // Only one disk loses synced data, so every group keeps two reliable replicas.
-    let lying_disk_node = node();
+    let rng = &SeededRng::new(seed, Stream::Faults);
+    let draws = Draws {
+        rng,
+        profile,
+        unreliable_node: storage_node(rng, profile),
+    };
     let mut planned = Vec::new();
-    let mut add_faults =
-        |mean_interval_us: Option<i64>, duration_us_max: i64, fault: &dyn Fn() -> Fault| {
-            let Some(mean_interval_us) = mean_interval_us else {
-                return;
-            };
-            let mut at_us = FAULT_FREE_START_US + rng.between(0, 2 * mean_interval_us);
-            while at_us < profile.load_us {
-                planned.push(ScheduledFault {
-                    at_us,
-                    lasts_us: rng.between(50_000, duration_us_max),
-                    fault: fault(),
-                });
-                at_us += rng.between(1, 2 * mean_interval_us);
-            }
+    for schedule in KINDS.iter().filter_map(|kind| kind.schedule.as_ref()) {
+        let Some(mean_interval_us) = (schedule.mean_interval_us)(profile) else {
+            continue;
         };
-    add_faults(rates.crash_us, 2_500_000, &|| {
-        // 15 % of the crashes hit a router. The node ids of routers start at 100.
-        if rng.chance(150) {
-            let routers = i64::from(profile.routers);
-            let router = NodeId::try_from(rng.between(0, routers - 1)).unwrap_or(0);
-            Fault::Crash(100 + router)
-        } else {
-            Fault::Crash(node())
+        let mut at_us = FAULT_FREE_START_US + rng.between(0, 2 * mean_interval_us);
+        while at_us < profile.load_us {
+            planned.push(ScheduledFault {
+                at_us,
+                lasts_us: rng.between(LASTS_US_MIN, schedule.lasts_us_max),
+                fault: Fault::holding((schedule.draw)(&draws)),
+            });
+            at_us += rng.between(1, 2 * mean_interval_us);
         }
-    });
-    add_faults(rates.leader_loss_us, 2_000_000, &|| {
-        let selector = u64::try_from(rng.between(0, 1_000)).unwrap_or(0);
-        Fault::LeaderLoss(selector)
-    });
-    add_faults(rates.cut_us, 4_000_000, &|| match rng.between(0, 3) {
-        0 => Fault::Cut(node(), true, false),
-        1 => Fault::Cut(node(), false, true),
-        _ => Fault::Cut(node(), true, true),
-    });
-    add_faults(rates.slow_disk_us, 4_000_000, &|| {
-        Fault::SlowDisk(node(), rng.between(5, 60))
-    });
-    add_faults(rates.objects_us, 5_000_000, &|| {
-        Fault::Objects(u32::try_from(rng.between(50, 700)).unwrap_or(50))
-    });
-    let skew_us = profile.skew_us;
-    add_faults(rates.clock_jump_us, 50_000, &|| {
-        Fault::ClockJump(node(), rng.between(-2 * skew_us, 2 * skew_us))
-    });
-    add_faults(rates.drift_us, 5_000_000, &|| {
-        Fault::Drift(node(), rng.between(-300_000, 300_000))
-    });
-    add_faults(rates.delay_us, 4_000_000, &|| {
-        Fault::Delay(node(), rng.between(5, 60))
-    });
-    add_faults(rates.full_disk_us, 3_000_000, &|| Fault::FullDisk(node()));
-    add_faults(rates.lying_disk_us, 3_000_000, &|| {
-        Fault::LyingDisk(lying_disk_node)
-    });
-    add_faults(rates.torn_uploads_us, 5_000_000, &|| {
-        Fault::TornUploads(u32::try_from(rng.between(50, 500)).unwrap_or(50))
-    });
-    add_faults(rates.outage_us, 2_000_000, &|| match rng.between(0, 3) {
-        0 => Fault::ControlOutage,
-        1 => Fault::Storm(node(), 4),
-        _ => Fault::RackOutage(u32::try_from(rng.between(0, 2)).unwrap_or(0)),
-    });
-    add_faults(rates.moment_us, 1_500_000, &|| {
-        let moment = rng.pick(&Moment::ALL).copied().unwrap_or(Moment::Build);
-        let selector = u64::try_from(rng.between(0, 1_000)).unwrap_or(0);
-        // 40 % of these crashes hit the leader of the control plane, which is group 0.
-        Fault::LossAt(moment, if selector < 400 { 0 } else { selector })
-    });
+    }
     planned.sort_by_key(|planned| planned.at_us);
     planned
 }
@@ -229,34 +182,20 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
 /// Injects a fault, and removes its effect after its duration unless another fault still causes it. A clock keeps the offset that
 /// a jump or a drift gave it.
 pub async fn inject(world: Rc<World>, planned: ScheduledFault) {
-    let lasts_us = planned.lasts_us;
-    match planned.fault {
-        Fault::Crash(node) => crash::crash(&world, node, lasts_us).await,
-        Fault::LeaderLoss(group) => crash::leader_loss(&world, group, lasts_us).await,
-        Fault::Cut(node, outgoing, incoming) => {
-            network_partition::isolate_node(&world, node, (outgoing, incoming), lasts_us).await
-        }
-        Fault::SlowDisk(node, factor) => slow_disk::slow(&world, node, factor, lasts_us).await,
-        Fault::ClockJump(node, by_us) => clock_jump::jump(&world, node, by_us),
-        Fault::Objects(per_mille) => objects::fail(&world, per_mille, lasts_us).await,
-        Fault::Drift(node, ppm) => drift::drift(&world, node, ppm, lasts_us).await,
-        Fault::Delay(node, factor) => delay::delay(&world, node, factor, lasts_us).await,
-        Fault::FullDisk(node) => full_disk::fill(&world, node, lasts_us).await,
-        Fault::LyingDisk(node) => lying_disk::drop_synced_writes(&world, node, lasts_us).await,
-        Fault::TornUploads(per_mille) => {
-            torn_uploads::truncate_uploads(&world, per_mille, lasts_us).await
-        }
-        Fault::RackOutage(rack) => outage::rack(&world, rack, lasts_us).await,
-        Fault::ControlOutage => outage::control_plane(&world, lasts_us).await,
-        Fault::Storm(node, times) => outage::crash_loop(&world, node, times, lasts_us).await,
-        Fault::LossAt(moment, selector) => {
-            during_operation::crash_leader_during(&world, moment, selector, lasts_us).await
-        }
-    }
+    let injection = planned.fault.injection();
+    (injection.kind.inject)(&world, injection, planned.lasts_us).await;
 }
 
 /// Records a fault in the event log and the history.
 fn record_fault(world: &World, kind: &str, note: &str) {
     world.log.event("fault", kind, format_args!("{note}"));
     world.recorder.fault(kind, note.to_owned());
+}
+
+fn percent(per_mille: u32) -> f64 {
+    f64::from(per_mille) / 10.0
+}
+
+fn ms(us: i64) -> f64 {
+    us as f64 / 1e3
 }

@@ -153,7 +153,7 @@ impl Job {
         let mut items = BTreeMap::new();
         let partitions = table.partitions_at(at_us);
         debug_assert!(
-            self.storage.host.world.plan.bug.is_some()
+            self.storage.host.world.plan.planted_bug().is_some()
                 || covers_each_hash_once(partitions.iter().map(|partition| &partition.meta)),
             "{partitions:?}"
         );

@@ -62,6 +62,8 @@ mod workload;
 mod world;
 
 pub use bugs::Bug;
+#[doc(hidden)]
+pub use bugs::PlantedBug;
 pub use campaign::Campaign;
 // Former names, kept for compatibility.
 #[allow(deprecated)]

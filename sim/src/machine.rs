@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::control::{Control, ControlCommand};
 use crate::message::Outcome;
 use crate::partition::{Partition, PartitionCommand};
@@ -75,7 +75,7 @@ impl From<Outcome> for Applied {
 
 impl StateMachine {
     /// Applies a command deterministically, so that all replicas reach the same state.
-    pub fn apply(&mut self, entry: &Entry, bug: Option<Bug>) -> Applied {
+    pub fn apply(&mut self, entry: &Entry, bug: Option<PlantedBug>) -> Applied {
         match (self, &*entry.command) {
             (Self::Partition(partition), Command::Partition(command)) => {
                 let applied = partition.apply(entry.at_us, command, bug);

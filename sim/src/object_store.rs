@@ -11,6 +11,8 @@ use crate::rng::SeededRng;
 use crate::runtime;
 
 const UPLOAD_ATTEMPTS_MAX: u32 = 5;
+/// The chance that a failed call takes effect nevertheless.
+const FAILURE_APPLIES_PER_MILLE: u32 = 500;
 
 /// The object store of the cluster.
 #[derive(Debug)]
@@ -96,8 +98,7 @@ impl ObjectStore {
             Rc::clone(bytes)
         };
         let checksum = checksum(&stored);
-        // Half of the failed calls still take effect.
-        if !fails || self.rng.chance(500) {
+        if !fails || self.rng.chance(FAILURE_APPLIES_PER_MILLE) {
             let mut objects = self.objects.borrow_mut();
             // A truncated upload never overwrites an object.
             if !torn || !objects.contains_key(name) {
@@ -146,7 +147,7 @@ impl ObjectStore {
         let fails = self.simulate_call().await;
         let mut objects = self.objects.borrow_mut();
         for name in names {
-            if !fails || self.rng.chance(500) {
+            if !fails || self.rng.chance(FAILURE_APPLIES_PER_MILLE) {
                 objects.remove(name);
             }
         }

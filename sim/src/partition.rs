@@ -21,7 +21,7 @@ pub use read::PartitionRead;
 pub use transaction::{Action, Decision, Prepare};
 pub use write::{WriteRequest, evaluate_early};
 
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::machine::Applied;
 use crate::message::{GroupId, NodeId, Outcome};
 
@@ -160,7 +160,12 @@ impl Partition {
     }
 
     /// Applies a command that a leader proposed when its clock showed `at_us`.
-    pub fn apply(&mut self, at_us: i64, command: &PartitionCommand, bug: Option<Bug>) -> Applied {
+    pub fn apply(
+        &mut self,
+        at_us: i64,
+        command: &PartitionCommand,
+        bug: Option<PlantedBug>,
+    ) -> Applied {
         if let Some(outcome) = self.outcome_if_closed_or_split(command) {
             return outcome.into();
         }
@@ -172,7 +177,7 @@ impl Partition {
             PartitionCommand::Seal(until_us) => {
                 // A prepared transaction may still commit with a time before the seal.
                 let lock = self.any_lock();
-                if let Some(lock) = lock.filter(|_| bug != Some(Bug::SealThroughALock)) {
+                if let Some(lock) = lock.filter(|_| bug != Some(PlantedBug::SealThroughALock)) {
                     return Outcome::Locked(lock).into();
                 }
                 self.timestamp_us = self.timestamp_us.max(*until_us);
@@ -303,7 +308,13 @@ impl Partition {
         self.meta.holds(storage_key)
     }
 
-    fn split(&mut self, at_us: i64, left: GroupId, right: GroupId, bug: Option<Bug>) -> Applied {
+    fn split(
+        &mut self,
+        at_us: i64,
+        left: GroupId,
+        right: GroupId,
+        bug: Option<PlantedBug>,
+    ) -> Applied {
         if let Some(lock) = self.any_lock() {
             return Outcome::Locked(lock).into();
         }
@@ -317,7 +328,7 @@ impl Partition {
     }
 
     /// The initial states of this partition's children; empty unless it was split.
-    pub fn children(&self, bug: Option<Bug>) -> Vec<Self> {
+    pub fn children(&self, bug: Option<PlantedBug>) -> Vec<Self> {
         let PartitionStatus::Split(left, right, middle) = self.status else {
             return Vec::new();
         };

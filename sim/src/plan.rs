@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 pub use profile::{Profile, Rates};
 pub use step::{Action, AdminStep, Call, Lane, Step, StepList, Steps};
 
-use crate::bugs::Bug;
+use crate::bugs::{Bug, PlantedBug};
 use crate::fault::{ScheduledFault, schedule};
 
 /// The version of the plan file format.
@@ -87,5 +87,13 @@ impl Plan {
     /// Whether this planted bug is enabled.
     pub fn has(&self, bug: Bug) -> bool {
         self.bug == Some(bug)
+    }
+
+    pub(crate) fn planted_bug(&self) -> Option<PlantedBug> {
+        PlantedBug::of(self.bug, &self.profile.name)
+    }
+
+    pub(crate) fn plants(&self, bug: PlantedBug) -> bool {
+        self.planted_bug() == Some(bug)
     }
 }

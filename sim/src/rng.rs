@@ -59,6 +59,16 @@ impl SeededRng {
         self.between(0, 999) < i64::from(per_mille)
     }
 
+    /// One of the choices, with a probability that is proportional to its weight; `None` if there are none.
+    pub fn weighted<T: Copy>(&self, choices: &[(T, i64)]) -> Option<T> {
+        let total: i64 = choices.iter().map(|(_, weight)| weight).sum();
+        let mut rest = self.between(0, total - 1);
+        choices.iter().find_map(|&(choice, weight)| {
+            rest -= weight;
+            (rest < 0).then_some(choice)
+        })
+    }
+
     /// A random element; `None` if the slice is empty.
     pub fn pick<'a, T>(&self, elements: &'a [T]) -> Option<&'a T> {
         let last = i64::try_from(elements.len()).unwrap_or(i64::MAX) - 1;

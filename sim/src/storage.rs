@@ -27,7 +27,7 @@ use alarms::Alarms;
 pub use replica::Replica;
 pub use wal::Records;
 
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::control::Work;
 use crate::disk::{Disk, Piece};
 use crate::host::{Host, Role};
@@ -42,7 +42,7 @@ const HEARTBEAT_US: i64 = 150_000;
 const ELECTION_TIMEOUT_RANGE_US: (i64, i64) = (500_000, 1_000_000);
 /// The longest time that a group stays awake after its last work, in microseconds. An idle group sleeps sooner.
 const AWAKE_US: i64 = 3_000_000;
-/// How many zero bytes a crash leaves at the end of a file under [`Bug::TornRecordAccepted`].
+/// How many zero bytes a crash leaves at the end of a file under [`PlantedBug::TornRecordAccepted`].
 const ZEROED_TAIL_BYTES: usize = 4_096;
 
 /// A payload for a group's log, and the channel for the response.
@@ -94,7 +94,7 @@ impl Storage {
         host.world
             .coverage
             .count_if(disk.has_lost_data(), Sometimes::DiskHadLied);
-        let ignores_checksums = host.world.plan.has(Bug::TornRecordAccepted);
+        let ignores_checksums = host.world.plan.plants(PlantedBug::TornRecordAccepted);
         for name in disk.names() {
             let group = name.strip_prefix("group-").and_then(|it| it.parse().ok());
             let mut file = disk.read(&name);
@@ -145,7 +145,7 @@ impl Storage {
             Some(true) => now_us,
             _ => now_us + self.random_election_timeout_us(),
         };
-        let ignores_data_loss = self.host.world.plan.has(Bug::LossForgiven);
+        let ignores_data_loss = self.host.world.plan.plants(PlantedBug::LossForgiven);
         let may_have_lost_data = self
             .disk
             .may_be_incomplete(&Replica::file_name(replica.group));
@@ -324,7 +324,7 @@ impl Storage {
         let groups: Vec<GroupId> = self.replicas.borrow().keys().copied().collect();
         for group in groups {
             let children =
-                self.inspect_partition(group, |it| it.children(self.host.world.plan.bug));
+                self.inspect_partition(group, |it| it.children(self.host.world.plan.planted_bug()));
             for child in children.unwrap_or_default() {
                 self.add_child(child);
             }

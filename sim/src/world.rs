@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::bus::{Bus, Links, SendResult};
 use crate::clock::Clock;
 use crate::control::Control;
@@ -25,8 +25,10 @@ use crate::storage::{Replica, Storage};
 use crate::system::RunContext;
 
 /// The first router's number; storage nodes have 1, 2, 3, ...
-const FIRST_ROUTER: NodeId = 100;
+pub(crate) const FIRST_ROUTER: NodeId = 100;
 const FIRST_CLIENT: NodeId = 200;
+/// The share of clocks with the maximum skew. It exposes bugs, and a uniform choice would rarely reach it.
+const MAXIMUM_SKEW_PER_MILLE: u32 = 300;
 
 /// The simulated environment of a run.
 #[derive(Debug)]
@@ -85,8 +87,7 @@ impl World {
             let skew_us = profile.skew_us;
             let drift_ppm = clock_rng.between(-profile.drift_ppm, profile.drift_ppm);
             let offset_us = clock_rng.between(-skew_us, skew_us);
-            // Favour the maximum skew: it exposes bugs, and a uniform choice would rarely reach it.
-            let offset_us = if clock_rng.chance(300) {
+            let offset_us = if clock_rng.chance(MAXIMUM_SKEW_PER_MILLE) {
                 offset_us.signum() * skew_us
             } else {
                 offset_us
@@ -106,7 +107,7 @@ impl World {
             object_store: ObjectStore::new(
                 new_rng(Stream::Objects),
                 profile.object_us,
-                !context.plan.has(Bug::TornUploadAccepted),
+                !context.plan.plants(PlantedBug::TornUploadAccepted),
             ),
             network: Bus::new(new_rng(Stream::Network), links),
             faults: ActiveFaults::default(),
@@ -294,7 +295,7 @@ impl World {
         let known = leaders.get(&replica.group).copied();
         // Raft elects one leader per term, unless a vote is lost to a planted bug or to a disk that drops synced data.
         debug_assert!(
-            self.plan.bug.is_some()
+            self.plan.planted_bug().is_some()
                 || self.any_disk_lost_data()
                 || known.is_none_or(
                     |(known_term, known_leader)| known_term != term || known_leader == node

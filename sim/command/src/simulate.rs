@@ -172,8 +172,10 @@ fn campaign_config(args: &SimulateArgs) -> Result<CampaignConfig, CommandError> 
             mutant: None,
         },
     };
-    if let Some(profile) = &args.profile {
-        config.profile.clone_from(profile);
+    match (&args.profile, config.planted_bug()) {
+        (Some(profile), Some(bug)) => config = CampaignConfig::planting(profile, bug),
+        (Some(profile), None) => config.profile.clone_from(profile),
+        (None, _) => {}
     }
     Ok(config)
 }

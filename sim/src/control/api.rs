@@ -19,7 +19,7 @@ use lookback_protocol::wire::ttl::{UpdateTimeToLiveInput, UpdateTimeToLiveOutput
 use lookback_protocol::wire::{Operation, Request, Response, Timestamp};
 
 use super::{Backup, Control, Origin, Table, TableState};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::partition::rules;
 
 /// The default point-in-time recovery period (PITR-CFG-009).
@@ -36,7 +36,7 @@ impl Control {
         &mut self,
         operation: &str,
         body: &str,
-        bug: Option<Bug>,
+        bug: Option<PlantedBug>,
     ) -> Result<Response, ServiceError> {
         let operation = Operation::from_name(operation).ok_or_else(unsupported)?;
         match Request::parse(operation, body.as_bytes())? {
@@ -141,10 +141,10 @@ impl Control {
     fn create_backup(
         &mut self,
         input: CreateBackupInput,
-        bug: Option<Bug>,
+        bug: Option<PlantedBug>,
     ) -> Result<Response, ServiceError> {
         let clock_error_us = match bug {
-            Some(Bug::MarkerOfAFastClock) => FAST_CLOCK_AHEAD_US,
+            Some(PlantedBug::MarkerOfAFastClock) => FAST_CLOCK_AHEAD_US,
             _ => 0,
         };
         let at_us = self.timestamp_us + clock_error_us;
@@ -185,7 +185,7 @@ impl Control {
     fn set_recovery(
         &mut self,
         input: &UpdateContinuousBackupsInput,
-        bug: Option<Bug>,
+        bug: Option<PlantedBug>,
     ) -> Result<Response, ServiceError> {
         let timestamp_us = self.timestamp_us;
         let not_found_code = ErrorCode::TableNotFoundException;
@@ -194,7 +194,7 @@ impl Control {
         if !specification.point_in_time_recovery_enabled {
             table.recovery_since_us = None;
         } else if table.recovery_since_us.is_none() {
-            let keeps_old_window = bug == Some(Bug::WindowNotReset);
+            let keeps_old_window = bug == Some(PlantedBug::WindowNotReset);
             table.recovery_since_us = Some(if keeps_old_window {
                 table.created_us
             } else {
@@ -226,7 +226,7 @@ impl Control {
     fn restore_backup(
         &mut self,
         input: RestoreTableFromBackupInput,
-        bug: Option<Bug>,
+        bug: Option<PlantedBug>,
     ) -> Result<Response, ServiceError> {
         let backup = self.backups.get(&input.backup_arn);
         let backup = backup.filter(|backup| backup.available);
@@ -243,7 +243,7 @@ impl Control {
     fn restore_to_time(
         &mut self,
         input: RestoreTableToPointInTimeInput,
-        bug: Option<Bug>,
+        bug: Option<PlantedBug>,
     ) -> Result<Response, ServiceError> {
         let timestamp_us = self.timestamp_us;
         let name = input.source_table_name.unwrap_or_default();
@@ -279,7 +279,7 @@ impl Control {
         name: String,
         origin: Origin,
         at_us: i64,
-        bug: Option<Bug>,
+        bug: Option<PlantedBug>,
     ) -> Result<lookback_protocol::wire::table::TableDescription, ServiceError> {
         if self.names.contains_key(&name) {
             return Err(ServiceError::new(
@@ -305,7 +305,7 @@ impl Control {
             collected_us: 0,
             ..template
         });
-        if bug == Some(Bug::TableSharesItsSource)
+        if bug == Some(PlantedBug::TableSharesItsSource)
             && let Some(table) = self.tables.get_mut(&id)
         {
             table.partitions = source_partitions;

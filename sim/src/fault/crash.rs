@@ -3,10 +3,43 @@
 use std::rc::Rc;
 
 use super::active::Effect;
-use super::record_fault;
+use super::{Draws, FaultKind, Injection, Schedule, record_fault};
 use crate::message::{GroupId, NodeId};
 use crate::runtime;
-use crate::world::{World, node_name};
+use crate::world::{FIRST_ROUTER, World, node_name};
+
+/// The share of crashes that hit a router and not a storage node.
+const ROUTER_PER_MILLE: u32 = 150;
+
+pub(super) static CRASH: FaultKind = FaultKind {
+    name: "crash",
+    schedule: Some(Schedule {
+        mean_interval_us: |profile| profile.rates.crash_us,
+        lasts_us_max: 2_500_000,
+        draw: draw_crash,
+    }),
+    describe: |it| format!("node {} crashes", it.target),
+    inject: |world, it, lasts_us| Box::pin(crash(world, it.node(), lasts_us)),
+};
+
+pub(super) static LEADER_LOSS: FaultKind = FaultKind {
+    name: "leader-loss",
+    schedule: Some(Schedule {
+        mean_interval_us: |profile| profile.rates.leader_loss_us,
+        lasts_us_max: 2_000_000,
+        draw: |draws| LEADER_LOSS.with(draws.group_selector(), 0),
+    }),
+    describe: |_| "the leader of a group crashes".to_owned(),
+    inject: |world, it, lasts_us| Box::pin(leader_loss(world, it.target, lasts_us)),
+};
+
+fn draw_crash(draws: &Draws<'_>) -> Injection {
+    if !draws.rng.chance(ROUTER_PER_MILLE) {
+        return CRASH.with(draws.node(), 0);
+    }
+    let router = draws.rng.between(0, i64::from(draws.profile.routers) - 1);
+    CRASH.with(FIRST_ROUTER + NodeId::try_from(router).unwrap_or(0), 0)
+}
 
 /// Keeps a node down for this long, even if it is down already.
 pub(super) async fn crash(world: &Rc<World>, node: NodeId, lasts_us: i64) {

@@ -3,17 +3,38 @@
 use std::rc::Rc;
 
 use super::active::Effect;
-use super::record_fault;
+use super::{FaultKind, Schedule, record_fault};
 use crate::message::NodeId;
 use crate::runtime;
 use crate::world::{World, node_name};
 
-pub(super) async fn isolate_node(
-    world: &Rc<World>,
-    node: NodeId,
-    (outgoing, incoming): (bool, bool),
-    lasts_us: i64,
-) {
+/// The node's messages to others are lost.
+pub(super) const OUTGOING: i64 = 1;
+/// The messages of others to the node are lost.
+pub(super) const INCOMING: i64 = 2;
+const BOTH: i64 = OUTGOING | INCOMING;
+
+/// The amount is the directions.
+pub(super) static CUT: FaultKind = FaultKind {
+    name: "cut",
+    schedule: Some(Schedule {
+        mean_interval_us: |profile| profile.rates.cut_us,
+        lasts_us_max: 4_000_000,
+        draw: |draws| {
+            let directions = draws.rng.pick(&[OUTGOING, INCOMING, BOTH, BOTH]);
+            CUT.with(draws.node(), directions.copied().unwrap_or(BOTH))
+        },
+    }),
+    describe: |it| match it.amount {
+        OUTGOING => format!("messages from node {} are lost", it.target),
+        INCOMING => format!("messages to node {} are lost", it.target),
+        _ => format!("node {} is cut off", it.target),
+    },
+    inject: |world, it, lasts_us| Box::pin(isolate_node(world, it.node(), it.amount, lasts_us)),
+};
+
+async fn isolate_node(world: &Rc<World>, node: NodeId, directions: i64, lasts_us: i64) {
+    let (outgoing, incoming) = (directions & OUTGOING != 0, directions & INCOMING != 0);
     let description = match (outgoing, incoming) {
         (true, false) => "sends nothing",
         (false, true) => "hears nothing",

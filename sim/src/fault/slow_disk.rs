@@ -3,12 +3,32 @@
 use std::rc::Rc;
 
 use super::active::Effect;
-use super::record_fault;
+use super::{FaultKind, Schedule, record_fault};
 use crate::message::NodeId;
 use crate::runtime;
 use crate::world::{World, node_name};
 
-pub(super) async fn slow(world: &Rc<World>, node: NodeId, factor: i64, lasts_us: i64) {
+const FACTOR_MIN: i64 = 5;
+const FACTOR_MAX: i64 = 60;
+
+/// The amount is the factor.
+pub(super) static SLOW_DISK: FaultKind = FaultKind {
+    name: "slow-disk",
+    schedule: Some(Schedule {
+        mean_interval_us: |profile| profile.rates.slow_disk_us,
+        lasts_us_max: 4_000_000,
+        draw: |draws| SLOW_DISK.with(draws.node(), draws.rng.between(FACTOR_MIN, FACTOR_MAX)),
+    }),
+    describe: |it| {
+        format!(
+            "the disk of node {} is {} times as slow",
+            it.target, it.amount
+        )
+    },
+    inject: |world, it, lasts_us| Box::pin(slow(world, it.node(), it.amount, lasts_us)),
+};
+
+async fn slow(world: &Rc<World>, node: NodeId, factor: i64, lasts_us: i64) {
     let Some(disk) = world.disk(node) else { return };
     let (min, max) = world.plan.profile.sync_us;
     record_fault(

@@ -2,7 +2,7 @@
 
 use super::{Job, planted};
 use crate::archive;
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::control::ControlCommand;
 use crate::sometimes::Activity;
 
@@ -11,7 +11,7 @@ impl Job {
         let backup =
             super::inspect_control_plane(&self.storage, |it| it.backups.get(arn).cloned())??;
         let table = self.table(backup.table)?;
-        let table = planted::incarnation(self, Bug::BackupOfAnotherIncarnation, table)?;
+        let table = planted::incarnation(self, PlantedBug::BackupOfAnotherIncarnation, table)?;
         let coverage = &self.storage.host.world.coverage;
         let _building = coverage.begin_activity(Activity::Build(backup.table));
         // The SYSTEM backup of a deleted table holds its final items, so its whole log is replayed.

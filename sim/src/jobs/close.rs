@@ -1,7 +1,7 @@
 //! Closes the partitions of a table that is being deleted: they stop serving requests, and their logs become final.
 
 use super::Job;
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::control::ControlCommand;
 use crate::message::Outcome;
 use crate::partition::PartitionCommand;
@@ -29,7 +29,7 @@ impl Job {
             }
         }
         let plan = &self.storage.host.world.plan;
-        if plan.has(Bug::ArchiveForgottenTooEarly) {
+        if plan.plants(PlantedBug::ArchiveForgottenTooEarly) {
             self.delete_archive(&table).await?;
         }
         self.record_done(ControlCommand::Closed(id)).await

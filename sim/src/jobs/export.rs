@@ -6,7 +6,7 @@ use lookback_protocol::wire::AnswerItem;
 
 use super::{Job, planted};
 use crate::archive::{Change, DataFile, Manifest, data_file, manifest};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::control::{ControlCommand, Export, Source, Span, Table};
 use crate::object_store::checksum;
 use crate::partition::key_attributes;
@@ -33,7 +33,7 @@ impl Job {
                 checksum: checksum(&lines),
             });
             world.object_store.put(&name, lines).await.ok()?;
-            if world.plan.has(Bug::ExportMissesFiles) {
+            if world.plan.plants(PlantedBug::ExportMissesFiles) {
                 break;
             }
         }

@@ -4,7 +4,7 @@ use lookback_protocol::wire::AnswerItem;
 
 use super::{Job, planted};
 use crate::archive;
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::control::{ControlCommand, Origin, Table};
 use crate::message::Outcome;
 use crate::partition::PartitionCommand;
@@ -17,7 +17,7 @@ impl Job {
         let table = self.table(id)?;
         let world = &self.storage.host.world;
         let _restoring = world.coverage.begin_activity(Activity::Restore(id));
-        if world.plan.has(Bug::ActiveBeforeItsItems) {
+        if world.plan.plants(PlantedBug::ActiveBeforeItsItems) {
             self.record_done(ControlCommand::Loaded(id)).await?;
         }
         let items = self.items_to_restore(&table).await?;
@@ -50,7 +50,8 @@ impl Job {
         match origin {
             Origin::Table(source) => {
                 let source = self.table(*source)?;
-                let source = planted::incarnation(self, Bug::RestoreOfAnotherIncarnation, source)?;
+                let source =
+                    planted::incarnation(self, PlantedBug::RestoreOfAnotherIncarnation, source)?;
                 self.table_items_at(&source, planted::restore_time(self, *at_us))
                     .await
             }
@@ -58,7 +59,13 @@ impl Job {
                 let backup = super::inspect_control_plane(&self.storage, |it| {
                     it.backups.get(arn).cloned()
                 })??;
-                if self.storage.host.world.plan.has(Bug::RestoreReadsTheSource) {
+                if self
+                    .storage
+                    .host
+                    .world
+                    .plan
+                    .plants(PlantedBug::RestoreReadsTheSource)
+                {
                     return self
                         .table_items_at(&self.table(backup.table)?, i64::MAX)
                         .await;

@@ -6,11 +6,11 @@ use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::AnswerItem;
 
 use super::{Job, RestorePoint, inspect_control_plane};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::control::{Source, Table};
 
-fn bug(job: &Job) -> Option<Bug> {
-    job.storage.host.world.plan.bug
+fn bug(job: &Job) -> Option<PlantedBug> {
+    job.storage.host.world.plan.planted_bug()
 }
 
 fn start_of_second_us(at_us: i64) -> i64 {
@@ -18,7 +18,7 @@ fn start_of_second_us(at_us: i64) -> i64 {
 }
 
 /// Under `bug_of_caller`, the oldest table, deleted or not, with the same name.
-pub(super) fn incarnation(job: &Job, bug_of_caller: Bug, table: Table) -> Option<Table> {
+pub(super) fn incarnation(job: &Job, bug_of_caller: PlantedBug, table: Table) -> Option<Table> {
     if bug(job) != Some(bug_of_caller) {
         return Some(table);
     }
@@ -29,17 +29,17 @@ pub(super) fn incarnation(job: &Job, bug_of_caller: Bug, table: Table) -> Option
 
 pub(super) fn backup_time(job: &Job, at_us: i64) -> i64 {
     match bug(job) {
-        Some(Bug::BackupOfTheBuildTime) => i64::MAX,
-        Some(Bug::BackupWithoutTheLastSecond) => at_us - SECOND_US,
+        Some(PlantedBug::BackupOfTheBuildTime) => i64::MAX,
+        Some(PlantedBug::BackupWithoutTheLastSecond) => at_us - SECOND_US,
         _ => at_us,
     }
 }
 
 pub(super) fn restore_time(job: &Job, at_us: i64) -> i64 {
     match bug(job) {
-        Some(Bug::RestoreToTheEnd) => i64::MAX,
-        Some(Bug::RestoreOfTheWholeSecond) => start_of_second_us(at_us) + SECOND_US,
-        Some(Bug::RestoreWithoutItsSecond) => start_of_second_us(at_us) - 1,
+        Some(PlantedBug::RestoreToTheEnd) => i64::MAX,
+        Some(PlantedBug::RestoreOfTheWholeSecond) => start_of_second_us(at_us) + SECOND_US,
+        Some(PlantedBug::RestoreWithoutItsSecond) => start_of_second_us(at_us) - 1,
         _ => at_us,
     }
 }
@@ -47,21 +47,21 @@ pub(super) fn restore_time(job: &Job, at_us: i64) -> i64 {
 pub(super) fn skips_partition(job: &Job, partition: &Source) -> bool {
     let parent = partition.ancestors.last();
     let is_right_child = parent.is_some_and(|parent| parent.low < partition.meta.low);
-    is_right_child && bug(job) == Some(Bug::RestoreMissesAChild)
+    is_right_child && bug(job) == Some(PlantedBug::RestoreMissesAChild)
 }
 
 /// Whether the archive is read as it is, before the log is sealed and archived.
 pub(super) fn skips_archiving(job: &Job, partition: &Source, at_us: i64) -> bool {
     match bug(job) {
-        Some(Bug::SystemBackupWithoutTheLastWrites) => at_us == i64::MAX,
-        Some(Bug::BackupOfAnUnsealedLog) => at_us != i64::MAX && !partition.split,
+        Some(PlantedBug::SystemBackupWithoutTheLastWrites) => at_us == i64::MAX,
+        Some(PlantedBug::BackupOfAnUnsealedLog) => at_us != i64::MAX && !partition.split,
         _ => false,
     }
 }
 
 pub(super) fn export_time(job: &Job, at_us: i64) -> i64 {
     match bug(job) {
-        Some(Bug::ExportOfTheBuildTime) => i64::MAX,
+        Some(PlantedBug::ExportOfTheBuildTime) => i64::MAX,
         _ => at_us,
     }
 }
@@ -70,14 +70,14 @@ pub(super) fn export_time(job: &Job, at_us: i64) -> i64 {
 pub(super) fn export_periods(job: &Job, from_us: i64, to_us: i64) -> Vec<(i64, i64)> {
     let middle_us = from_us + (to_us - from_us) / 2;
     match bug(job) {
-        Some(Bug::ChangesFromTheNextSecond) => {
+        Some(PlantedBug::ChangesFromTheNextSecond) => {
             vec![(start_of_second_us(from_us) + SECOND_US, to_us)]
         }
-        Some(Bug::ChangesBeforeTheLastSecond) => vec![(from_us, start_of_second_us(to_us))],
-        Some(Bug::ChangesWithTheBoundarySecond) => {
+        Some(PlantedBug::ChangesBeforeTheLastSecond) => vec![(from_us, start_of_second_us(to_us))],
+        Some(PlantedBug::ChangesWithTheBoundarySecond) => {
             vec![(from_us, start_of_second_us(to_us) + SECOND_US)]
         }
-        Some(Bug::ChangesOfAKeyTwice) => vec![(from_us, middle_us), (middle_us, to_us)],
+        Some(PlantedBug::ChangesOfAKeyTwice) => vec![(from_us, middle_us), (middle_us, to_us)],
         _ => vec![(from_us, to_us)],
     }
 }
@@ -85,7 +85,7 @@ pub(super) fn export_periods(job: &Job, from_us: i64, to_us: i64) -> Vec<(i64, i
 pub(super) fn new_images_point(job: &Job, at_us: i64) -> RestorePoint {
     RestorePoint {
         at_us,
-        keeps_deleted: bug(job) == Some(Bug::ChangesKeepWhatWasDeleted),
+        keeps_deleted: bug(job) == Some(PlantedBug::ChangesKeepWhatWasDeleted),
     }
 }
 
@@ -98,7 +98,7 @@ pub(super) async fn old_images(
     old: &BTreeMap<String, AnswerItem>,
 ) -> Option<BTreeMap<String, AnswerItem>> {
     match bug(job) {
-        Some(Bug::ChangesWithALaterOldImage) => {
+        Some(PlantedBug::ChangesWithALaterOldImage) => {
             job.items_before(table, partition, from_us + SECOND_US)
                 .await
         }
@@ -111,7 +111,7 @@ pub(super) fn deleted_items(
     items: BTreeMap<String, AnswerItem>,
 ) -> BTreeMap<String, AnswerItem> {
     match bug(job) {
-        Some(Bug::ChangesForgetDeletions) => BTreeMap::new(),
+        Some(PlantedBug::ChangesForgetDeletions) => BTreeMap::new(),
         _ => items,
     }
 }

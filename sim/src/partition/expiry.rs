@@ -3,7 +3,7 @@
 use lookback_protocol::value::AttributeValue;
 
 use super::{Partition, PartitionStatus, planted};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::message::Outcome;
 
 /// Planted bug: items expire this many seconds early.
@@ -17,7 +17,7 @@ impl Partition {
         at_us: i64,
         now_s: i64,
         storage_keys: &[String],
-        bug: Option<Bug>,
+        bug: Option<PlantedBug>,
     ) -> Outcome {
         let due = self.expired(now_s);
         let mut changes = Vec::new();
@@ -53,9 +53,9 @@ impl Partition {
     }
 
     /// How many seconds early items expire; 0 without the planted bug.
-    pub fn premature_expiry_s(bug: Option<Bug>) -> i64 {
+    pub fn premature_expiry_s(bug: Option<PlantedBug>) -> i64 {
         match bug {
-            Some(Bug::ExpiresTooEarly) => PREMATURE_EXPIRY_S,
+            Some(PlantedBug::ExpiresTooEarly) => PREMATURE_EXPIRY_S,
             _ => 0,
         }
     }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::write::{WriteRequest, evaluate};
 use super::{Partition, storage_key_of};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::message::{GroupId, Lock, NodeId, Outcome};
 
 /// The actions of a transaction that concern one partition.
@@ -84,7 +84,12 @@ impl Partition {
     }
 
     /// The first phase of two-phase commit: evaluates this partition's actions and locks their items.
-    pub(super) fn prepare(&mut self, at_us: i64, prepare: &Prepare, bug: Option<Bug>) -> Outcome {
+    pub(super) fn prepare(
+        &mut self,
+        at_us: i64,
+        prepare: &Prepare,
+        bug: Option<PlantedBug>,
+    ) -> Outcome {
         let is_decider = prepare.decider == self.meta.group;
         if let Some(earlier_id) = prepare.token.as_ref().and_then(|it| self.tokens.get(it)) {
             match self.decisions.get(earlier_id) {
@@ -123,7 +128,7 @@ impl Partition {
             if let Some(lock) = self.lock_of(&storage_key) {
                 return Outcome::Locked(lock);
             }
-            let skips_checks = bug == Some(Bug::CheckNotEvaluated);
+            let skips_checks = bug == Some(PlantedBug::CheckNotEvaluated);
             if skips_checks && matches!(action.write, WriteRequest::Check(_)) {
                 continue;
             }
@@ -175,8 +180,13 @@ impl Partition {
     }
 
     /// Releases the locks and, on commit, applies the changes. All partitions record them with the same commit time.
-    pub(super) fn finish(&mut self, id: &str, commit_us: Option<i64>, bug: Option<Bug>) -> Outcome {
-        if commit_us.is_none() && bug == Some(Bug::LockKeptForEver) {
+    pub(super) fn finish(
+        &mut self,
+        id: &str,
+        commit_us: Option<i64>,
+        bug: Option<PlantedBug>,
+    ) -> Outcome {
+        if commit_us.is_none() && bug == Some(PlantedBug::LockKeptForEver) {
             return Outcome::Done;
         }
         let Some(prepared) = self.prepared.remove(id) else {

@@ -15,7 +15,7 @@ use lookback_protocol::wire::{AnswerItem, Response, WireItem, item_from_wire};
 use serde::{Deserialize, Serialize};
 
 use super::{Partition, storage_key_of};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::message::Outcome;
 
 /// A write of one item.
@@ -55,7 +55,7 @@ impl Partition {
         &mut self,
         at_us: i64,
         request: &WriteRequest,
-        bug: Option<Bug>,
+        bug: Option<PlantedBug>,
     ) -> Outcome {
         let Some(rules) = self.rules() else {
             return Outcome::Gone;
@@ -73,7 +73,7 @@ impl Partition {
             return Outcome::Moved;
         }
         let lock = self.lock_of(&storage_key);
-        if let Some(lock) = lock.filter(|_| bug != Some(Bug::WriteThroughALock)) {
+        if let Some(lock) = lock.filter(|_| bug != Some(PlantedBug::WriteThroughALock)) {
             return Outcome::Locked(lock);
         }
         let existing = self

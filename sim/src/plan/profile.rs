@@ -6,6 +6,8 @@ use lookback_protocol::time::SECOND_US;
 use lookback_traffic::TableShape;
 use serde::{Deserialize, Serialize};
 
+use crate::bugs::PlantedBug;
+
 /// The name suffix of profiles that use hybrid logical clocks.
 const HYBRID: &str = "+hybrid";
 
@@ -109,8 +111,16 @@ impl Profile {
 
     /// Builds the profile of this name from a seed; `None` if the name is unknown.
     pub fn named(name: &str, seed: u64) -> Option<Self> {
+        let (without_bug, _) = PlantedBug::split_off(name);
+        Some(Self {
+            name: name.to_owned(),
+            ..Self::named_without_bug(without_bug, seed)?
+        })
+    }
+
+    fn named_without_bug(name: &str, seed: u64) -> Option<Self> {
         if let Some(name) = name.strip_suffix(HYBRID) {
-            return Self::named(name, seed).map(Self::hybrid);
+            return Self::named_without_bug(name, seed).map(Self::hybrid);
         }
         let entry = Self::ALL.iter().find(|it| it.name == name)?;
         Some((entry.build)(seed))
@@ -161,10 +171,9 @@ impl Profile {
     /// Swarm testing: like `quick`, with each kind of fault randomly disabled, normal or frequent.
     pub fn swarm(seed: u64) -> Self {
         let rng = crate::rng::SeededRng::new(seed, crate::rng::Stream::Swarm);
-        let rate = |usual_us: i64| match rng.between(0, 9) {
-            0..=3 => None,
-            4..=7 => Some(usual_us),
-            _ => Some(usual_us / 4),
+        let rate = |usual_us: i64| {
+            let (off, normal, heavy) = (None, Some(usual_us), Some(usual_us / 4));
+            rng.weighted(&[(off, 4), (normal, 4), (heavy, 2)]).flatten()
         };
         Self {
             name: "swarm".to_owned(),

@@ -23,6 +23,10 @@ const PROBE_TABLE_NUMBER: Id = 9_999;
 const PROBE_DISTANCE_US: i64 = 90 * SECOND_US;
 const EARLIEST_POINTER: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/EarliestRestorableDateTime";
+/// The chance that a probe of a window whose start has moved lies just inside that start.
+const PROBE_INSIDE_PER_MILLE: u32 = 150;
+/// The chance that another probe lies in the future, and not before the window.
+const PROBE_IN_FUTURE_PER_MILLE: u32 = 250;
 
 #[derive(Clone)]
 pub(super) struct Backup {
@@ -270,10 +274,12 @@ impl Client {
             let earliest_us = timestamp_us_at(&body, EARLIEST_POINTER);
             let has_moved = earliest_us.is_some_and(|it| it > table.recovery_changed_us);
             let at_us = match earliest_us {
-                Some(earliest_us) if has_moved && self.rng.chance(150) => {
+                Some(earliest_us) if has_moved && self.rng.chance(PROBE_INSIDE_PER_MILLE) => {
                     earliest_us + 2 * SECOND_US
                 }
-                Some(_) if self.rng.chance(250) => now_us() + PROBE_DISTANCE_US,
+                Some(_) if self.rng.chance(PROBE_IN_FUTURE_PER_MILLE) => {
+                    now_us() + PROBE_DISTANCE_US
+                }
                 Some(earliest_us) => earliest_us - PROBE_DISTANCE_US,
                 None => now_us() - RESTORABLE_AGE_US,
             };

@@ -22,6 +22,8 @@ use crate::system::CallResult;
 const TIMEOUT_US: i64 = 8 * SECOND_US;
 /// The longest delay of a write. It exceeds the minute by which a backup's content may differ from the backup's time.
 const WRITE_DELAY_US_MAX: i64 = 90 * SECOND_US;
+/// The share of delayed writes that arrive only after their client has given up.
+const AFTER_TIMEOUT_PER_MILLE: u32 = 500;
 /// How long a client retries or polls before it reports the operation as unfinished: four times the 30 minutes
 /// that an export on DynamoDB must be given (EXPORT-FULL-018).
 const DEADLINE_US: i64 = 2 * HOUR_US;
@@ -240,7 +242,9 @@ impl Client {
                 deliver(request).await;
                 never_respond(CoveragePoint::ResponseLost).await
             }
-            Some(NetworkFault::Delayed) if may_arrive_late && self.rng.chance(500) => {
+            Some(NetworkFault::Delayed)
+                if may_arrive_late && self.rng.chance(AFTER_TIMEOUT_PER_MILLE) =>
+            {
                 self.deliver_later(request, TIMEOUT_US);
                 never_respond(CoveragePoint::ArrivesAfterTimeout).await
             }

@@ -94,8 +94,10 @@ fn interrupted_export(program: &Program, rng: &SeededRng) -> Option<Vec<Step>> {
     ])
 }
 
-/// The generator rarely emits bursts of calls, which are slow on a real service. This appends a burst to a third
-/// of the programs.
+/// The share of programs that get a burst.
+const BURST_PER_MILLE: u32 = 333;
+
+/// The generator rarely emits bursts of calls, which are slow on a real service. This appends one to some programs.
 fn with_burst(program: &Program, rng: &SeededRng) -> Vec<Step> {
     let steps = program.steps();
     let bursts = [
@@ -103,7 +105,7 @@ fn with_burst(program: &Program, rng: &SeededRng) -> Vec<Step> {
         Burst::ListBackups,
         Burst::DescribeContinuousBackups,
     ];
-    let Some(&burst) = rng.pick(&bursts).filter(|_| rng.chance(333)) else {
+    let Some(&burst) = rng.pick(&bursts).filter(|_| rng.chance(BURST_PER_MILLE)) else {
         return steps.to_vec();
     };
     // `Program::new` drops the candidates that name no usable table; only the first remaining one is kept.

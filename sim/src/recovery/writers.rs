@@ -17,6 +17,14 @@ const WINDOW_OFFSETS_MS: &[i64] = &[
 ];
 /// When the writers make calls, relative to a time that is saved for a later restore or export, or to a table deletion.
 const INSTANT_OFFSETS_MS: &[i64] = &[-1_100, -5, 0, 5, 1_100];
+/// The chance that a writer uses one of these offsets.
+const OFFSET_USED_PER_MILLE: u32 = 600;
+/// What a writer calls, with weights.
+const OPERATIONS: &[(Operation, i64)] = &[
+    (Operation::DeleteItem, 1),
+    (Operation::GetItem, 1),
+    (Operation::PutItem, 8),
+];
 
 impl Client {
     /// Starts the writers, and waits until the middle of the band, when the caller is to request the backup or export.
@@ -69,7 +77,10 @@ impl Client {
         for _ in 0..self.driver.scenario.writers {
             let writer = Client::new(&self.driver);
             self.driver.spawn(async move {
-                for offset_ms in offsets_ms.iter().filter(|_| writer.rng.chance(600)) {
+                for offset_ms in offsets_ms
+                    .iter()
+                    .filter(|_| writer.rng.chance(OFFSET_USED_PER_MILLE))
+                {
                     Sleep::until(nominal_us + offset_ms * MILLISECOND_US).await;
                     let table = writer.table(table).filter(|table| !table.is_deleted)?;
                     if writer.write_or_read_shared_item(&table).await?
@@ -99,16 +110,11 @@ impl Client {
     async fn write_or_read_shared_item(&self, table: &Table) -> Option<bool> {
         let key = key_of(table, &self.rng.between(9_001, 9_006).to_string())?;
         let value = json!({ "S": format!("c{}-{}", self.number, now_us()) });
-        let (operation, input) = match self.rng.between(0, 9) {
-            0 => (Operation::DeleteItem, json!({ "Key": key })),
-            1 => (
-                Operation::GetItem,
-                json!({ "Key": key, "ConsistentRead": true }),
-            ),
-            _ => (
-                Operation::PutItem,
-                json!({ "Item": merged(json!({ "writer": value }), key) }),
-            ),
+        let operation = self.rng.weighted(OPERATIONS)?;
+        let input = match operation {
+            Operation::DeleteItem => json!({ "Key": key }),
+            Operation::GetItem => json!({ "Key": key, "ConsistentRead": true }),
+            _ => json!({ "Item": merged(json!({ "writer": value }), key) }),
         };
         let request = self.request(
             operation,

@@ -9,7 +9,7 @@ use lookback_protocol::wire::batch::{
 use lookback_protocol::wire::item::{DeleteItemInput, PutItemInput};
 
 use super::{ApiResult, Router};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::partition::WriteRequest;
 
 impl Router {
@@ -66,7 +66,7 @@ impl Router {
             }
         }
         // A planted bug: acknowledge the batch although some of its writes failed.
-        let ignores_failures = self.host.world.plan.has(Bug::BatchTakenForDone);
+        let ignores_failures = self.host.world.plan.plants(PlantedBug::BatchTakenForDone);
         match last_error.filter(|_| !ignores_failures) {
             // Other writes of the batch may have succeeded, so its outcome is unknown, whatever the error was.
             Some(_) => Err(super::unknown_outcome()),

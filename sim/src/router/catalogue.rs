@@ -5,7 +5,7 @@ use std::rc::Rc;
 use lookback_protocol::wire::Request;
 
 use super::{ApiResult, Router, unknown_outcome};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::control::{ControlCommand, ControlRead};
 use crate::machine::Command;
 use crate::message::{CONTROL_PLANE_GROUP, Outcome, Rpc};
@@ -44,7 +44,11 @@ impl Router {
         let Some(Outcome::Response(answer)) = outcome else {
             return Err(unknown_outcome());
         };
-        let waits_for_deletion = !self.host.world.plan.has(Bug::DeletionAnsweredEarly);
+        let waits_for_deletion = !self
+            .host
+            .world
+            .plan
+            .plants(PlantedBug::DeletionAnsweredEarly);
         if let (true, Request::DeleteTable(input), Ok(_)) = (waits_for_deletion, request, &*answer)
         {
             self.wait_until_deleted(&input.table_name).await?;

@@ -6,7 +6,7 @@ use lookback_protocol::wire::item::{GetItemInput, GetItemOutput, PutItemOutput};
 use lookback_protocol::wire::{AnswerItem, Request, WireItem};
 
 use super::{ApiResult, Router, unknown_outcome};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::machine::Command;
 use crate::message::{Outcome, Rpc};
 use crate::partition::{PartitionCommand, PartitionRead, WriteRequest};
@@ -83,7 +83,7 @@ impl Router {
             )
             .await;
         // A planted bug: acknowledge a put that got no response.
-        let ignores_timeouts = self.host.world.plan.has(Bug::SilenceTakenForYes);
+        let ignores_timeouts = self.host.world.plan.plants(PlantedBug::SilenceTakenForYes);
         let outcome = match result {
             Err(_) if ignores_timeouts && is_put => {
                 return Ok(PutItemOutput::default().into());

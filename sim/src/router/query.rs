@@ -12,7 +12,7 @@ use lookback_protocol::wire::query::{QueryInput, QueryOutput, ScanInput, ScanOut
 use lookback_protocol::wire::{AnswerItem, WireItem, item_from_wire};
 
 use super::{ApiResult, Router, TableRoute, unknown_outcome};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::message::{Outcome, Rpc};
 use crate::partition::{PartitionRead, storage_key_of};
 
@@ -27,7 +27,7 @@ impl Router {
         let table = input.table_name.as_str();
         let plan = &self.host.world.plan;
         let is_consistent_read =
-            input.consistent_read.unwrap_or(false) && !plan.has(Bug::ScanNotStrong);
+            input.consistent_read.unwrap_or(false) && !plan.plants(PlantedBug::ScanNotStrong);
         let limit = page_size(input.limit);
         let route = self.route(table).await?;
         let mut after = start_key(&route, input.exclusive_start_key.as_ref())?;
@@ -64,7 +64,8 @@ impl Router {
                 return Err(unknown_outcome());
             };
             let at_partition_start = after.as_ref() == Some(&scan_position);
-            let skip_count = usize::from(at_partition_start && plan.has(Bug::ScanSkipsTheFirst));
+            let skip_count =
+                usize::from(at_partition_start && plan.plants(PlantedBug::ScanSkipsTheFirst));
             items.extend(page.iter().skip(skip_count).map(|(_, item)| item.clone()));
             let meta = route
                 .partition_after(&scan_position)

@@ -17,7 +17,7 @@ use super::{
     ApiResult, CONFLICTS_BEFORE_RESOLVING, REQUEST_TIMEOUT_US, RETRY_DELAY_US, Router,
     resolve_lock, unknown_outcome,
 };
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::machine::Command;
 use crate::message::{GroupId, Outcome};
 use crate::partition::{Action, PartitionCommand, PartitionMeta, Prepare, WriteRequest};
@@ -61,7 +61,7 @@ impl Router {
         let id = format!("r{}-{}-{number}", self.host.id, self.started_us);
         let prepare = |meta: &PartitionMeta, actions: &Vec<Action>| {
             let token = input.client_request_token.clone();
-            let token = token.filter(|_| !self.host.world.plan.has(Bug::TokenForgotten));
+            let token = token.filter(|_| !self.host.world.plan.plants(PlantedBug::TokenForgotten));
             PartitionCommand::Prepare(Box::new(Prepare {
                 id: id.clone(),
                 token: token.filter(|_| meta.group == decider.group),
@@ -112,7 +112,7 @@ impl Router {
                 Some(Outcome::Prepared(_)) => true,
                 // A planted bug counts a timeout as prepared. With several outcomes the timeout is not the decider's,
                 // because the other partitions are contacted only after the decider has responded.
-                None => outcomes.len() > 1 && plan.has(Bug::CommittedWithoutAll),
+                None => outcomes.len() > 1 && plan.plants(PlantedBug::CommittedWithoutAll),
                 Some(_) => false,
             });
         if all_prepared {
@@ -149,7 +149,12 @@ impl Router {
         match self.propose(decider, decide).await {
             Some(Outcome::Decided(Some(commit_us))) => {
                 let mut participants = participants.clone();
-                if self.host.world.plan.has(Bug::TransactionHalfApplied) {
+                if self
+                    .host
+                    .world
+                    .plan
+                    .plants(PlantedBug::TransactionHalfApplied)
+                {
                     self.abort_others(id, decider, &mut participants).await;
                 }
                 self.finish(id, commit_us, &participants).await

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::Storage;
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::machine::Command;
 use crate::message::{Answer, GroupId, Outcome};
 use crate::partition::{PartitionCommand, WriteRequest, evaluate_early};
@@ -22,8 +22,8 @@ pub(super) fn command_to_propose(
         return Ok(command);
     };
     let is_bug_enabled = match **write {
-        WriteRequest::Update(_) => plan.has(Bug::UpdateBeforeTheLog),
-        _ => plan.has(Bug::ConditionBeforeTheLog),
+        WriteRequest::Update(_) => plan.plants(PlantedBug::UpdateBeforeTheLog),
+        _ => plan.plants(PlantedBug::ConditionBeforeTheLog),
     };
     if !is_bug_enabled || storage.inspect(group, |replica| replica.is_leader()) != Some(true) {
         return Ok(command);

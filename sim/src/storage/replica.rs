@@ -7,7 +7,7 @@ use futures::channel::oneshot;
 use noraft::{ClusterConfig, Log, LogEntries, LogIndex, LogPosition, Node, Term};
 
 use super::wal::{Records, Recovered};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::machine::{Applied, EntryPayload, StateMachine};
 use crate::message::{Answer, GroupId, NodeId, Outcome, RaftMessage};
 use crate::sometimes::Sometimes;
@@ -359,7 +359,7 @@ impl Replica {
     }
 
     /// Applies the committed entries, and returns the results of the splits among them.
-    pub fn apply(&mut self, bug: Option<Bug>) -> Vec<Applied> {
+    pub fn apply(&mut self, bug: Option<PlantedBug>) -> Vec<Applied> {
         let mut splits = Vec::new();
         while self.applied < self.raft.commit_index().get() {
             let index = self.applied + 1;

@@ -9,7 +9,7 @@ use std::task::Poll;
 use futures::channel::oneshot;
 
 use super::{AWAKE_US, ELECTION_TIMEOUT_RANGE_US, HEARTBEAT_US, Replica, Storage};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::machine::StateMachine;
 use crate::message::{Answer, Body, CONTROL_PLANE_GROUP, GroupId, RaftMessage};
 use crate::runtime::{self, Sleep};
@@ -21,7 +21,7 @@ impl Storage {
         loop {
             self.wait_for_work().await;
             let (groups, mut replies) = self.process_input();
-            if self.write_to_disk(&groups) && !self.host.world.plan.has(Bug::NoSync) {
+            if self.write_to_disk(&groups) && !self.host.world.plan.plants(PlantedBug::NoSync) {
                 self.disk.sync(&self.host.world.disk_rng).await;
             }
             self.send_messages(&groups);
@@ -181,7 +181,7 @@ impl Storage {
                     world.coverage.count(point);
                 }
                 let applied_before = replica.applied;
-                for applied in replica.apply(world.plan.bug) {
+                for applied in replica.apply(world.plan.planted_bug()) {
                     children.extend(applied.children);
                 }
                 may_have_jobs |= replica.group == CONTROL_PLANE_GROUP

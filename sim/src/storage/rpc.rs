@@ -3,13 +3,13 @@
 use std::rc::Rc;
 
 use super::{Storage, early_evaluation_bugs};
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::machine::{Command, StateMachine};
 use crate::message::{Answer, CONTROL_PLANE_GROUP, GroupId, Outcome, Rpc};
 use crate::partition::PartitionCommand;
 use crate::runtime;
 
-/// Handles an RPC. The `plan.has(Bug::..)` checks switch on planted bugs, which test the checker.
+/// Handles an RPC. The `plan.plants(PlantedBug::..)` checks switch on planted bugs, which test the checker.
 pub(super) async fn handle(storage: Rc<Storage>, rpc: Rpc) -> Answer {
     match rpc {
         Rpc::Client(_) => Answer::NoGroup,
@@ -24,7 +24,7 @@ pub(super) async fn handle(storage: Rc<Storage>, rpc: Rpc) -> Answer {
         }
         Rpc::Read(group, read, is_consistent_read) => {
             let plan = &storage.host.world.plan;
-            if is_consistent_read && !plan.has(Bug::StaleStrongRead) {
+            if is_consistent_read && !plan.plants(PlantedBug::StaleStrongRead) {
                 let barrier = storage.read_barrier(group).await;
                 if !matches!(barrier, Answer::Applied(_)) {
                     // A failed read can safely be retried on another node.
@@ -35,8 +35,8 @@ pub(super) async fn handle(storage: Rc<Storage>, rpc: Rpc) -> Answer {
                     };
                 }
             }
-            let respects_locks = is_consistent_read && !plan.has(Bug::ReadThroughALock);
-            let rejects_if_closed_or_split = !plan.has(Bug::OldMapServes);
+            let respects_locks = is_consistent_read && !plan.plants(PlantedBug::ReadThroughALock);
+            let rejects_if_closed_or_split = !plan.plants(PlantedBug::OldMapServes);
             let outcome = storage.inspect_partition(group, |it| {
                 it.read(&read, respects_locks, rejects_if_closed_or_split)
             });

@@ -2,7 +2,7 @@
 
 use lookback_protocol::wire::item::{DeleteItemInput, GetItemInput, PutItemInput};
 use lookback_protocol::wire::ttl::{TimeToLiveSpecification, UpdateTimeToLiveInput};
-use lookback_protocol::wire::{Request, WireItem, WireValue};
+use lookback_protocol::wire::{Operation, Request, WireItem, WireValue};
 use lookback_traffic::{AdminOperationKind, Pause, TableShape};
 
 use super::Caller;
@@ -21,6 +21,16 @@ const KEY_COUNT: i64 = 6;
 const PAUSE_US_MAX: i64 = 900_000;
 /// On average, one in this many steps is a backup or a restore.
 const ADMIN_STEP_ONE_IN: i64 = 12;
+/// The share of those steps that are backups.
+const BACKUP_PER_MILLE: u32 = 500;
+/// What the other steps call, with weights.
+const OPERATIONS: &[(Operation, i64)] = &[
+    (Operation::PutItem, 5),
+    (Operation::DeleteItem, 1),
+    (Operation::GetItem, 4),
+];
+/// The share of puts whose item expires.
+const EXPIRING_PER_MILLE: u32 = 800;
 
 impl Caller {
     /// Creates the table and uses it until the load ends.
@@ -58,7 +68,7 @@ pub(super) fn generate_steps(seed: u64) -> impl Iterator<Item = (Delay, Action)>
             return (delay, Action::Call(random_call(&rng, number)));
         }
         let random_bits = u64::try_from(rng.between(0, i64::MAX - 1)).unwrap_or(0);
-        let kind = if rng.chance(500) {
+        let kind = if rng.chance(BACKUP_PER_MILLE) {
             AdminOperationKind::Backup
         } else {
             AdminOperationKind::RestoreToMillisecond
@@ -77,16 +87,16 @@ fn admin_step(kind: AdminOperationKind, random_bits: u64) -> Action {
     })
 }
 
-/// A put (50%), a delete (10%) or a consistent read (40%) of a random key. `number` makes the written value unique.
+/// A put, a delete or a consistent read of a random key. `number` makes the written value unique.
 fn random_call(rng: &SeededRng, number: u64) -> Call {
     let key = WireValue::S(format!("k{}", rng.between(1, KEY_COUNT)));
     let key = WireItem::from([("pk".to_owned(), key)]);
     let mut expires_in_s = None;
-    let request: Request = match rng.between(0, 9) {
-        0..=4 => {
+    let request: Request = match rng.weighted(OPERATIONS) {
+        Some(Operation::PutItem) => {
             let mut item = key;
             item.insert("v".to_owned(), WireValue::S(format!("e{number}")));
-            expires_in_s = Some(rng.between(-1, 6)).filter(|_| rng.chance(800));
+            expires_in_s = Some(rng.between(-1, 6)).filter(|_| rng.chance(EXPIRING_PER_MILLE));
             PutItemInput {
                 table_name: TABLE.to_owned(),
                 item,
@@ -94,7 +104,7 @@ fn random_call(rng: &SeededRng, number: u64) -> Call {
             }
             .into()
         }
-        5 => DeleteItemInput {
+        Some(Operation::DeleteItem) => DeleteItemInput {
             table_name: TABLE.to_owned(),
             key,
             ..DeleteItemInput::default()

@@ -11,7 +11,6 @@
 mod bugs;
 mod clocks;
 mod determinism;
-mod documents;
 mod plans;
 mod search;
 mod seeds;

@@ -102,7 +102,7 @@ fn shrink_and_save(
 
 /// The file name prefix for a seed.
 pub fn file_prefix(config: &CampaignConfig, seed: u64) -> String {
-    let label = match config.mutant {
+    let label = match config.planted_bug() {
         Some(bug) => bug.name().to_owned(),
         None => config.profile.replace('+', "-"),
     };

@@ -67,9 +67,9 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
     let mut heading = format!(
         "{} of {}",
         counted(seeds.len(), "seed"),
-        campaign.kind.profile
+        campaign.kind.profile_without_bug()
     );
-    if let Some(bug) = campaign.kind.mutant {
+    if let Some(bug) = campaign.kind.planted_bug() {
         let _ = write!(heading, " with {}", bug.name());
     }
     let failing: Vec<u64> = campaign.failing().map(|(seed, _)| seed).collect();
@@ -127,7 +127,7 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
             .count();
         let _ = writeln!(
             text,
-            "  {reached_count} of {} declared situations reached",
+            "  {reached_count} of {} rare situations reached",
             campaign.reached.len()
         );
         let mut unreached = campaign.reached.iter().filter(|(_, times)| **times == 0);
@@ -141,7 +141,7 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
     if !campaign.never_reached().is_empty() {
         let _ = writeln!(
             text,
-            "  a campaign of {} seeds must reach every declared situation, so this campaign fails",
+            "  a campaign of {} seeds must reach every rare situation, so this campaign fails",
             lookback_sim::campaign::REACHES_ALL_FROM
         );
     }

@@ -4,7 +4,7 @@ use lookback_checker::Contract;
 use lookback_sim::campaign::Kind as CampaignConfig;
 use lookback_sim::recovery::{self, PROFILE};
 use lookback_sim::shrink::{self, Budget, Size};
-use lookback_sim::{Bug, Finding, Plan, Report, RunOptions, Specimen, System, run_on};
+use lookback_sim::{Finding, Plan, PlantedBug, Report, RunOptions, Specimen, System, run_on};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -22,14 +22,14 @@ pub enum SystemName {
 #[serde(untagged)]
 pub enum AnyBug {
     /// A bug of the built-in distributed store.
-    Specimen(Bug),
+    Specimen(PlantedBug),
     /// A bug that a proxy injects in front of the reference model.
     Reference(ReferenceBug),
 }
 
 impl AnyBug {
     pub fn all() -> impl Iterator<Item = Self> {
-        let specimen = Bug::ALL.iter().copied().map(Self::Specimen);
+        let specimen = PlantedBug::ALL.iter().copied().map(Self::Specimen);
         specimen.chain(ReferenceBug::ALL.iter().copied().map(Self::Reference))
     }
 
@@ -40,7 +40,7 @@ impl AnyBug {
             .iter()
             .find(|bug| bug.system_name() == config.profile);
         config
-            .mutant
+            .planted_bug()
             .map(Self::Specimen)
             .or(reference.copied().map(Self::Reference))
     }
@@ -68,13 +68,12 @@ impl AnyBug {
 
     /// The campaign that exposes the bug.
     pub fn campaign_config(self) -> CampaignConfig {
-        let (profile, mutant) = match self {
-            Self::Specimen(bug) => (bug.shown_by(), Some(bug)),
-            Self::Reference(bug) => (bug.system_name(), None),
-        };
-        CampaignConfig {
-            profile: profile.to_owned(),
-            mutant,
+        match self {
+            Self::Specimen(bug) => CampaignConfig::planting(bug.shown_by(), bug),
+            Self::Reference(bug) => CampaignConfig {
+                profile: bug.system_name().to_owned(),
+                mutant: None,
+            },
         }
     }
 

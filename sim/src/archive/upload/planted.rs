@@ -2,7 +2,7 @@
 
 use super::{BATCH_DELAY_US, Batch, RETRY_US};
 use crate::archive::Snapshot;
-use crate::bugs::Bug;
+use crate::bugs::PlantedBug;
 use crate::message::GroupId;
 use crate::partition::{Partition, Record};
 use crate::runtime;
@@ -15,7 +15,7 @@ const LEADER_CHANGE_POLLS_MAX: u32 = 60;
 const SUCCESSOR_RECORDS: u64 = 4;
 
 pub(super) fn batch(world: &World, partition: &Partition, mut batch: Batch) -> Batch {
-    if world.plan.has(Bug::SnapshotOfTheChanges)
+    if world.plan.plants(PlantedBug::SnapshotOfTheChanges)
         && partition.last_snapshot_record > 0
         && let Some(snapshot) = &mut batch.snapshot
     {
@@ -29,7 +29,7 @@ pub(super) fn batch(world: &World, partition: &Partition, mut batch: Batch) -> B
 
 pub(super) async fn before_upload(world: &World) {
     // The delay lets an older upload arrive after a newer one.
-    if world.plan.has(Bug::SegmentReplaced) {
+    if world.plan.plants(PlantedBug::SegmentReplaced) {
         runtime::sleep_us(world.disk_rng.between(0, 3 * BATCH_DELAY_US)).await;
     }
 }
@@ -41,18 +41,20 @@ pub(super) fn segment(
     mut records: Vec<Record>,
 ) -> Option<Vec<Record>> {
     let is_after_failover = storage.is_first_upload_after_failover(group);
-    match storage.host.world.plan.bug {
-        Some(Bug::SegmentSkippedAfterFailover) if is_after_failover => return None,
-        Some(Bug::SegmentArchivedTwice) if is_after_failover => records = duplicated(&records),
-        Some(Bug::SegmentCutShort) => drop(records.pop()),
+    match storage.host.world.plan.planted_bug() {
+        Some(PlantedBug::SegmentSkippedAfterFailover) if is_after_failover => return None,
+        Some(PlantedBug::SegmentArchivedTwice) if is_after_failover => {
+            records = duplicated(&records)
+        }
+        Some(PlantedBug::SegmentCutShort) => drop(records.pop()),
         _ => {}
     }
     Some(records)
 }
 
 pub(super) fn end_of_segment_name(world: &World, last_record: u64) -> u64 {
-    match world.plan.bug {
-        Some(Bug::SegmentReplaced) => 0,
+    match world.plan.planted_bug() {
+        Some(PlantedBug::SegmentReplaced) => 0,
         _ => last_record,
     }
 }
@@ -63,12 +65,12 @@ pub(super) async fn snapshot(
     group: GroupId,
     mut snapshot: Snapshot,
 ) -> Option<Snapshot> {
-    snapshot.last_record = match storage.host.world.plan.bug {
-        Some(Bug::SnapshotOlderThanItsName) => {
+    snapshot.last_record = match storage.host.world.plan.planted_bug() {
+        Some(PlantedBug::SnapshotOlderThanItsName) => {
             runtime::sleep_us(3 * BATCH_DELAY_US).await;
             storage.inspect_partition(group, |it| it.last_record)?
         }
-        Some(Bug::SnapshotOfAStaleLeader) => {
+        Some(PlantedBug::SnapshotOfAStaleLeader) => {
             last_record_of_next_leader(storage, group, snapshot.last_record).await
         }
         _ => snapshot.last_record,
@@ -77,7 +79,7 @@ pub(super) async fn snapshot(
 }
 
 pub(super) async fn after_snapshot(world: &World, group: GroupId, last_record: u64) {
-    if world.plan.has(Bug::SegmentsCollectedTooEarly) {
+    if world.plan.plants(PlantedBug::SegmentsCollectedTooEarly) {
         crate::jobs::delete_segments(world, group, last_record).await;
     }
 }
