@@ -60,11 +60,6 @@ pub fn milliseconds(ns: u64) -> f64 {
     (ns as f64 / 1e4).round() / 1e2
 }
 
-/// Nanoseconds as microseconds with two decimals.
-pub fn microseconds(ns: u64) -> f64 {
-    (ns as f64 / 1e1).round() / 1e2
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -78,6 +73,5 @@ mod tests {
     #[test]
     fn times_have_two_decimals() {
         assert!((milliseconds(12_345_678) - 12.35).abs() < 1e-9);
-        assert!((microseconds(12_345) - 12.35).abs() < 1e-9);
     }
 }

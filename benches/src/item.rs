@@ -9,11 +9,7 @@ pub const ITEM_SIZE_BYTES: usize = 1_024;
 /// The name of the partition key attribute.
 pub const HASH_ATTRIBUTE: &str = "AlbumId";
 
-/// The TTL attribute of small items.
-pub const EXPIRY_ATTRIBUTE: &str = "Until";
-
-/// An attribute to index.
-pub const TITLE_ATTRIBUTE: &str = "Title";
+const TITLE_ATTRIBUTE: &str = "Title";
 
 /// The length of `Notes` that brings the item to [`ITEM_SIZE_BYTES`].
 const NOTES_BYTES: usize = 915;
@@ -34,23 +30,6 @@ pub fn item(number: u32) -> WireItem {
     ];
     let mut item = key(number);
     item.extend(to_wire_item(attributes));
-    item
-}
-
-/// A small item: its key has this number, its values differ from version to version.
-pub fn small_item(number: u32, version: u32) -> WireItem {
-    let mut item = key(number);
-    item.extend(to_wire_item([
-        (
-            TITLE_ATTRIBUTE,
-            WireValue::S(format!("{version:010} {}", "-".repeat(45))),
-        ),
-        // Late in this century, so that no item expires.
-        (
-            EXPIRY_ATTRIBUTE,
-            WireValue::N((4_000_000_000 + u64::from(version)).to_string()),
-        ),
-    ]));
     item
 }
 
@@ -84,18 +63,6 @@ mod tests {
         for number in [0, 1, 999_999, u32::MAX] {
             let item = item_from_wire(item(number)).unwrap();
             assert_eq!(item_size_bytes(&item), ITEM_SIZE_BYTES, "item {number}");
-        }
-    }
-
-    #[test]
-    fn a_small_item_has_at_most_a_hundred_bytes() {
-        for version in [0, 7, u32::MAX] {
-            let item = item_from_wire(small_item(version, version)).unwrap();
-            assert!(
-                (90..=100).contains(&item_size_bytes(&item)),
-                "{}",
-                item_size_bytes(&item)
-            );
         }
     }
 

@@ -16,7 +16,7 @@ pub mod request;
 
 pub use cpu_time::{CpuTime, cpu_ns, process_cpu_ns};
 pub use exported::exported_item;
-pub use figures::{Figures, median, microseconds, milliseconds};
+pub use figures::{Figures, median, milliseconds};
 pub use history::{HistorySpec, WorkloadKind};
 pub use memory::{peak_resident_bytes, reset_peak, resident_bytes};
 pub use model::{Model, backup_arn};

@@ -7,7 +7,7 @@ use lookback_reference::{Answer, Caller, Service, Settings};
 
 use crate::request::{
     TABLE, create_backup, create_table, delete_backup, delete_table, get_item, put_item, restore,
-    restore_to, set_recovery,
+    restore_to,
 };
 
 /// The initial time: 2025-01-01, in microseconds since the Unix epoch.
@@ -37,16 +37,6 @@ impl Model {
         };
         model.apply(create_table(TABLE))?;
         model.advance_one_minute();
-        Ok(model)
-    }
-
-    /// A service with an empty table that has point-in-time recovery with a window of this many days.
-    ///
-    /// # Errors
-    /// The model rejected a request.
-    pub fn with_recovery(period_days: i32) -> Result<Self, ServiceError> {
-        let mut model = Self::with_empty_table()?;
-        model.apply(set_recovery(Some(period_days)))?;
         Ok(model)
     }
 

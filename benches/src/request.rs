@@ -4,29 +4,20 @@ use lookback_protocol::wire::backup::{CreateBackupInput, DeleteBackupInput};
 use lookback_protocol::wire::continuous_backups::{
     PointInTimeRecoverySpecification, UpdateContinuousBackupsInput,
 };
-use lookback_protocol::wire::index::{
-    CreateGlobalSecondaryIndexAction, DeleteGlobalSecondaryIndexAction, GlobalSecondaryIndexUpdate,
-    Projection,
-};
-use lookback_protocol::wire::item::{DeleteItemInput, GetItemInput, PutItemInput};
+use lookback_protocol::wire::item::{GetItemInput, PutItemInput};
 use lookback_protocol::wire::query::ScanInput;
 use lookback_protocol::wire::restore::{
     RestoreTableFromBackupInput, RestoreTableToPointInTimeInput,
 };
 use lookback_protocol::wire::table::{
-    AttributeDefinition, CreateTableInput, DeleteTableInput, KeySchemaElement, ListTablesInput,
-    UpdateTableInput,
+    AttributeDefinition, CreateTableInput, DeleteTableInput, KeySchemaElement,
 };
-use lookback_protocol::wire::ttl::{TimeToLiveSpecification, UpdateTimeToLiveInput};
 use lookback_protocol::wire::{Request, Timestamp};
 
-use crate::item::{EXPIRY_ATTRIBUTE, HASH_ATTRIBUTE, TITLE_ATTRIBUTE, item, key, small_item};
+use crate::item::{HASH_ATTRIBUTE, item, key};
 
 /// The name of the table that is measured.
 pub const TABLE: &str = "Albums";
-
-/// The name of the index that is added.
-const INDEX: &str = "ByTitle";
 
 /// CreateTable: a hash key, no index, on-demand billing.
 pub fn create_table(table: &str) -> Request {
@@ -48,24 +39,6 @@ pub fn put_item(number: u32) -> Request {
     })
 }
 
-/// PutItem of a small item: its key has this number, its values differ from version to version.
-pub fn put_small(number: u32, version: u32) -> Request {
-    Request::from(PutItemInput {
-        table_name: TABLE.to_owned(),
-        item: small_item(number, version),
-        ..PutItemInput::default()
-    })
-}
-
-/// DeleteItem of the item with this number.
-pub fn delete_item(number: u32) -> Request {
-    Request::from(DeleteItemInput {
-        table_name: TABLE.to_owned(),
-        key: key(number),
-        ..DeleteItemInput::default()
-    })
-}
-
 /// GetItem of the item with this number.
 pub fn get_item(number: u32) -> Request {
     Request::from(GetItemInput {
@@ -81,11 +54,6 @@ pub fn scan() -> Request {
         table_name: TABLE.to_owned(),
         ..ScanInput::default()
     })
-}
-
-/// ListTables, one of the cheapest calls.
-pub fn list_tables() -> Request {
-    Request::from(ListTablesInput::default())
 }
 
 /// CreateBackup of [`TABLE`].
@@ -140,55 +108,6 @@ pub fn restore_to(instant_us: i64, target: &str) -> Request {
         target_table_name: target.to_owned(),
         restore_date_time: Some(Timestamp(instant_us)),
         ..RestoreTableToPointInTimeInput::default()
-    })
-}
-
-/// UpdateTable: a global index over the titles of all items.
-pub fn add_index() -> Request {
-    Request::from(UpdateTableInput {
-        table_name: TABLE.to_owned(),
-        attribute_definitions: Some(vec![
-            text_attribute(HASH_ATTRIBUTE),
-            text_attribute(TITLE_ATTRIBUTE),
-        ]),
-        global_secondary_index_updates: Some(vec![GlobalSecondaryIndexUpdate {
-            create: Some(CreateGlobalSecondaryIndexAction {
-                index_name: INDEX.to_owned(),
-                key_schema: hash_key(TITLE_ATTRIBUTE),
-                projection: Projection {
-                    projection_type: Some("KEYS_ONLY".to_owned()),
-                    non_key_attributes: None,
-                },
-                ..CreateGlobalSecondaryIndexAction::default()
-            }),
-            ..GlobalSecondaryIndexUpdate::default()
-        }]),
-        ..UpdateTableInput::default()
-    })
-}
-
-/// UpdateTable: deletes the index that [`add_index`] creates.
-pub fn remove_index() -> Request {
-    Request::from(UpdateTableInput {
-        table_name: TABLE.to_owned(),
-        global_secondary_index_updates: Some(vec![GlobalSecondaryIndexUpdate {
-            delete: Some(DeleteGlobalSecondaryIndexAction {
-                index_name: INDEX.to_owned(),
-            }),
-            ..GlobalSecondaryIndexUpdate::default()
-        }]),
-        ..UpdateTableInput::default()
-    })
-}
-
-/// UpdateTimeToLive: on or off.
-pub fn time_to_live(enabled: bool) -> Request {
-    Request::from(UpdateTimeToLiveInput {
-        table_name: TABLE.to_owned(),
-        time_to_live_specification: TimeToLiveSpecification {
-            attribute_name: EXPIRY_ATTRIBUTE.to_owned(),
-            enabled,
-        },
     })
 }
 
