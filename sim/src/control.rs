@@ -67,10 +67,8 @@ pub enum TableState {
     Deleted,
 }
 
-/// A table.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Table {
-    /// Its name.
     pub name: String,
     /// Its lifecycle state.
     pub state: TableState,
@@ -84,7 +82,6 @@ pub struct Table {
     pub recovery_since_us: Option<i64>,
     /// The point-in-time recovery period, in days.
     pub recovery_days: i32,
-    /// The TTL attribute.
     pub ttl_attribute: Option<String>,
     /// Whether all partitions have received the TTL setting.
     pub ttl_propagated: bool,
@@ -120,10 +117,8 @@ pub struct PartitionInfo {
     pub split: Option<(GroupId, GroupId, Option<i64>)>,
 }
 
-/// A backup.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Backup {
-    /// Its name.
     pub name: String,
     /// The source table.
     pub table: u64,

@@ -54,7 +54,7 @@ static KINDS: &[&FaultKind] = &[
     &tests::LATER,
 ];
 
-/// A kind of fault.
+/// All that the simulation knows of one kind of fault.
 struct FaultKind {
     /// Its name in plans.
     name: &'static str,

@@ -30,7 +30,6 @@ pub struct Host {
     pub id: NodeId,
     /// The simulated environment.
     pub world: Rc<World>,
-    /// Its clock.
     pub clock: Rc<Clock>,
     /// The last known leader of each Raft group.
     pub leaders: RefCell<BTreeMap<GroupId, NodeId>>,

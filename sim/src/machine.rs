@@ -26,7 +26,6 @@ pub enum Command {
 pub struct Entry {
     /// When the leader proposed it, by the leader's clock.
     pub at_us: i64,
-    /// The command.
     pub command: Rc<Command>,
 }
 
@@ -49,7 +48,6 @@ impl Entry {
 /// The state of a group.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum StateMachine {
-    /// A partition.
     Partition(Box<Partition>),
     /// The control plane.
     Control(Box<Control>),

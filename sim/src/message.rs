@@ -16,7 +16,6 @@ pub type NodeId = u32;
 /// partition.
 pub type GroupId = u64;
 
-/// The group of the control plane.
 pub const CONTROL_PLANE_GROUP: GroupId = 0;
 
 /// A message in transit.

@@ -42,14 +42,12 @@ pub struct PartitionMeta {
     pub key_schema: Vec<KeySchemaElement>,
     /// The types of the key attributes.
     pub definitions: Vec<AttributeDefinition>,
-    /// The TTL attribute.
     pub ttl_attribute: Option<String>,
 }
 
 /// An item or its tombstone.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Slot {
-    /// The item.
     pub item: Option<AnswerItem>,
     /// The number of the record that last changed it.
     pub version: u64,

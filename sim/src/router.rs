@@ -31,7 +31,6 @@ const RETRY_DELAY_US: i64 = 15_000;
 /// How many times a request runs into a lock before the router commits or aborts the transaction that holds it.
 const CONFLICTS_BEFORE_RESOLVING: u32 = 40;
 
-/// A router.
 pub struct Router {
     host: Rc<Host>,
     group_client: GroupClient,

@@ -30,7 +30,7 @@ pub use crate::compat::{Bound, Shrunk};
 pub struct Size {
     /// Client calls and admin operations.
     pub steps: usize,
-    /// Faults.
+    /// How many faults the plan has.
     pub faults: usize,
     /// How long load and faults last, in microseconds.
     pub load_us: i64,

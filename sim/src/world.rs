@@ -41,9 +41,7 @@ pub struct World {
     pub recorder: Rc<Recorder>,
     /// Coverage counts of rare situations.
     pub coverage: Coverage,
-    /// The object store.
     pub object_store: ObjectStore,
-    /// The network.
     pub network: Bus,
     /// The faults that are in effect.
     pub faults: ActiveFaults,
@@ -124,12 +122,10 @@ impl World {
         self.plan.profile.hybrid
     }
 
-    /// The storage nodes.
     pub fn storage_nodes(&self) -> Vec<NodeId> {
         (1..=self.plan.profile.nodes).collect()
     }
 
-    /// The routers.
     pub fn routers(&self) -> Vec<NodeId> {
         (FIRST_ROUTER..FIRST_ROUTER + self.plan.profile.routers).collect()
     }

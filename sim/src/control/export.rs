@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use super::Control;
 use super::api::table_not_found;
 
-/// An export.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Export {
     /// The source table.

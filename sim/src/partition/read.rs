@@ -6,7 +6,6 @@ use std::rc::Rc;
 use super::{Partition, PartitionStatus, Slot};
 use crate::message::Outcome;
 
-/// A read of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PartitionRead {
     /// The items with these storage keys.

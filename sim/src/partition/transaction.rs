@@ -59,7 +59,6 @@ pub enum Decision {
     Pending,
     /// Committed at this time.
     Committed(i64),
-    /// Aborted.
     Aborted,
 }
 

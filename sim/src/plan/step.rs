@@ -121,7 +121,7 @@ pub struct Call {
 pub struct AdminStep {
     /// The operation.
     pub kind: AdminOperationKind,
-    /// The table.
+    /// The name of the table that it works on.
     pub table: String,
     /// A random number from which the operation's parameters are derived. For a restore, it is the position in the recovery
     /// window as a fraction of 2^64.

@@ -18,7 +18,6 @@ const ENTRIES_KEPT_MAX: u64 = 400;
 /// One replica of a group.
 #[derive(Debug)]
 pub struct Replica {
-    /// The group.
     pub group: GroupId,
     /// The Raft library's state.
     pub raft: Node,

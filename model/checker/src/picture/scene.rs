@@ -109,7 +109,6 @@ pub(super) enum ReadInstantsStyle {
 /// The horizontal strip with the events of one client, backup, restore or export.
 #[derive(Clone, Debug)]
 pub(super) struct Lane<'a> {
-    /// Its name.
     pub name: &'a str,
     /// Whether it shows a backup, restore or export rather than a client.
     pub is_artefact: bool,

@@ -30,6 +30,21 @@ const CALL_HEIGHT: f64 = 22.0;
 const ROW_HEIGHT: f64 = 40.0;
 /// The height of the strip that shows faults and clock jumps.
 const MARKERS_HEIGHT: f64 = 48.0;
+/// The x coordinate of the headline and the subtitle.
+const HEADLINE_X: f64 = LABEL_X - 4.0;
+const SUBTITLE_HEIGHT: f64 = 26.0;
+/// The space below the last row of a lane.
+const LANE_PADDING: f64 = 6.0;
+/// The space between the plot's edges and its first and last events.
+const INSET_LEFT: f64 = 14.0;
+const INSET_RIGHT: f64 = 40.0;
+/// The x coordinate of a row's description, to the right of its badge.
+const DESCRIPTION_X: f64 = LABEL_X + 28.0;
+/// How far the baseline of a description, and of a smaller note, lies below the line on which it is centred.
+const DESCRIPTION_BASELINE: f64 = 5.0;
+const NOTE_BASELINE: f64 = 4.0;
+/// The average width of a character of a label.
+const LABEL_CHAR_WIDTH: f64 = 7.0;
 
 /// A lane with its vertical position.
 struct LaneLayout<'a> {
@@ -82,7 +97,7 @@ fn draw(violation: &Violation, headline: &[String]) -> Markup {
     let top = if headline.is_empty() {
         MARGIN
     } else {
-        MARGIN + headline.len() as f64 * HEADLINE_LINE_HEIGHT + 26.0
+        MARGIN + headline.len() as f64 * HEADLINE_LINE_HEIGHT + SUBTITLE_HEIGHT
     };
     let figure = Figure::new(&scene, top);
     let more_items = (violation.also > 0).then(|| wording::more_items_note(violation.also));
@@ -100,12 +115,12 @@ fn draw(violation: &Violation, headline: &[String]) -> Markup {
         .collect();
     let content = html! {
         @if !headline.is_empty() {
-            text class="headline" x=(Px(LABEL_X - 4.0)) y=(Px(MARGIN + 18.0)) {
+            text class="headline" x=(Px(HEADLINE_X)) y=(Px(MARGIN + 18.0)) {
                 @for (index, line) in headline.iter().enumerate() {
-                    tspan x=(Px(LABEL_X - 4.0)) dy=(if index == 0 { Px(0.0) } else { Px(HEADLINE_LINE_HEIGHT) }) { (line) }
+                    tspan x=(Px(HEADLINE_X)) dy=(if index == 0 { Px(0.0) } else { Px(HEADLINE_LINE_HEIGHT) }) { (line) }
                 }
             }
-            text class="muted" x=(Px(LABEL_X - 4.0)) y=(Px(top - 14.0)) { (escape_hidden(&subtitle)) }
+            text class="muted" x=(Px(HEADLINE_X)) y=(Px(top - 14.0)) { (escape_hidden(&subtitle)) }
         }
         (figure.render())
     };
@@ -129,15 +144,15 @@ impl<'a> Figure<'a> {
     fn new(scene: &'a Scene<'a>, top: f64) -> Self {
         let extent = ScaleExtent {
             left: PLOT_LEFT,
-            from: PLOT_LEFT + 14.0,
-            to: PLOT_RIGHT - 40.0,
+            from: PLOT_LEFT + INSET_LEFT,
+            to: PLOT_RIGHT - INSET_RIGHT,
             right: PLOT_RIGHT,
             gap_min: GAP_MIN,
         };
         let mut lanes = Vec::with_capacity(scene.lanes.len());
         let mut y = top + GAPS_HEIGHT;
         for (index, lane) in scene.lanes.iter().enumerate() {
-            let height = heading_height(lane) + lane.rows.len() as f64 * ROW_HEIGHT + 6.0;
+            let height = heading_height(lane) + lane.rows.len() as f64 * ROW_HEIGHT + LANE_PADDING;
             lanes.push(LaneLayout {
                 index,
                 lane,

@@ -54,7 +54,6 @@ impl TimeFormat {
         }
     }
 
-    /// The title of the axis.
     pub fn axis_title(self) -> &'static str {
         if self.unix {
             "UTC"

@@ -15,7 +15,6 @@ use super::interner::StringInterner;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Expressions {
     pub condition: Option<String>,
-    /// An update, or a projection.
     pub update_or_projection: Option<String>,
     /// `ExpressionAttributeNames`.
     pub names: Option<BTreeMap<String, String>>,

@@ -28,5 +28,4 @@ mod transactions;
 mod unchecked;
 /// Writes that the checker does not model.
 mod unjudged;
-/// Witnesses.
 mod witnesses;

@@ -36,7 +36,6 @@ impl Bucket {
         &found.unwrap_or_else(|| panic!("no {suffix}")).1
     }
 
-    /// The data files.
     pub fn data_files(&self) -> impl Iterator<Item = &(String, Vec<u8>)> {
         self.0.iter().filter(|(key, _)| key.ends_with(".gz"))
     }

@@ -17,7 +17,6 @@ const STEP_CHARS_MAX: usize = 200;
 
 /// The plan (the complete input) of a run that failed.
 pub struct FailingPlan {
-    /// The plan.
     pub plan: AnyPlan,
     /// The class of failure that every smaller plan must still show.
     pub finding: Finding,

@@ -14,7 +14,6 @@ use lookback_command::{CommandError, write};
 /// The paths that were written.
 #[derive(Debug)]
 pub struct Files {
-    /// The plan.
     pub plan: PathBuf,
     /// The history, the verdict and, if one can reproduce the violation, a conformance test case.
     pub others: Vec<PathBuf>,

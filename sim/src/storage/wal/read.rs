@@ -13,7 +13,6 @@ use crate::message::NodeId;
 /// A replica's recovered state.
 #[derive(Debug)]
 pub struct Recovered {
-    /// The term.
     pub term: u64,
     /// The vote in that term.
     pub vote: Option<NodeId>,

@@ -4,8 +4,17 @@
 
 use maud::{Markup, html};
 
-use super::{Figure, LABEL_X, LaneLayout, PLOT_LEFT, PLOT_RIGHT, Px, ROW_HEIGHT};
+use super::{
+    DESCRIPTION_BASELINE, DESCRIPTION_X, Figure, LaneLayout, PLOT_LEFT, PLOT_RIGHT, Px, ROW_HEIGHT,
+};
 use crate::picture::scene::{ReadInstantsStyle, Row, Span};
+
+/// The bar of an interval is at least this wide, so that an instant shows.
+const BAR_WIDTH_MIN: f64 = 3.0;
+const BAR_HALF_HEIGHT: f64 = 5.0;
+const CAP_HALF_HEIGHT: f64 = 9.0;
+/// Half the width of the longest label of an empty interval, which has to stay inside the plot.
+const LABEL_HALF_WIDTH: f64 = 140.0;
 
 impl Figure<'_> {
     /// Draws the instants at which one read can have seen its value, around the middle `y` of its row.
@@ -30,10 +39,10 @@ impl Figure<'_> {
     fn draw_instant_range(&self, span: Span, y: f64, class: &str) -> Markup {
         let (from, to) = self.plot.ends(span);
         html! {
-            rect class={ "cut " (class) } x=(Px(from)) y=(Px(y - 5.0)) width=(Px((to - from).max(3.0))) height="10" {}
+            rect class={ "cut " (class) } x=(Px(from)) y=(Px(y - BAR_HALF_HEIGHT)) width=(Px((to - from).max(BAR_WIDTH_MIN))) height="10" {}
             @for edge in [span.from_us, span.to_us].into_iter().flatten() {
                 line class={ "cap " (class) } x1=(Px(self.x(edge))) x2=(Px(self.x(edge)))
-                    y1=(Px(y - 9.0)) y2=(Px(y + 9.0)) {}
+                    y1=(Px(y - CAP_HALF_HEIGHT)) y2=(Px(y + CAP_HALF_HEIGHT)) {}
             }
         }
     }
@@ -50,7 +59,8 @@ impl Figure<'_> {
     /// The label of the line from [`Self::empty_interval`], drawn last so that it stays on top.
     pub(super) fn empty_interval_label(&self, within: Option<Span>, y: f64, label: &str) -> Markup {
         let (from, to) = self.plot.ends(within.unwrap_or(Span::ALL));
-        let middle = f64::midpoint(from, to).clamp(PLOT_LEFT + 140.0, PLOT_RIGHT - 140.0);
+        let middle = f64::midpoint(from, to)
+            .clamp(PLOT_LEFT + LABEL_HALF_WIDTH, PLOT_RIGHT - LABEL_HALF_WIDTH);
         html! {
             text class="verdict halo" text-anchor="middle" x=(Px(middle)) y=(Px(y + 4.5)) { (label) }
         }
@@ -90,7 +100,7 @@ impl Figure<'_> {
         let y = self.common_instants_top + ROW_HEIGHT / 2.0;
         html! {
             @if let Some(common_instants) = &self.scene.common_instants {
-                text class="what" x=(Px(LABEL_X + 28.0)) y=(Px(y + 5.0)) {
+                text class="what" x=(Px(DESCRIPTION_X)) y=(Px(y + DESCRIPTION_BASELINE)) {
                     (if common_instants.is_empty() { "common instant: none" } else { "common instant" })
                 }
                 @if common_instants.is_empty() {

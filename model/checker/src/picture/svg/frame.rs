@@ -5,10 +5,19 @@
 
 use maud::{Markup, html};
 
-use super::{Figure, LABEL_X, MARKERS_HEIGHT, PLOT_RIGHT, Px};
+use super::{Figure, LABEL_CHAR_WIDTH, LABEL_X, MARKERS_HEIGHT, NOTE_BASELINE, PLOT_RIGHT, Px};
 use crate::picture::scene::ReadInstantsStyle;
 use crate::picture::wording::{escape_hidden, truncate_to_width};
 use crate::verdict::Role;
+
+/// The baselines of the strip's title and of its remark, below its top.
+const TITLE_Y: f64 = 20.0;
+const REMARK_Y: f64 = 36.0;
+const SYMBOL_HALF_HEIGHT: f64 = 9.0;
+/// The distance from a marker to its label.
+const LABEL_OFFSET: f64 = 14.0;
+/// The part of the distance between two markers that a label cannot use.
+const LABEL_MARGINS: f64 = 24.0;
 
 impl Figure<'_> {
     /// The background and title of the strip that shows faults and clock jumps.
@@ -19,8 +28,8 @@ impl Figure<'_> {
         let omitted = self.scene.omitted_marker_count;
         html! {
             (self.plot.panel(self.markers_top, MARKERS_HEIGHT))
-            text class="lane" x=(Px(LABEL_X)) y=(Px(self.markers_top + 20.0)) { "faults, moves of the clock" }
-            text class="item" x=(Px(LABEL_X)) y=(Px(self.markers_top + 36.0)) {
+            text class="lane" x=(Px(LABEL_X)) y=(Px(self.markers_top + TITLE_Y)) { "faults, moves of the clock" }
+            text class="item" x=(Px(LABEL_X)) y=(Px(self.markers_top + REMARK_Y)) {
                 "around it, no part of the contradiction"
                 @if omitted > 0 { "; " (omitted) " more" }
             }
@@ -41,16 +50,16 @@ impl Figure<'_> {
         html! {
             @for (marker, end) in self.scene.markers.iter().zip(label_ends) {
                 @let x = self.x(marker.at_us);
-                @let columns = ((end - x - 24.0) / 7.0).max(0.0) as usize;
+                @let columns = ((end - x - LABEL_MARGINS) / LABEL_CHAR_WIDTH).max(0.0) as usize;
                 g {
                     title { (escape_hidden(&marker.fact.words)) }
                     @if marker.fact.role == Role::ClockMove {
-                        path class="mark" d={ "M" (Px(x - 9.0)) " " (Px(y - 9.0)) "l9 9l-9 9zm9 0l9 9l-9 9z" } {}
+                        path class="mark" d={ "M" (Px(x - SYMBOL_HALF_HEIGHT)) " " (Px(y - SYMBOL_HALF_HEIGHT)) "l9 9l-9 9zm9 0l9 9l-9 9z" } {}
                     } @else {
-                        path class="mark" d={ "M" (Px(x)) " " (Px(y - 9.0)) "l10 18h-20z" } {}
+                        path class="mark" d={ "M" (Px(x)) " " (Px(y - SYMBOL_HALF_HEIGHT)) "l10 18h-20z" } {}
                     }
                     @if columns > 4 {
-                        text class="note halo" x=(Px(x + 14.0)) y=(Px(y + 4.0)) {
+                        text class="note halo" x=(Px(x + LABEL_OFFSET)) y=(Px(y + NOTE_BASELINE)) {
                             (marker.name) " " (truncate_to_width(&escape_hidden(&marker.fact.what), columns - 2, "…"))
                         }
                     }

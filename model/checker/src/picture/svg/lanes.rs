@@ -3,7 +3,10 @@
 
 use maud::{Markup, html};
 
-use super::{Figure, LABEL_X, LaneLayout, PLOT_LEFT, PLOT_RIGHT, Px, ROW_HEIGHT};
+use super::{
+    DESCRIPTION_BASELINE, DESCRIPTION_X, Figure, LABEL_CHAR_WIDTH, LABEL_X, LaneLayout,
+    NOTE_BASELINE, PLOT_LEFT, PLOT_RIGHT, Px, ROW_HEIGHT,
+};
 use crate::picture::plot::MONOSPACE_WIDTH;
 use crate::picture::scene::{Arrow, ReadInstantsStyle, Row, Span};
 use crate::picture::wording::{escape_hidden, truncate_to_width};
@@ -11,14 +14,35 @@ use crate::verdict::Role;
 
 /// With more backups, restores and exports than this, each read interval is shaded only in its own lane.
 const FULL_HEIGHT_INTERVALS_MAX: usize = 2;
-/// The average width of a character of a label.
-const LABEL_CHAR_WIDTH: f64 = 7.0;
+/// The average width of a character of an arrow's label, which is bold.
+const ARROW_CHAR_WIDTH: f64 = 7.2;
+
+// Distances from the top of a lane.
+const CLIENT_NAME_Y: f64 = 17.0;
+const ARTEFACT_NAME_Y: f64 = 24.0;
+const NOMINAL_TIME_Y: f64 = 18.0;
+const CALL_Y: f64 = 42.0;
+
+// The room that each note needs.
+const INTERVAL_NOTE_WIDTH: f64 = 280.0;
+const TIME_NOTE_WIDTH: f64 = 160.0;
+const CALL_NOTE_WIDTH: f64 = 52.0;
+
+/// The distance of a note from a bar or an edge, and from the symbol of a nominal time.
+const NOTE_GAP: f64 = 8.0;
+const TIME_NOTE_GAP: f64 = 11.0;
+const BADGE_X: f64 = LABEL_X + 9.0;
 
 impl Figure<'_> {
     /// The background and name of a lane.
     pub(super) fn panel(&self, layout: &LaneLayout<'_>) -> Markup {
         let lane = layout.lane;
-        let baseline = layout.top + if lane.is_artefact { 24.0 } else { 17.0 };
+        let baseline = layout.top
+            + if lane.is_artefact {
+                ARTEFACT_NAME_Y
+            } else {
+                CLIENT_NAME_Y
+            };
         html! {
             (self.plot.panel(layout.top, layout.height))
             (self.plot.lane_label(lane.name, baseline))
@@ -66,7 +90,7 @@ impl Figure<'_> {
     /// Draws the times that a backup, restore or export represents, the label of its read interval, and its calls.
     pub(super) fn draw_nominal_times(&self, layout: &LaneLayout<'_>) -> Markup {
         let lane = layout.lane;
-        let y = layout.top + 18.0;
+        let y = layout.top + NOMINAL_TIME_Y;
         let bottom = layout.bottom();
         let top = self.lanes.first().map_or(self.plot.top, |first| first.top);
         html! {
@@ -79,26 +103,26 @@ impl Figure<'_> {
             @if let (Some(permitted_interval), first_nominal_us) = (lane.permitted_interval, lane.nominal_times_us.first()) {
                 @let (from, to) = self.plot.ends(permitted_interval);
                 @let available_width = first_nominal_us.map_or(to, |us| self.x(*us)) - from;
-                @if available_width > 280.0 {
-                    text class="note halo" x=(Px(from + 8.0)) y=(Px(y + 4.0)) {
+                @if available_width > INTERVAL_NOTE_WIDTH {
+                    text class="note halo" x=(Px(from + NOTE_GAP)) y=(Px(y + NOTE_BASELINE)) {
                         "permitted: " (self.format_interval(permitted_interval))
                     }
                 }
             }
             @if let [nominal_us] = lane.nominal_times_us.as_slice() {
                 @let x = self.x(*nominal_us);
-                @let label_on_left = x + 160.0 > PLOT_RIGHT;
+                @let label_on_left = x + TIME_NOTE_WIDTH > PLOT_RIGHT;
                 text class="note anchor-note halo" text-anchor=(if label_on_left { "end" } else { "start" })
-                    x=(Px(if label_on_left { x - 11.0 } else { x + 11.0 })) y=(Px(y + 4.0)) {
+                    x=(Px(if label_on_left { x - TIME_NOTE_GAP } else { x + TIME_NOTE_GAP })) y=(Px(y + NOTE_BASELINE)) {
                     "its time " (self.scene.time_format.time(*nominal_us))
                 }
             }
             @for call in &lane.calls {
-                (self.plot.bar(*call, layout.top + 42.0, "call"))
+                (self.plot.bar(*call, layout.top + CALL_Y, "call"))
                 @let (from, to) = self.plot.ends(*call);
-                @let label_on_left = to + 52.0 > PLOT_RIGHT;
+                @let label_on_left = to + CALL_NOTE_WIDTH > PLOT_RIGHT;
                 text class="note halo" text-anchor=(if label_on_left { "end" } else { "start" })
-                    x=(Px(if label_on_left { from - 8.0 } else { to + 8.0 })) y=(Px(layout.top + 46.0)) { "its call" }
+                    x=(Px(if label_on_left { from - NOTE_GAP } else { to + NOTE_GAP })) y=(Px(layout.top + CALL_Y + NOTE_BASELINE)) { "its call" }
             }
         }
     }
@@ -145,11 +169,11 @@ impl Figure<'_> {
                 g {
                     title { (escape_hidden(&row.fact.words)) }
                     (badge(row, y))
-                    text class="what" x=(Px(LABEL_X + 28.0)) y=(Px(if item.is_some() { y - 2.0 } else { y + 5.0 })) {
+                    text class="what" x=(Px(DESCRIPTION_X)) y=(Px(if item.is_some() { y - 2.0 } else { y + DESCRIPTION_BASELINE })) {
                         (truncate_to_width(&escape_hidden(&row.fact.what), (label_width / LABEL_CHAR_WIDTH) as usize, "…"))
                     }
                     @if let Some(item) = &item {
-                        text class="item" x=(Px(LABEL_X + 28.0)) y=(Px(y + 13.0)) {
+                        text class="item" x=(Px(DESCRIPTION_X)) y=(Px(y + 13.0)) {
                             (truncate_to_width(item, (label_width / MONOSPACE_WIDTH) as usize, "…"))
                         }
                     }
@@ -172,12 +196,12 @@ impl Figure<'_> {
             .rows
             .iter()
             .position(|row| Some(row.number) == arrow.row_number);
-        let y = row.map_or(layout.top + 42.0, |row| {
+        let y = row.map_or(layout.top + CALL_Y, |row| {
             layout.row_top(row) + ROW_HEIGHT / 2.0
         });
         let (from, to) = (self.x(arrow.from_us), self.x(arrow.to_us));
         let direction = (to - from).signum();
-        let length = arrow.label.len() as f64 * 7.2;
+        let length = arrow.label.len() as f64 * ARROW_CHAR_WIDTH;
         let middle =
             f64::midpoint(from, to).clamp(PLOT_LEFT + length / 2.0, PLOT_RIGHT - length / 2.0);
         html! {
@@ -208,7 +232,7 @@ fn badge(row: &Row<'_>, y: f64) -> Markup {
         "plain"
     };
     html! {
-        circle class={ "badge " (class) } cx=(Px(LABEL_X + 9.0)) cy=(Px(y)) r="10" {}
-        text class={ "number " (class) } text-anchor="middle" x=(Px(LABEL_X + 9.0)) y=(Px(y + 4.0)) { (row.number) }
+        circle class={ "badge " (class) } cx=(Px(BADGE_X)) cy=(Px(y)) r="10" {}
+        text class={ "number " (class) } text-anchor="middle" x=(Px(BADGE_X)) y=(Px(y + NOTE_BASELINE)) { (row.number) }
     }
 }

@@ -29,7 +29,6 @@ pub enum PutOutcome {
     Unanswered,
 }
 
-/// The condition of a put.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PutCondition {
     Absent,
