@@ -80,7 +80,9 @@ fn invalid_files_are_rejected() {
     let newer_version = whole.replace("\"version\": 3", "\"version\": 4");
     let message = ["", "{}\n", "no JSON", truncated, &newer_version].map(|text| {
         let error = parse(Path::new("run.json"), text.as_bytes()).unwrap_err();
-        error.to_string()
+        error
+            .to_string()
+            .replace(env!("CARGO_PKG_VERSION"), "VERSION")
     });
     insta::assert_snapshot!(message.join("\n"));
 }
