@@ -21,6 +21,7 @@ fn folder(name: &str) -> PathBuf {
 fn the_file_format_keeps_the_members_of_the_first_release() {
     let mut expected: Value = serde_json::from_str(FIRST_RELEASE_FILE).unwrap();
     expected["version"] = VERSION.into();
+    expected["tool"] = concat!("lookback ", env!("CARGO_PKG_VERSION")).into();
     expected.as_object_mut().unwrap().remove("crc32");
     let written: Value = serde_json::from_str(&text(&state()).unwrap()).unwrap();
     assert_eq!(written, expected);
