@@ -19,6 +19,11 @@ use super::coverage::CoveragePoint;
 use super::exports::BUCKET;
 use crate::runtime::now_us;
 
+/// In a scenario with bad items, the share of items that a spoilt copy precedes.
+const SPOILT_PER_MILLE: u32 = 200;
+/// The share of spoilt items that have keys of a wrong type, and not none.
+const WRONG_KEYS_PER_MILLE: u32 = 500;
+
 /// The `FailureCode` of an import that has left out items (IMPORT-016).
 pub(super) const BAD_ITEMS_FAILURE: &str = "ItemValidationError";
 
@@ -73,7 +78,7 @@ impl Client {
         for (number, chunk) in items.chunks(items_per_object).enumerate() {
             let mut bytes = Vec::new();
             for item in chunk {
-                if self.driver.scenario.bad_items && self.rng.chance(200) {
+                if self.driver.scenario.bad_items && self.rng.chance(SPOILT_PER_MILLE) {
                     format.write_record(&ExportRecord::Item(self.spoilt(item)), &mut bytes);
                     bad_count += 1;
                 }
@@ -95,7 +100,7 @@ impl Client {
 
     /// An item that can be parsed but not stored (IMPORT-018): it has no keys, or keys of a wrong type.
     fn spoilt(&self, item: &Item) -> Arc<Item> {
-        let has_keys = self.rng.chance(500);
+        let has_keys = self.rng.chance(WRONG_KEYS_PER_MILLE);
         let names = item
             .keys()
             .filter(|_| has_keys)

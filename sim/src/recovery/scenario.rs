@@ -94,8 +94,12 @@ fn interrupted_export(program: &Program, rng: &SeededRng) -> Option<Vec<Step>> {
     ])
 }
 
-/// The share of programs that get a burst.
+// The shares of scenarios that have each of these.
 const BURST_PER_MILLE: u32 = 333;
+const EVERY_STATE_PER_MILLE: u32 = 250;
+const INTERRUPTED_EXPORT_PER_MILLE: u32 = 250;
+const EXPIRY_PER_MILLE: u32 = 250;
+const BAD_ITEMS_PER_MILLE: u32 = 500;
 
 /// The generator rarely emits bursts of calls, which are slow on a real service. This appends one to some programs.
 fn with_burst(program: &Program, rng: &SeededRng) -> Vec<Step> {
@@ -126,9 +130,10 @@ impl Scenario {
         let mut programs = Programs::default();
         programs.has_small_data = true;
         // The further states of a situation make a run much longer.
-        programs.has_every_state = rng.chance(250);
+        programs.has_every_state = rng.chance(EVERY_STATE_PER_MILLE);
         let program = programs.draw(seed, 0);
-        let first_steps = interrupted_export(&program, &rng).filter(|_| rng.chance(250));
+        let first_steps =
+            interrupted_export(&program, &rng).filter(|_| rng.chance(INTERRUPTED_EXPORT_PER_MILLE));
         let program = Program::new(first_steps.iter().flatten().chain(program.steps()).cloned());
         Self {
             seed,
@@ -139,8 +144,8 @@ impl Scenario {
             clock_skew_ms_max: pick(&[0, 500, 90_000]),
             final_restores: true,
             steps: with_burst(&program, &rng),
-            expiry: rng.chance(250),
-            bad_items: rng.chance(500),
+            expiry: rng.chance(EXPIRY_PER_MILLE),
+            bad_items: rng.chance(BAD_ITEMS_PER_MILLE),
             page_size: NonZeroU8::new(pick(&[0, 0, 7, 20]) as u8),
         }
     }
