@@ -3,7 +3,7 @@
 pub mod args;
 
 use std::convert::Infallible;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -48,7 +48,12 @@ async fn run_drill(args: &mut DrillArgs) -> Result<u8, CommandError> {
         check_report_paths(reports.into_iter().flatten(), input)?;
     }
     // If this drill does not start or is killed, a CI job must not publish the verdict of an earlier one.
-    for path in reports.into_iter().flatten() {
+    // Any other file stays as it is until a report replaces it.
+    let is_report = |path: &&PathBuf| {
+        path.is_file()
+            && std::fs::read_to_string(path).is_ok_and(|text| Report::is_written_in(&text))
+    };
+    for path in reports.into_iter().flatten().filter(is_report) {
         discard(path).map_err(|error| {
             CommandError(format!(
                 "cannot delete the earlier report {}: {error}",

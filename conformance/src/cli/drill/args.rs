@@ -71,7 +71,7 @@ pub struct DrillArgs {
     /// Carry the plan out; needed with --aws
     #[arg(long)]
     pub i_accept_costs: bool,
-    /// Print the plan, and change nothing
+    /// Print the plan, and leave the service as it is
     #[arg(long)]
     pub dry_run: bool,
     #[command(flatten)]

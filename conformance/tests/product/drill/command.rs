@@ -78,25 +78,28 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
             json!(["orders"])
         );
     }
-    // A drill that does not start must remove the report of an earlier run.
-    let stale_report = tempfile::NamedTempFile::new().unwrap();
-    let path = stale_report.path().to_str().unwrap();
-    let arguments = [
-        "drill",
-        "--endpoint",
-        &url,
-        "--dry-run",
-        "--json",
-        path,
-        "--table",
-    ];
+    // A drill that does not start must remove the reports of an earlier run, and no other file.
+    let folder = tempfile::tempdir().unwrap();
+    let paths = ["json", "junit", "html"].map(|name| folder.path().join(name));
+    let [json, junit, html] = paths.each_ref().map(|it| it.to_str().unwrap());
+    let drill = |options: &[&str]| {
+        let reports = ["--json", json, "--junit", junit, "--html", html];
+        let arguments = [&["drill", "--endpoint", &url], &reports[..], options].concat();
+        tokio::task::block_in_place(|| lookback(&arguments)).status
+    };
+    drill(&["--table", "orders"]);
+    let reports = paths
+        .each_ref()
+        .map(|it| std::fs::read_to_string(it).unwrap());
+    let notes = ["{}", "my notes", ""].map(str::to_owned);
     for (table, status) in [("absent", 2), ("orders", 0)] {
-        std::fs::write(path, "old").unwrap();
-        let output = tokio::task::block_in_place(|| lookback(&[&arguments[..], &[table]].concat()));
-        assert_eq!(
-            (output.status, stale_report.path().exists()),
-            (Some(status), false)
-        );
+        for (texts, remains) in [(&reports, false), (&notes, true)] {
+            for (path, text) in paths.iter().zip(texts) {
+                std::fs::write(path, text).unwrap();
+            }
+            assert_eq!(drill(&["--dry-run", "--table", table]), Some(status));
+            assert_eq!(paths.each_ref().map(|it| it.exists()), [remains; 3]);
+        }
     }
 
     // A namesake in another region is a copy, not the source.
