@@ -1,6 +1,7 @@
 //! A finding names the step that went wrong, and its clause.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use libtest_mimic::Trial;
 use lookback_conformance::case::Case;
@@ -20,6 +21,22 @@ fn loses_items(count: usize, suffix: &'static str) -> Layer {
         if let Some(Value::Array(items)) = reply.body.get_mut("Items").filter(|_| is_hit) {
             items.sort_by_key(Value::to_string);
             items.drain(..items.len().min(count));
+        }
+        reply
+    }))
+}
+
+/// A model whose import has lost an item, which is then missing from the backup that is taken before the first write.
+fn loses_loaded_item() -> Layer {
+    let is_written = AtomicBool::new(false);
+    Layer::Model(Arc::new(move |model, call| {
+        let mut reply = model.forward(&call);
+        let was_written = is_written.fetch_or(call.is("PutItem"), Ordering::Relaxed);
+        let table = call.table_name();
+        let is_hit = table.ends_with("-before") || (table.ends_with("-copy") && !was_written);
+        if let Some(Value::Array(items)) = reply.body.get_mut("Items").filter(|_| is_hit) {
+            items.sort_by_key(Value::to_string);
+            items.pop();
         }
         reply
     }))
@@ -113,6 +130,27 @@ fn trials_of_other_calls() -> Vec<Trial> {
             "point in time: wrong items",
         ),
         (
+            "restore-of-a-changed-import",
+            Layer::Model(Arc::new(|model, call| match call.is(RESTORE_TO_TIME) {
+                true => model.forward(
+                    &call
+                        .without("RestoreDateTime")
+                        .with("UseLatestRestorableTime", true),
+                ),
+                false => model.forward(&call),
+            })),
+            "data-chain/after-an-import-documents",
+            "PITR-RESTORE-011",
+            "point in time: wrong items",
+        ),
+        (
+            "import-that-is-changed-later",
+            loses_loaded_item(),
+            "data-chain/after-an-import-documents",
+            "IMPORT-016",
+            "import: wrong items",
+        ),
+        (
             "unreadable-index",
             Layer::Model(Arc::new(|model, call| {
                 match call.is("Scan") && call.has("IndexName") {
@@ -146,6 +184,27 @@ fn trials_of_other_calls() -> Vec<Trial> {
             );
         })
     }))
+}
+
+/// A service that deletes items which expired long ago is found out by a case that waits for its timer, and by no other.
+fn the_timer_decides_nothing() {
+    let reaps_too_much = Layer::Model(Arc::new(|model, call| {
+        let mut reply = model.forward(&call);
+        if let Some(Value::Array(items)) = reply.body.get_mut("Items") {
+            items.retain(|item| item["expires_s"]["N"] != "0");
+        }
+        reply
+    }));
+    let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+    for (name, fails) in [
+        ("a-minute-after-re-creation", false),
+        ("after-expiry", true),
+    ] {
+        let id = format!("data-chain/{name}-numbers");
+        let case = corpus.cases.iter().find(|it| it.id == id).unwrap();
+        let run = runner::run(&reaps_too_much, &[case]).remove(0);
+        assert_eq!(run.failure.is_some(), fails, "{run:#?}");
+    }
 }
 
 pub fn trials() -> Vec<Trial> {
@@ -222,5 +281,9 @@ pub fn trials() -> Vec<Trial> {
         .chain(empty_tables)
         .chain(wrong_indexes)
         .chain(trials_of_other_calls())
+        .chain([trial(
+            "blame-no-timer-in-a-case-that-does-not-wait",
+            the_timer_decides_nothing,
+        )])
         .collect()
 }

@@ -21,6 +21,7 @@ mod explore;
 #[cfg(unix)]
 mod explore_interrupted;
 mod explore_recovery;
+mod faulty_cases;
 mod guard;
 #[path = "../process/guarded.rs"]
 mod guarded;

@@ -181,6 +181,7 @@ impl Expectations {
         for run in self.without_doubtful_passes(runs, cases).iter() {
             let known = self.expectations.get(&run.id);
             let keeps_entry = run.verdict == Verdict::Pending
+                || run.is_faulty_case()
                 || (known.is_some_and(|known| known.verdict == Verdict::Fail)
                     && self.timed_out_at_known_failure(run));
             match run.verdict {

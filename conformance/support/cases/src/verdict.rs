@@ -177,6 +177,12 @@ impl CaseRun {
         self.reason_kind() == ReasonKind::Missing(reason::Prerequisite::MovableClock)
     }
 
+    /// Whether the case itself is the reason why it has no verdict.
+    pub(crate) fn is_faulty_case(&self) -> bool {
+        let reason = self.reason.as_deref().unwrap_or_default();
+        self.verdict == Verdict::Indeterminate && reason.starts_with(reason::FAULTY_CASE)
+    }
+
     fn is_indeterminate_for(&self, kind: ReasonKind) -> bool {
         self.verdict == Verdict::Indeterminate && self.reason_kind() == kind
     }

@@ -163,6 +163,15 @@ async fn sleep(pause: Option<Duration>) -> bool {
 }
 
 impl Unreachable {
+    /// If the guard has stopped the request: what it says.
+    #[doc(hidden)]
+    pub fn as_refusal(&self) -> Option<&str> {
+        match self {
+            Self::Broken(why) if why.starts_with(crate::ledger::NOT_SENT) => Some(why),
+            _ => None,
+        }
+    }
+
     /// Whether another attempt may get a response. Missing credentials, a denial by a policy or by the ledger, and a broken
     /// clock stay as they are.
     #[doc(hidden)]
@@ -171,7 +180,7 @@ impl Unreachable {
             Self::Timeout(_) | Self::Refused(_) => true,
             Self::Broken(why) => {
                 !(why.starts_with("HTTP 4")
-                    || why.starts_with(crate::ledger::NOT_SENT)
+                    || self.as_refusal().is_some()
                     || why.starts_with("the answer is longer")
                     || crate::rate_limited::is_policy_denial(why)
                     || self.as_missing_credentials().is_some())

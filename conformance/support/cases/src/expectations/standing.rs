@@ -69,6 +69,7 @@ impl Rules {
             }
             // The case is suspended until a later `--resume` invocation.
             (Verdict::Pending, _) => Standing::Expected,
+            _ if run.is_faulty_case() => Standing::Unsettled,
             (verdict, expected_verdict) if verdict == expected_verdict => Standing::Expected,
             // A short-lived status, such as CREATING, is missed because of latency, not because of the target.
             _ if run.missed_transient_status() => Standing::Expected,

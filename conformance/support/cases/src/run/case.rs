@@ -16,7 +16,8 @@ use crate::bind::Bindings;
 use crate::case::{Case, Need, Step};
 use crate::recording::{Event, Tape};
 use crate::target::Target;
-use crate::verdict::reason::{CONTINUED_LATE, Prerequisite};
+use crate::tier::path::flattened;
+use crate::verdict::reason::{CONTINUED_LATE, FAULTY_CASE, Prerequisite};
 use crate::verdict::{CaseRun, Failure, Verdict};
 
 /// Runs a case. `number` makes its resource names unique within the run.
@@ -169,6 +170,7 @@ fn new_session<'a>(
         export_requests: BTreeMap::new(),
         pacing: None,
         written_tables: BTreeMap::new(),
+        written_sources: BTreeMap::new(),
         wrong_reads: BTreeMap::new(),
         step_label: String::new(),
         control_places: Vec::new(),
@@ -198,6 +200,12 @@ fn verdict(
     late_s: f64,
 ) -> (Verdict, Option<String>, Option<Failure>) {
     match (outcome, &case.unspecified) {
+        (Ok(()), None) if !has_check(case) => {
+            let why = format!(
+                "{FAULTY_CASE}no step checks anything; add a call, or give the reason in `unspecified`"
+            );
+            (Verdict::Indeterminate, Some(why), None)
+        }
         (Ok(()), None) => (Verdict::Pass, None, None),
         (Ok(()), Some(reason)) => (Verdict::Unspecified, Some(reason.clone()), None),
         // The case was resumed late, so a time-limited guarantee may have expired.
@@ -224,6 +232,15 @@ fn verdict(
         // The case could not be suspended, because a write may have been applied twice. `Session::conclude` adds the reason.
         (Err(Stop::Suspend(_)), _) => (Verdict::Indeterminate, None, None),
     }
+}
+
+/// Whether any step can fail on a response of the service.
+fn has_check(case: &Case) -> bool {
+    flattened(&case.steps).into_iter().any(|step| match step {
+        Step::Call(call) => !call.observe,
+        Step::Wait(_) | Step::Let(_) | Step::Each(_) => false,
+        _ => true,
+    })
 }
 
 fn case_result(

@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use super::session::{Session, Stop};
 use crate::case::generated;
+use crate::verdict::reason::FAULTY_CASE;
 
 pub(super) use export::ExportCheck;
 
@@ -29,6 +30,6 @@ impl Session<'_> {
 
     /// A mistake in the case file says nothing about the target.
     fn invalid_case(&self, why: &str) -> Stop {
-        Stop::Indeterminate(format!("{}: the case is invalid: {why}", self.step()))
+        Stop::Indeterminate(format!("{FAULTY_CASE}{}: {why}", self.step()))
     }
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::Failure;
 use super::session::{Session, Stop};
 use crate::case::generated::{TableData, data_reference};
-use crate::case::{ItemsStep, Step};
+use crate::case::{CallStep, ItemsStep, Step};
 use crate::pattern::Difference;
 use crate::target::Request;
 use crate::tier::path::RecoveryPath;
@@ -17,7 +17,49 @@ use crate::tier::path::RecoveryPath;
 /// The maximum number of requests in a BatchWriteItem (ITEM-016).
 const BATCH_ITEMS_MAX: usize = 25;
 
+/// What a table held before `$write` changed it. Afterwards it is no control for a copy of that state.
+#[derive(Default)]
+pub(super) struct WrittenSource {
+    /// Each earlier dataset, with the differences that the table had from it.
+    earlier: Vec<(Value, Vec<Difference>)>,
+}
+
 impl Session<'_> {
+    /// Compares a restored or imported table that a later step will copy, before `write` changes it.
+    pub(super) async fn inspect_source_before_write(&mut self, write: &CallStep) {
+        let (Some(Value::String(table)), Some(data)) =
+            (write.input.get("table"), write.input.get("data"))
+        else {
+            return;
+        };
+        let mut steps = self.case.steps.iter().enumerate();
+        let is_source = steps.any(|(index, step)| {
+            let Step::Items(step) = step else {
+                return false;
+            };
+            RecoveryPath::source_of_copy(self.case, index, &step.items)
+                .is_some_and(|(source, _)| source == table)
+        });
+        // Recordings of earlier releases lack these requests.
+        if !self
+            .attempt
+            .tape
+            .flag("reads_source_before_write", is_source)
+        {
+            return;
+        }
+        let Ok(resolved) = self.value(data).await else {
+            return;
+        };
+        let step = ItemsStep {
+            items: table.clone(),
+            ..exactly(vec![json!({ "$data": data, "scan_only": true })])
+        };
+        let found = self.control(step, false).await.map(|it| it.differences);
+        let source = self.written_sources.entry(table.clone()).or_default();
+        source.earlier.push((resolved, found.unwrap_or_default()));
+    }
+
     /// Whether to make a read of generated items, given the name that it has in `/Items/KIND/NAME`. After its Scan, a control
     /// repeats only the reads that differed.
     pub(super) fn needs_read(&self, name: &str) -> bool {
@@ -60,15 +102,11 @@ impl Session<'_> {
         }
         let lacks_every_item = is_brief && failure.differences.iter().any(misses_every_item);
         let step = ItemsStep {
-            items: String::new(),
-            index: None,
-            are: Some(are),
-            contain: None,
-            lack: None,
             within_s,
-            note: None,
+            ..exactly(are)
         };
-        self.same_failure(step, failure, lacks_every_item).await
+        let live = self.control(step, lacks_every_item).await;
+        live.filter(|live| explains(&live.differences, failure))
     }
 
     /// The path of the table that this step's table was restored from, if a Scan of that already shows all differences.
@@ -84,6 +122,20 @@ impl Session<'_> {
         if step.index.is_some() || !self.attempt.tape.flag("reads_source_of_copy", true) {
             return None;
         }
+        let expected_data = match data_reference(step.are.as_ref()).and_then(|it| it.get("$data")) {
+            Some(data) => self.value(data).await.ok(),
+            None => None,
+        };
+        let mut earlier = self
+            .written_sources
+            .get(source)
+            .into_iter()
+            .flat_map(|it| &it.earlier);
+        if let Some((_, differences)) =
+            earlier.find(|(data, _)| Some(data) == expected_data.as_ref())
+        {
+            return explains(differences, failure).then_some(path);
+        }
         let mut step = ItemsStep {
             items: source.to_owned(),
             within_s: None,
@@ -94,16 +146,11 @@ impl Session<'_> {
         if let Some(reference) = reference.filter(|it| it.contains_key("$data")) {
             reference.insert("scan_only".to_owned(), true.into());
         }
-        self.same_failure(step, failure, false).await.map(|_| path)
+        explains(&self.control(step, false).await?.differences, failure).then_some(path)
     }
 
-    /// The failure of a comparison, if it has all differences of `failure`. A step that names no table gets a live one.
-    async fn same_failure(
-        &mut self,
-        step: ItemsStep,
-        failure: &Failure,
-        lacks_every_item: bool,
-    ) -> Option<Failure> {
+    /// The failure of a comparison that is no part of the case, if any. A step that names no table gets a live one.
+    async fn control(&mut self, step: ItemsStep, lacks_every_item: bool) -> Option<Failure> {
         // Nothing that happens to these requests may change the verdict.
         let saved = (
             self.last_exchange.take(),
@@ -115,15 +162,10 @@ impl Session<'_> {
         };
         (self.last_exchange, self.attempt.ambiguous_write) = saved;
         self.control_places.clear();
-        let Err(Stop::Fail(live)) = outcome else {
-            return None;
-        };
-        let live_text = Vec::from_iter(live.differences.iter().map(ToString::to_string));
-        let mut texts = failure.differences.iter().map(ToString::to_string);
-        // An export names a missing item in its own way.
-        texts
-            .all(|text| live_text.contains(&text.replacen("a record of ", "", 1)))
-            .then_some(*live)
+        match outcome {
+            Err(Stop::Fail(failure)) => Some(*failure),
+            _ => None,
+        }
     }
 
     /// If the failed step `lacks_every_item`, the first item that a new table returns settles the matter.
@@ -185,6 +227,27 @@ impl Session<'_> {
         }
         self.run_items(&step).await
     }
+}
+
+/// A step that expects exactly these items, and names no table.
+fn exactly(are: Vec<Value>) -> ItemsStep {
+    ItemsStep {
+        items: String::new(),
+        index: None,
+        are: Some(are),
+        contain: None,
+        lack: None,
+        within_s: None,
+        note: None,
+    }
+}
+
+/// Whether the differences of a control include all those of a failure.
+fn explains(control: &[Difference], failure: &Failure) -> bool {
+    let control = Vec::from_iter(control.iter().map(ToString::to_string));
+    let mut texts = failure.differences.iter().map(ToString::to_string);
+    // An export names a missing item in its own way.
+    texts.all(|text| control.contains(&text.replacen("a record of ", "", 1)))
 }
 
 /// Whether a difference of generated data says that a Scan or an export had none of the expected items.

@@ -12,10 +12,13 @@ use crate::pattern::Difference;
 use crate::recording::Event;
 use crate::resume::keeper::is_read;
 use crate::target::{Request, Unreachable};
-use crate::verdict::reason::Prerequisite;
+use crate::verdict::reason::{FAULTY_CASE, Prerequisite};
 
 /// The pause between two tries of a request that exceeds a concurrency quota, in seconds.
 const QUOTA_PAUSE_S: f64 = 10.0;
+
+/// What to do about a request that the guard has stopped.
+const OWN_RESOURCES_ONLY: &str = "A case may change only what it creates: use a table of `tables`, or a name that starts with ${case}";
 
 /// Whether too many restores, exports, imports or table operations are running in the account.
 fn is_concurrency_quota_error(answer: &Answer) -> bool {
@@ -188,7 +191,14 @@ impl Session<'_> {
                         )));
                     }
                 }
-                Err(error) => return Err(Stop::Indeterminate(format!("{}: {error}", self.step()))),
+                Err(error) => {
+                    return Err(Stop::Indeterminate(match error.as_refusal() {
+                        Some(why) => {
+                            format!("{FAULTY_CASE}{}: {why}. {OWN_RESOURCES_ONLY}", self.step())
+                        }
+                        None => format!("{}: {error}", self.step()),
+                    }));
+                }
             }
         }
     }

@@ -92,6 +92,8 @@ pub(super) struct Session<'a> {
     pub pacing: Option<super::throttling::PacedAnswer>,
     /// The prepared tables that hold exactly a generated dataset, each with that dataset.
     pub written_tables: BTreeMap<String, Value>,
+    /// The restored and imported tables that are the source of a later copy and have been written to, by their names in the case.
+    pub written_sources: BTreeMap<String, super::live_table::WrittenSource>,
     /// For each place at which a read of generated items last differed, the request of that read.
     pub wrong_reads: BTreeMap<String, Request>,
     /// While a live table is read as a control: the places at which the other table differed. Empty otherwise.

@@ -21,6 +21,9 @@ pub(crate) const STATUS_MISSED: &str = "not shown: the status ended too soon: ";
 pub(crate) const REJECTS_VALID_TOO: &str =
     "not shown: a valid request is rejected in the same way: ";
 
+/// The start of a reason when a case can have no verdict on any service. No expectation accepts that.
+pub(crate) const FAULTY_CASE: &str = "the case has to be corrected: ";
+
 /// Something that a case needs from the test setup. Its absence says nothing about what the service offers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Prerequisite {

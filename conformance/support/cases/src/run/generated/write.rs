@@ -28,10 +28,12 @@ impl Session<'_> {
             Some(Some(at_s)) => Activity::PutExpiring(at_s as u64),
             Some(None) => return Err(self.invalid_case("`expiring_at` is not a number")),
         };
+        self.inspect_source_before_write(step).await;
         let mut round = Round {
             schema: dataset.schema(),
             table: input.table,
             effect_count: 0,
+            omitted_count: 0,
             unexpected_effects: BTreeSet::new(),
             diverged_keys: BTreeSet::new(),
             repeated_transaction: None,
@@ -54,13 +56,28 @@ impl Session<'_> {
                 // Only an index that this table lacks would make the write invalid. The dataset expects it to have no effect, so
                 // it is not sent.
                 round.record(&write, true);
+            } else if let Activity::PutExpiring(at_s) = activity
+                && self
+                    .attempt
+                    .tape
+                    .flag("omits_past_expiries", !self.case.waits_for_expiry())
+            {
+                // A service that wrongly deletes such items does it when its timer happens to fire. Only a case that waits for
+                // the timer shows that in every run.
+                for single in write.effects.iter().cloned().map(Write::single) {
+                    match expires_before(&single, at_s) {
+                        true => round.omit(&single),
+                        false => round.send(self, &single).await?,
+                    }
+                }
             } else {
                 round.send(self, &write).await?;
             }
         }
         // After a wrong response, the case continues only if at most a quarter of the item writes had an unexpected result:
         // comparing a table that holds little of the data would prove nothing.
-        let were_most_writes_as_expected = round.unexpected_effects.len() * 4 <= round.effect_count;
+        let were_most_writes_as_expected =
+            (round.unexpected_effects.len() - round.omitted_count) * 4 <= round.effect_count;
         match round.failure {
             Some(Stop::Fail(failure))
                 if were_most_writes_as_expected && self.case.unspecified.is_none() =>
@@ -144,12 +161,26 @@ impl Session<'_> {
     }
 }
 
+/// Whether a write puts an item whose time to live is earlier than `at_s`.
+fn expires_before(write: &Write, at_s: u64) -> bool {
+    let items = write.effects.iter().filter_map(|(_, item)| item.as_deref());
+    let mut times = items.filter_map(|item| item.get("expires_s"));
+    times.any(|time| {
+        json!(time)
+            .pointer("/N")
+            .and_then(|it| it.as_str()?.parse::<u64>().ok())
+            .is_some_and(|it| it < at_s)
+    })
+}
+
 /// The progress of one round of writes.
 struct Round {
     schema: Schema,
     table: String,
     /// The number of effects (puts or deletions of single items) so far.
     effect_count: usize,
+    /// How many of them were left out on purpose.
+    omitted_count: usize,
     /// The indices of the effects whose write did not get the expected response.
     unexpected_effects: BTreeSet<usize>,
     /// The keys of those effects.
@@ -184,6 +215,12 @@ impl Round {
             self.diverged_keys
                 .extend(write.effects.iter().map(|(key, _)| key.clone()));
         }
+    }
+
+    /// Records a valid write that is not sent.
+    fn omit(&mut self, write: &Write) {
+        self.omitted_count += write.effects.len();
+        self.record(write, false);
     }
 
     /// Sends a write, and returns whether it was accepted or rejected as the dataset expects.

@@ -77,7 +77,7 @@ async fn a_precondition_poll_that_times_out_is_unsupported_even_under_a_shorter_
 
 #[tokio::test]
 async fn a_long_wait_needs_a_movable_clock() {
-    let steps = r#"[{"wait_s": 61}, {"each": {"n": [1, 2]}, "do": [{"wait_s": 20}]}]"#;
+    let steps = r#"[{"wait_s": 61}, {"each": {"n": [1, 2]}, "do": [{"wait_s": 20}]}, {"call": "ListTables"}]"#;
     let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
     assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Pass);
     assert_eq!(*scripted.waited_s.lock().unwrap(), 101.0);

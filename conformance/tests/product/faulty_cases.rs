@@ -1,0 +1,47 @@
+//! A case that can have no verdict on any service never leaves a run green.
+
+use serde_json::json;
+
+use crate::program::lookback;
+use lookback_conformance::server::{Config, Server};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_update_accepts_a_case_that_checks_nothing_or_that_the_guard_stops() {
+    let server = Server::start(Config::default()).await.unwrap();
+    let (url, folder) = (server.url(), tempfile::tempdir().unwrap());
+    let paths = ["my.case.json", "known.json"].map(|name| folder.path().join(name));
+    let [case, known] = paths.each_ref().map(|it| it.to_str().unwrap());
+    for (steps, advice) in [
+        (json!([{ "wait_s": 1 }]), "no step checks anything"),
+        (
+            json!([{ "call": "ListTables", "observe": true }]),
+            "no step checks anything",
+        ),
+        (
+            json!([{ "call": "EraseEverything" }]),
+            "may change only what it creates",
+        ),
+    ] {
+        let text = json!({ "title": "t", "clauses": ["WIRE-001"], "steps": steps });
+        std::fs::write(case, text.to_string()).unwrap();
+        let check = ["check", "--endpoint", &url, "--expectations", known];
+        let cases = [
+            "--case-file",
+            case,
+            "--case",
+            "backup-create/second-backup-is-full-again",
+        ];
+        for update in [&["--update-expectations"][..], &[]] {
+            let output =
+                tokio::task::block_in_place(|| lookback(&[&check[..], &cases, update].concat()));
+            assert_eq!(
+                output.status,
+                Some(3),
+                "{steps}: {}{}",
+                output.out,
+                output.err
+            );
+            assert!(output.out.contains(advice), "{}", output.out);
+        }
+    }
+}
