@@ -22,9 +22,10 @@ use super::{
 };
 use crate::case::Case;
 use crate::corpus::{Corpus, Source};
+use crate::report::paths::TableOfPaths;
 use crate::report::{Report, TargetReport};
 use crate::resume::{ResumeStore, invocation};
-use crate::run::{CaseRun, Options, Shared, UnsupportedCapabilities};
+use crate::run::{CaseRun, Options, PathQuestion, Shared, UnsupportedCapabilities};
 use crate::{explain, traces};
 use output::Output;
 
@@ -221,9 +222,15 @@ impl<'a> Check<'a> {
         let shared = shared.with_started_service(setup.started.is_some());
         options.shared = Arc::new(shared.with_recorder(recorder.clone()));
 
+        // Expectations and recordings are about every case, and not only about the table of paths.
+        let is_first_look =
+            self.selection.smoke.is_some() && !self.output.has_expectations && recorder.is_none();
+        let table = TableOfPaths(self.corpus);
+        let question = is_first_look.then_some(&table as &dyn PathQuestion);
+
         let started = Instant::now();
         let (mut runs, completion) =
-            execute::run_cases(args, setup, &cases, &options, signals).await?;
+            execute::run_cases(args, setup, &cases, question, &options, signals).await?;
         let took_s = started.elapsed().as_secs_f64();
         if let Some(store) = &self.resume_store {
             runs = invocation::with_earlier_verdicts(store, runs);
@@ -295,7 +302,15 @@ impl<'a> Check<'a> {
             print(&traces::text(&history_verdicts));
         }
         if self.selection.smoke.is_some() {
-            print(&profile::left_out_by_smoke(self.selection, self.corpus));
+            let spared_count = match results.completion.is_complete() {
+                true => results.case_count.saturating_sub(results.runs.len()),
+                false => 0,
+            };
+            print(&profile::left_out_by_smoke(
+                self.selection,
+                self.corpus,
+                spared_count,
+            ));
         }
         Ok(outcome.status)
     }

@@ -113,16 +113,27 @@ impl CheckArgs {
     }
 }
 
-/// The last line of a smoke run: what the profile leaves out of the selection, and how to run that.
-pub(super) fn left_out_by_smoke(selection: &Selection, corpus: &Corpus) -> String {
+/// The last line of a smoke run: what it has left out of the selection, and how to run that. `spared_count` cases of the profile
+/// have not run, because their paths were already wrong.
+pub(super) fn left_out_by_smoke(
+    selection: &Selection,
+    corpus: &Corpus,
+    spared_count: usize,
+) -> String {
     let mut whole = selection.clone();
     whole.smoke = None;
     let is_left_out = |case: &&Case| whole.includes(case) && !selection.includes(case);
-    match corpus.cases.iter().filter(is_left_out).count() {
-        0 => String::new(),
-        count => format!(
-            "smoke left out {} (errors, settings, limits, more data): run most with --profile quick, all with --profile full\n",
-            counted(count, "case")
+    let outside_count = corpus.cases.iter().filter(is_left_out).count();
+    let parts = [
+        (outside_count, "(errors, settings, limits, more data)"),
+        (spared_count, "of paths that were already wrong"),
+    ];
+    let parts = parts.iter().filter(|(count, _)| *count > 0);
+    match Vec::from_iter(parts.map(|(count, what)| format!("{} {what}", counted(*count, "case")))) {
+        parts if parts.is_empty() => String::new(),
+        parts => format!(
+            "smoke left out {}: run most with --profile quick, all with --profile full\n",
+            parts.join(" and ")
         ),
     }
 }

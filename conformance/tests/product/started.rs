@@ -280,6 +280,35 @@ fn no_process_outlives_a_killed_lookback() {
 }
 
 #[test]
+fn smoke_spares_a_wrong_path_its_generated_data_unless_verdicts_are_kept() {
+    let folder = tempfile::tempdir().unwrap();
+    let update = format!(
+        "--update-expectations --expectations {}",
+        folder.path().join("known.json").display()
+    );
+    let cases = "--profile smoke --filter backup-create/* --filter data-backup/*-bytes";
+    for (traits, options, status, is_spared) in [
+        ("", "", 0, false),
+        ("empty-restores", "", 1, true),
+        ("empty-restores", update.as_str(), 0, false),
+    ] {
+        let ran = run(
+            "check",
+            &service::command(traits),
+            &format!("{cases} {options}"),
+        );
+        let spared = ran.out.contains("1 case of paths that were already wrong");
+        assert_eq!(
+            (ran.status, spared),
+            (Some(status), is_spared),
+            "{}{}",
+            ran.out,
+            ran.err
+        );
+    }
+}
+
+#[test]
 fn work_in_threads_gets_real_time() {
     assert_pass(
         "threads",

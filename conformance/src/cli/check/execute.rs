@@ -16,7 +16,7 @@ use crate::cli::setup::TargetSetup;
 use crate::cli::soak::{self, args::SoakArgs};
 use crate::cli::{CommandError, INTERRUPTED};
 use crate::report::outcome::NOT_JUDGED;
-use crate::run::{CaseRun, Options, run_many, run_on_instances};
+use crate::run::{CaseRun, Options, PathQuestion, run_many, run_on_instances};
 use crate::signals::Signals;
 use crate::target::Target;
 
@@ -25,6 +25,7 @@ pub async fn run_cases(
     args: &CheckArgs,
     setup: &TargetSetup,
     cases: &[&Case],
+    question: Option<&dyn PathQuestion>,
     options: &Options,
     (signals, supervisor_signals): (Signals, Signals),
 ) -> Result<(Vec<CaseRun>, Completion), CommandError> {
@@ -46,7 +47,7 @@ pub async fn run_cases(
     let guarded = owned
         .as_ref()
         .map(|it| it.target.clone() as Arc<dyn Target>);
-    let work = run_until_signal(args, setup, guarded, cases, options, signals);
+    let work = run_until_signal(args, setup, guarded, cases, question, options, signals);
     let (result, mut completion) =
         supervise(&Vec::from_iter(&owned), supervisor_signals, work).await;
     let Some((mut runs, run_end)) = result else {
@@ -70,6 +71,7 @@ async fn run_until_signal(
     setup: &TargetSetup,
     guarded: Option<Arc<dyn Target>>,
     cases: &[&Case],
+    question: Option<&dyn PathQuestion>,
     options: &Options,
     mut signals: Signals,
 ) -> (Vec<CaseRun>, RunEnd) {
@@ -109,7 +111,16 @@ async fn run_until_signal(
         shared.interrupted.store(true, Ordering::Relaxed);
     });
     let runs = if let Some((launcher, first)) = &setup.started {
-        run_on_instances(launcher, first.clone(), cases, jobs, options, on_case_done).await
+        run_on_instances(
+            launcher,
+            first.clone(),
+            cases,
+            question,
+            jobs,
+            options,
+            on_case_done,
+        )
+        .await
     } else if setup.embedded_server.is_some() && cases.len() > 1 {
         // The target is the embedded reference server, so start a second one and split the cases between the two.
         run_on_two_servers(

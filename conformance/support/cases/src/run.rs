@@ -71,7 +71,7 @@ pub use case::run_case;
 #[doc(hidden)]
 pub use export::EXPORT_WITHIN_S;
 #[doc(hidden)]
-pub use instances::run_on_instances;
+pub use instances::{PathQuestion, run_on_instances};
 pub use lacks::UnsupportedCapabilities;
 pub use many::{TargetLost, run_many};
 #[doc(hidden)]

@@ -276,6 +276,10 @@ impl Front {
                 let copy = copies.get(&input["BackupArn"].to_string()).cloned();
                 return copy.flatten().map(|it| input["BackupArn"] = it).is_some();
             }
+            "Scan" if self.traits.contains("empty-restores") => {
+                input["FilterExpression"] = json!("attribute_exists(absent)");
+                return input["TableName"].to_string().contains("-restored");
+            }
             "UpdateTimeToLive" if self.traits.contains("reaper") => {
                 // The model is told another attribute, so that only the timer deletes items.
                 let attribute = std::mem::replace(

@@ -34,7 +34,7 @@ impl Cause {
         let cases = counted(self.cases.len(), "case");
         match self.gained {
             gained if gained == self.cases.len() => cases,
-            0 => format!("{cases}; other fixes are needed too"),
+            0 => format!("{cases}, with other differences too"),
             gained => format!("{cases}; this fix alone repairs {gained}"),
         }
     }

@@ -9,7 +9,7 @@ use super::table::title;
 use crate::case::Case;
 use crate::corpus::Corpus;
 use crate::expectations::{Expectations, KnownDifferences};
-use crate::run::Verdict;
+use crate::run::{CaseRun, PathQuestion, Verdict};
 use crate::tier::Tier;
 use crate::tier::finding::{self, NOT_COMPARED, NOT_RETURNED};
 use crate::tier::path::{RecoveryPath, is_data_case_id};
@@ -24,6 +24,8 @@ pub const MARKS: (&str, &str) = ("<!-- paths:begin -->\n", "<!-- paths:end -->")
 enum PathResult {
     RightData,
     WrongData,
+    /// A kind of wrong data: the path has returned no items at all, such as a SYSTEM backup that does not exist.
+    NoData,
     /// Ordinary writes and reads already return wrong items, which says nothing about the path.
     LiveTableWrong,
     NotOffered,
@@ -32,6 +34,12 @@ enum PathResult {
     /// The case was skipped, needed something that the test setup lacks (such as a movable clock or S3), or never reached the
     /// state under test.
     NotRun,
+}
+
+impl PathResult {
+    fn is_wrong(self) -> bool {
+        matches!(self, Self::WrongData | Self::NoData)
+    }
 }
 
 /// The table row of one service.
@@ -49,6 +57,8 @@ pub(super) struct Cell {
     pub text: &'static str,
     /// The number of cases that have shown wrong data from this path.
     pub wrong_count: usize,
+    /// How many of those got no items at all.
+    pub no_data_count: usize,
     /// The number of cases that have shown right or wrong data.
     pub compared_count: usize,
     /// Whether any case has tried the path.
@@ -75,6 +85,37 @@ fn belongs_to_column(case: &Case, column: Option<RecoveryPath>) -> bool {
         paths.remove(&RecoveryPath::Export);
     }
     column.map_or(paths.len() > 1, |path| paths == [path].into())
+}
+
+/// Whether a case's result counts in a column.
+fn decides(case: &Case, column: Option<RecoveryPath>) -> bool {
+    case.unspecified.is_none()
+        && belongs_to_column(case, column)
+        && Tier::of_case(case) == Tier::Data
+}
+
+/// The question of a run that only has to fill this table.
+#[doc(hidden)]
+pub struct TableOfPaths<'a>(pub &'a Corpus);
+
+impl PathQuestion for TableOfPaths<'_> {
+    fn path_of(&self, case: &Case) -> Option<&'static str> {
+        columns().find(|it| decides(case, *it)).map(column_name)
+    }
+
+    fn shows_wrong_data(&self, case: &Case, run: &CaseRun) -> bool {
+        let differences = run.failure.as_ref().map(KnownDifferences::of);
+        let result = |column| {
+            path_result(
+                self.0,
+                (case, column),
+                run.verdict,
+                "",
+                differences.as_ref(),
+            )
+        };
+        columns().any(|column| decides(case, column) && result(column).is_wrong())
+    }
 }
 
 impl Row {
@@ -133,14 +174,10 @@ impl Row {
         path_result: impl Fn(&Case, Option<RecoveryPath>) -> PathResult,
     ) -> Self {
         let cells = columns().map(|column| {
-            let cases = corpus
-                .cases
-                .iter()
-                .filter(|case| case.unspecified.is_none() && belongs_to_column(case, column));
-            let data_tier_cases = cases.filter(|case| Tier::of_case(case) == Tier::Data);
+            let cases = corpus.cases.iter().filter(|case| decides(case, column));
             cell(
                 column,
-                &data_tier_cases
+                &cases
                     .map(|case| (is_data_case_id(&case.id), path_result(case, column)))
                     .collect::<Vec<_>>(),
             )
@@ -218,7 +255,13 @@ fn path_result(
     if is_live_table_wrong && has_strong_evidence {
         PathResult::LiveTableWrong
     } else if is_path_wrong && has_strong_evidence {
-        PathResult::WrongData
+        match data_differences
+            .iter()
+            .all(|it| it.location == NOT_RETURNED)
+        {
+            true => PathResult::NoData,
+            false => PathResult::WrongData,
+        }
     } else if has_entry_at(NOT_COMPARED)
         && has_entry_at(&finding::early_end_location(Verdict::Unsupported))
     {
@@ -237,7 +280,8 @@ fn cell(column: Option<RecoveryPath>, cases: &[(bool, PathResult)]) -> Cell {
     let any = |result| count(result) > 0;
     let has_data_case = cases.iter().any(|(is_data_case, _)| *is_data_case);
     let deciding_case_is = |result| cases.contains(&(has_data_case, result));
-    let text = if any(PathResult::WrongData) {
+    let wrong_count = cases.iter().filter(|(_, it)| it.is_wrong()).count();
+    let text = if wrong_count > 0 {
         WRONG_DATA
     } else if deciding_case_is(PathResult::LiveTableWrong) {
         LIVE_TABLE_WRONG
@@ -252,8 +296,9 @@ fn cell(column: Option<RecoveryPath>, cases: &[(bool, PathResult)]) -> Cell {
     Cell {
         path: column_name(column),
         text,
-        wrong_count: count(PathResult::WrongData),
-        compared_count: count(PathResult::WrongData) + count(PathResult::RightData),
+        wrong_count,
+        no_data_count: count(PathResult::NoData),
+        compared_count: wrong_count + count(PathResult::RightData),
         was_tried: count(PathResult::NotRun) < cases.len(),
     }
 }

@@ -167,7 +167,11 @@ fn table_of_paths(paths: &Row, is_selection: bool) -> String {
             0 => String::new(),
             count => format!(" in {count} of {}", counted(cell.compared_count, "case")),
         };
-        lines.line(cell.path, &format!("{}{counts}", cell.text));
+        let text = match cell.no_data_count {
+            count @ 1.. if count == cell.wrong_count => "no data",
+            _ => cell.text,
+        };
+        lines.line(cell.path, &format!("{text}{counts}"));
     }
     format!("what comes back\n{}\n", lines.text())
 }

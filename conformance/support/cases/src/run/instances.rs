@@ -1,16 +1,17 @@
 //! Runs cases on instances of a service that Lookback starts, and replaces an instance that a case has broken.
 //!
-//! A movable clock belongs to one process, so each case then has an instance to itself. Only as many cases work at once as the
-//! machine has cores, and a further instance is started only when a case finds none idle: because others wait in real time.
+//! A movable clock belongs to one process, so each case then has an instance to itself. Only as many cases work at once as keep
+//! the cores busy, and a further instance is started only when a case finds none idle: because others wait in real time.
 
 mod crash;
+mod rounds;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Once};
 
 use futures::future::try_join_all;
-use tokio::sync::Semaphore;
+use tokio::sync::{Notify, Semaphore};
 
 use super::health::{Health, may_break_target};
 use super::many::{run_concurrently, run_in_slot};
@@ -19,6 +20,8 @@ use super::{CaseRun, Options, TargetLost, Verdict, rerun};
 use crate::case::Case;
 use crate::target::Target;
 use lookback_launch::started::{Instance, Launcher};
+pub use rounds::PathQuestion;
+use rounds::{Round, Rounds};
 
 /// This many cheap cases run first, for early findings. Then come those that may wait for a real timer, so that their waits
 /// overlap with the rest.
@@ -29,12 +32,15 @@ type Numbered<'a> = Vec<(usize, &'a Case)>;
 
 /// Runs the cases, at most `jobs` at a time. On the real clock they share one instance. The results are sorted by id.
 ///
+/// A run on a movable clock that only has to answer a `question` leaves out the cases that cannot change the answer.
+///
 /// # Errors
 /// An instance does not start.
 pub async fn run_on_instances(
     launcher: &Launcher,
     first: Arc<Instance>,
     cases: &[&Case],
+    question: Option<&dyn PathQuestion>,
     jobs: usize,
     options: &Options,
     on_result: impl FnMut(&CaseRun),
@@ -43,6 +49,8 @@ pub async fn run_on_instances(
         launcher,
         options,
         idle: RefCell::new(vec![(first.clone(), Health::of_instance(&first).await)]),
+        became_idle: Notify::new(),
+        starts: Semaphore::new((core_count() / 2).max(1)),
         results: RefCell::new((Vec::new(), on_result)),
         has_movable_clock: first.describe().movable_clock,
         broken_operations: RefCell::default(),
@@ -52,12 +60,13 @@ pub async fn run_on_instances(
     let (risky, mut safe): (Numbered<'_>, Numbered<'_>) =
         numbered.partition(|(_, case)| may_break_target(&case.steps));
     if pool.has_movable_clock {
-        safe.sort_by_cached_key(|(_, case)| (case.has_generated_data(), case.has_bulk_data()));
+        safe.sort_by_cached_key(|(_, case)| Round::of(case));
         if let Some(later) = safe.get_mut(FIRST_CASES..) {
             later.sort_by_cached_key(|(_, case)| !case.waits_for_expiry());
         }
         safe.extend(risky);
-        pool.run_apart(safe, jobs).await?;
+        pool.run_apart(safe, &Rounds::new(question, cases), jobs)
+            .await?;
     } else {
         pool.run_together(safe, jobs).await?;
         for case in risky {
@@ -89,10 +98,17 @@ pub async fn run_on_instances(
     Ok(runs)
 }
 
+fn core_count() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
 struct Pool<'a, F> {
     launcher: &'a Launcher,
     options: &'a Options,
     idle: RefCell<Vec<(Arc<Instance>, Health)>>,
+    became_idle: Notify,
+    /// Limits the starts at one time. A start takes seconds of CPU, in which a busy instance often becomes idle.
+    starts: Semaphore,
     /// The results so far, and who is told of each.
     results: RefCell<(Vec<CaseRun>, F)>,
     has_movable_clock: bool,
@@ -102,18 +118,27 @@ struct Pool<'a, F> {
 
 impl<F: FnMut(&CaseRun)> Pool<'_, F> {
     /// Gives each case an instance to itself, of which there are at most `jobs`.
-    async fn run_apart(&self, cases: Numbered<'_>, jobs: usize) -> Result<(), TargetLost> {
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        let (instances, slots) = (&Semaphore::new(jobs.max(1)), &Slots::new(cores));
+    async fn run_apart(
+        &self,
+        cases: Numbered<'_>,
+        rounds: &Rounds<'_>,
+        jobs: usize,
+    ) -> Result<(), TargetLost> {
+        // A case leaves its core idle during short pauses, and while another's items are compared.
+        let slots = &Slots::new(core_count() + 1);
+        let instances = &Semaphore::new(jobs.max(1));
         let runs = cases.into_iter().map(|(number, case)| async move {
+            if !rounds.is_needed(case).await {
+                return Ok(());
+            }
             let _instance_permit = instances.acquire().await;
             let slot = slots.acquire_new().await;
             let (instance, health) = self.take().await?;
-            self.record(
-                &self
-                    .run_alone(&instance, &health, case, number, &slot)
-                    .await?,
-            );
+            let run = self
+                .run_alone(&instance, &health, case, number, &slot)
+                .await?;
+            self.record(&run);
+            rounds.finish(case, Some(&run).filter(|it| !self.options.needs_rerun(it)));
             self.put_back(instance, health).await;
             Ok(())
         });
@@ -170,13 +195,20 @@ impl<F: FnMut(&CaseRun)> Pool<'_, F> {
 
     /// An idle instance, or else a new one.
     async fn take(&self) -> Result<(Arc<Instance>, Health), TargetLost> {
-        // The proof of its clock may have ended an instance.
-        self.idle
-            .borrow_mut()
-            .retain(|(instance, _)| !instance.has_ended());
-        if let Some(idle) = self.idle.borrow_mut().pop() {
-            return Ok(idle);
-        }
+        let _start_permit = loop {
+            // The proof of its clock may have ended an instance.
+            self.idle
+                .borrow_mut()
+                .retain(|(instance, _)| !instance.has_ended());
+            if let Some(idle) = self.idle.borrow_mut().pop() {
+                return Ok(idle);
+            }
+            tokio::select! {
+                biased;
+                () = self.became_idle.notified() => {}
+                permit = self.starts.acquire() => break permit,
+            }
+        };
         let instance = self.launcher.start().await.map_err(|error| {
             let advice = "if instances cannot run side by side, put {port} into the names of their files, or give --jobs 1";
             TargetLost(format!("the start of another instance ({advice}): {}", error.0))
@@ -191,7 +223,10 @@ impl<F: FnMut(&CaseRun)> Pool<'_, F> {
             .extend(broken.map(|it| it.request.operation));
         match health.is_broken() || instance.is_too_far_ahead() {
             true => instance.stop().await,
-            false => self.idle.borrow_mut().push((instance, health)),
+            false => {
+                self.idle.borrow_mut().push((instance, health));
+                self.became_idle.notify_waiters();
+            }
         }
     }
 

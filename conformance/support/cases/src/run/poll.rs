@@ -23,8 +23,10 @@ use crate::verdict::reason::CUT_SHORT;
 const FIRST_PAUSE_S: f64 = 0.25;
 /// The longest pause on a real clock, in seconds.
 const PAUSE_S_MAX: f64 = 5.0;
-/// The longest pause on a simulated clock, in seconds.
+/// The longest pause on a simulated clock, in seconds, until [`MOVABLE_CLOCK_PAUSE_SHARE`] gives more.
 const MOVABLE_CLOCK_PAUSE_S_MAX: f64 = 20.0;
+/// A pause on a simulated clock may be this share of the time polled so far: such pauses are free, but each request is not.
+const MOVABLE_CLOCK_PAUSE_SHARE: f64 = 0.25;
 
 /// With `--resume`, polls with at least this time limit are continued by a later invocation, in seconds.
 const SUSPENDABLE_S_MIN: f64 = 3600.0;
@@ -113,7 +115,6 @@ pub(super) struct Poll {
     /// Whether a later invocation can resume the poll.
     can_suspend: bool,
     started: Instant,
-    pause_s_max: f64,
     /// Whether pauses advance the target's clock instead of taking real time.
     has_movable_clock: bool,
     /// The last response, and how long the poll had lasted when it first came.
@@ -143,11 +144,6 @@ impl Poll {
         let can_suspend = session.options.keeper.is_some()
             && !session.step_path.is_empty()
             && within_s >= SUSPENDABLE_S_MIN;
-        let pause_s_max = if has_movable_clock {
-            MOVABLE_CLOCK_PAUSE_S_MAX
-        } else {
-            PAUSE_S_MAX
-        };
         let next_pause_s = every_s.unwrap_or(FIRST_PAUSE_S);
         let started = Instant::now();
         Self {
@@ -159,7 +155,6 @@ impl Poll {
             earlier_invocations_s,
             can_suspend,
             started,
-            pause_s_max,
             has_movable_clock,
             last_answer: None,
             can_fail: true,
@@ -280,7 +275,11 @@ impl Poll {
             session.slot.lend();
         }
         if self.every_s.is_none() {
-            self.next_pause_s = (self.next_pause_s * 1.5).min(self.pause_s_max);
+            let pause_s_max = match self.has_movable_clock {
+                true => MOVABLE_CLOCK_PAUSE_S_MAX.max(self.elapsed_s() * MOVABLE_CLOCK_PAUSE_SHARE),
+                false => PAUSE_S_MAX,
+            };
+            self.next_pause_s = (self.next_pause_s * 1.5).min(pause_s_max);
         }
         Ok(true)
     }

@@ -7,12 +7,16 @@ use lookback_command::counted;
 use super::lines::Lines;
 use super::{Form, IDS_MAX, Layout};
 use crate::expectations::Standing;
+use crate::pattern::difference::shortened;
 use crate::report::paths::{Row, WRONG_DATA};
 use crate::report::{CaseReport, Outcome, Report, causes};
 use crate::run::Verdict;
+use crate::run::verdict::NOT_SHOWN;
 
 /// How many cases or resources a line of a short report names.
 const NAMED_MAX: usize = 2;
+/// The length limit of a reason in such a line.
+const REASON_CHARS_MAX: usize = 100;
 
 /// Counts the cases that are better than their expectations, by capability, and says what to do.
 pub(in crate::report) fn repairs(cases: &[&CaseReport]) -> String {
@@ -88,6 +92,29 @@ fn some_of<'a>(names: impl Iterator<Item = &'a str>) -> String {
     }
 }
 
+/// Counts the unsupported cases, and gives their most frequent reason. Empty if there are none.
+fn why_unsupported(report: &Report) -> String {
+    let mut counts = BTreeMap::<&str, usize>::new();
+    for case in report
+        .cases
+        .iter()
+        .filter(|it| it.verdict == Verdict::Unsupported)
+    {
+        let reason = case.reason.as_deref().unwrap_or_default();
+        *counts
+            .entry(reason.trim_start_matches(NOT_SHOWN))
+            .or_default() += 1;
+    }
+    let Some((reason, count)) = counts.iter().max_by_key(|(_, count)| **count) else {
+        return String::new();
+    };
+    let reason = shortened(reason, REASON_CHARS_MAX);
+    match counts.values().sum::<usize>() {
+        all if all == *count => format!("{all} unsupported: {reason}"),
+        all => format!("{all} unsupported; {count} of them: {reason}"),
+    }
+}
+
 /// Writes what a gate lets pass: known wrong data, and the verdicts that do not count.
 fn write_tolerated(lines: &mut Lines, report: &Report, paths: Option<&Row>) {
     let cells = paths.into_iter().flat_map(Row::cells);
@@ -158,6 +185,9 @@ pub(super) fn render(
             figures.specified
         ),
     );
+    if form == Form::Short {
+        lines.line("not tried", &why_unsupported(report));
+    }
     if figures.fail_weak > 0 && form != Form::Gate {
         let why = "on inferred, ambiguous or single-source evidence (they count under --strict)";
         let verb = if figures.fail_weak == 1 {
@@ -197,7 +227,7 @@ pub(super) fn render(
         lines.line("repaired", &repairs(&repaired));
     }
     if form == Form::Short && report.figures.fail > 0 {
-        let advice = "--expectations FILE --update-expectations records these verdicts, so that only a change fails";
+        let advice = "every failure is unexpected until --expectations FILE --update-expectations records it; then only a change fails";
         lines.line("for CI", advice);
     }
     lines.line("result", &outcome.text);
