@@ -125,7 +125,8 @@ impl At {
     /// The `--access-key` to print in a command that reruns this one; `None` for the default key. A key from the environment
     /// is left out too: given as an option, it would be paired with the dummy secret.
     pub(crate) fn access_key_for_rerun(&self) -> Option<&String> {
-        Some(&self.access_key).filter(|key| *key != ACCESS_KEY && !self.has_environment_keys)
+        Some(&self.access_key)
+            .filter(|key| !key.is_empty() && *key != ACCESS_KEY && !self.has_environment_keys)
     }
 
     fn use_environment_keys(&mut self, environment: &Environment) {

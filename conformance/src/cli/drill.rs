@@ -90,7 +90,7 @@ async fn run_drill(args: &mut DrillArgs) -> Result<u8, CommandError> {
         )));
     }
     if args.dry_run {
-        print("This is only the plan: nothing was changed or checked.\n");
+        print("This is only the plan: nothing was restored or checked.\n");
         return Ok(0);
     }
     if args.aws && !args.i_accept_costs {

@@ -18,11 +18,20 @@ async fn no_update_accepts_a_case_that_checks_nothing_or_that_the_guard_stops() 
             "no step checks anything",
         ),
         (
+            json!([{ "items": "${t}", "contain": [] }]),
+            "no step checks anything",
+        ),
+        (
+            json!([{ "items": "${t}", "lack": [{ "pk": "a" }] }]),
+            "pk has no type",
+        ),
+        (
             json!([{ "call": "EraseEverything" }]),
             "may change only what it creates",
         ),
     ] {
-        let text = json!({ "title": "t", "clauses": ["WIRE-001"], "steps": steps });
+        let text =
+            json!({ "title": "t", "clauses": ["WIRE-001"], "tables": { "t": {} }, "steps": steps });
         std::fs::write(case, text.to_string()).unwrap();
         let check = ["check", "--endpoint", &url, "--expectations", known];
         let cases = [

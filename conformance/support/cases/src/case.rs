@@ -22,7 +22,7 @@ mod programs;
 pub mod schema;
 pub mod step;
 pub mod table;
-mod typed;
+pub(crate) mod typed;
 mod walk;
 
 use std::collections::BTreeMap;

@@ -81,7 +81,7 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> Check {
         _ if data.right_in_a_backup > 0 => (
             Status::Unproved,
             format!(
-                "; {} would be right only if the copy is of a backup. Say how it was made, by --of-backup or --point-in-time",
+                "; {} would be right only if the copy is of a backup. Say how it was made, by --point-in-time, or by --of-backup, which accepts a minute on either side",
                 counted(data.right_in_a_backup, "key")
             ),
         ),

@@ -41,7 +41,7 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
         {
             findings.push(Finding::new(
                 &case.id,
-                format!("cites {clause}, which is no clause of corpus/clauses"),
+                format!("cites {clause}, which is no clause of corpus/clauses; if that is its first clause, a failure counts only with --strict"),
             ));
         }
         for record in case

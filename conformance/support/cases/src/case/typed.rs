@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 use super::{Case, Step, generated};
 
 /// The names of attributes that lack a type descriptor, such as `S`, in the initial tables and `items` steps of a case.
-pub(super) fn untyped(case: &Case) -> Vec<&str> {
+pub(crate) fn untyped(case: &Case) -> Vec<&str> {
     let mut found: Vec<&str> = case
         .tables
         .values()

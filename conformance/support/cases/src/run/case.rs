@@ -13,6 +13,7 @@ use super::slots::Slot;
 use super::teardown::{CreatedResources, clean_up};
 use super::{Options, TargetLost, suspend};
 use crate::bind::Bindings;
+use crate::case::typed::untyped;
 use crate::case::{Case, Need, Step};
 use crate::recording::{Event, Tape};
 use crate::target::Target;
@@ -200,13 +201,14 @@ fn verdict(
     late_s: f64,
 ) -> (Verdict, Option<String>, Option<Failure>) {
     match (outcome, &case.unspecified) {
-        (Ok(()), None) if !has_check(case) => {
-            let why = format!(
-                "{FAULTY_CASE}no step checks anything; add a call, or give the reason in `unspecified`"
-            );
-            (Verdict::Indeterminate, Some(why), None)
-        }
-        (Ok(()), None) => (Verdict::Pass, None, None),
+        (Ok(()), None) => match why_a_pass_proves_nothing(case) {
+            Some(why) => (
+                Verdict::Indeterminate,
+                Some(format!("{FAULTY_CASE}{why}")),
+                None,
+            ),
+            None => (Verdict::Pass, None, None),
+        },
         (Ok(()), Some(reason)) => (Verdict::Unspecified, Some(reason.clone()), None),
         // The case was resumed late, so a time-limited guarantee may have expired.
         (Err(Stop::Fail(failure)), _) if late_s > 0.0 => {
@@ -234,13 +236,28 @@ fn verdict(
     }
 }
 
-/// Whether any step can fail on a response of the service.
-fn has_check(case: &Case) -> bool {
-    flattened(&case.steps).into_iter().any(|step| match step {
+/// The mistake of a case that any service would pass.
+fn why_a_pass_proves_nothing(case: &Case) -> Option<String> {
+    let can_fail = |step: &Step| match step {
         Step::Call(call) => !call.observe,
+        Step::Items(step) => {
+            step.are.is_some()
+                || step
+                    .contain
+                    .iter()
+                    .chain(&step.lack)
+                    .any(|it| !it.is_empty())
+        }
         Step::Wait(_) | Step::Let(_) | Step::Each(_) => false,
         _ => true,
-    })
+    };
+    if !flattened(&case.steps).into_iter().any(can_fail) {
+        return Some(
+            "no step checks anything; add a check, or give the reason in `unspecified`".to_owned(),
+        );
+    }
+    let name = *untyped(case).first()?;
+    Some(format!("{name} has no type, so no item can match it"))
 }
 
 fn case_result(

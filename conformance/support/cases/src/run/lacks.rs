@@ -67,9 +67,12 @@ impl UnsupportedCapabilities {
                 rejections.entry(name).or_insert((0, answer)).0 += 1;
             }
         }
+        // A single request that is found invalid is more likely a defect than a gap, unless the message says otherwise.
+        let is_gap =
+            |answer: &str| !answer.contains("ValidationException") || answer.contains("support");
         let rejections = rejections
             .into_iter()
-            .filter(|(_, (cases, _))| *cases >= cases_min);
+            .filter(|(_, (cases, answer))| *cases >= cases_min && (*cases > 1 || is_gap(answer)));
         rejections
             .map(|(name, (cases, answer))| {
                 let cases = lookback_command::counted(cases, "case");

@@ -24,9 +24,23 @@ impl Session<'_> {
         let within_s = self
             .quantity(step.within_s.as_ref(), TABLE_WITHIN_S)
             .await?;
-        self.wait_for_table_status(&name, &step.becomes, within_s)
+        // If the table of a failed import is missing, the import's description says why.
+        let failed_import = self.last_exchange.clone().filter(|(_, answer)| {
+            let status = answer
+                .as_ref()
+                .and_then(|it| it.at("/ImportTableDescription/ImportStatus"));
+            status.is_some_and(|it| it == "FAILED")
+        });
+        match self
+            .wait_for_table_status(&name, &step.becomes, within_s)
             .await
-            .map(drop)
+        {
+            Err(Stop::Fail(failure)) if failed_import.is_some() => {
+                self.last_exchange = failed_import;
+                Err(self.fail(failure.differences))
+            }
+            outcome => outcome.map(drop),
+        }
     }
 
     /// Polls until the table has `status`, and returns the last response. The status `GONE` means that the table does not exist.

@@ -100,7 +100,12 @@ impl CaseEvidence {
             if it.is_same_on_live_table() {
                 return self.live_reads.map(|it| (it, LIVE_READS_CLAUSE));
             }
-            self.stronger_clause_for_wrong_data(it.recovery_path(), it.location != NOT_RETURNED)
+            // Which indexes a copy has is for the case's own evidence to say.
+            let lacks_index = it.step.contains(" by index ") && !it.shows_wrong_items();
+            self.stronger_clause_for_wrong_data(
+                it.recovery_path(),
+                it.location != NOT_RETURNED && !lacks_index,
+            )
         })
     }
 
@@ -120,7 +125,7 @@ impl CaseEvidence {
         if first.tier() != Some(Tier::Data) {
             return first
                 .own_clause()
-                .or_else(|| clause_of_generated_write(first));
+                .or_else(|| clause_of_preparing_write(case, first));
         }
         let Some(path) = first.recovery_path() else {
             return is_data_case_id(&case.id).then_some(LIVE_READS_CLAUSE);
@@ -146,9 +151,10 @@ impl CaseEvidence {
     }
 }
 
-/// The clause of a generated write that got the wrong response. Such writes only prepare what their case is about.
-fn clause_of_generated_write(finding: &Finding<'_>) -> Option<&'static str> {
-    if finding.operation() != crate::case::generated::WRITE {
+/// The clause of a write that got the wrong response, if it only prepares what its case is about.
+fn clause_of_preparing_write(case: &Case, finding: &Finding<'_>) -> Option<&'static str> {
+    let is_generated = finding.operation() == crate::case::generated::WRITE;
+    if !(is_generated || (is_data_case_id(&case.id) && finding.is_wrong_rejection())) {
         return None;
     }
     match finding.blamed_operation() {

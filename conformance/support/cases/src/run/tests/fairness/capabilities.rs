@@ -20,6 +20,17 @@ async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_mi
     );
     // The runner suggests declaring point-in-time recovery (`pitr`) as not offered.
     assert!(undeclared.shared.lacks().suggestions(1)["pitr"].ends_with("--lacks pitr"));
+    // One request that is found invalid says nothing about the feature.
+    let picky = options();
+    let request = crate::target::Request::of("UpdateItem", &json!({}));
+    let body = br#"{"__type": "ValidationException", "message": "no such attribute"}"#.to_vec();
+    let answer = crate::run::Answer::new(crate::target::RawAnswer {
+        status: 400,
+        body,
+        ..Default::default()
+    });
+    picky.shared.lacks().note_rejected(case, &request, &answer);
+    assert_eq!(picky.shared.lacks().suggestions(1), Default::default());
     // `--lacks` accepts a feature, an operation, a request member, a group of cases or one case.
     let names = [
         "pitr",
