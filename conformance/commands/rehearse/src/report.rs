@@ -45,7 +45,7 @@ impl Display for Verdict {
                 writeln!(f, "PASS  {totals}")?;
                 let untested = [
                     "long_waits: the command waited in real time, so it may still give up too early on AWS",
-                    "(`Patience` in docs/rehearse.md)",
+                    "only sleeps of a second or more are skipped (`Patience` in docs/rehearse.md)",
                 ];
                 write_field(
                     f,
@@ -203,7 +203,7 @@ fn write_failure(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {
     }
     write_output_and_hints(f, run)?;
     let denies_access = |it: &PlacedFault| it.fault == Fault::AccessDenied;
-    let hint = "one more try would succeed. If the command is meant to stop here, add --without access_denied";
+    let hint = "check the status in which it ends; here one more try would succeed. If the command is meant to stop here, add --without access_denied";
     write_field(
         f,
         "hint",
