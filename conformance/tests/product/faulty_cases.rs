@@ -1,14 +1,19 @@
 //! A case that can have no verdict on any service never leaves a run green.
 
+use lookback_conformance::target::{Identities, reference};
+use lookback_reference::Settings;
 use serde_json::json;
 
+use crate::orders::OrdersFixture;
 use crate::program::lookback;
-use lookback_conformance::server::{Config, Server};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_update_accepts_a_case_that_checks_nothing_or_that_the_guard_stops() {
-    let server = Server::start(Config::default()).await.unwrap();
-    let (url, folder) = (server.url(), tempfile::tempdir().unwrap());
+    let started = reference::start(Settings::default(), Identities::default())
+        .await
+        .unwrap();
+    OrdersFixture::create_on(started.endpoint).await;
+    let (url, folder) = (started.running.url(), tempfile::tempdir().unwrap());
     let paths = ["my.case.json", "known.json"].map(|name| folder.path().join(name));
     let [case, known] = paths.each_ref().map(|it| it.to_str().unwrap());
     for (steps, advice) in [
@@ -26,7 +31,7 @@ async fn no_update_accepts_a_case_that_checks_nothing_or_that_the_guard_stops() 
             "pk has no type",
         ),
         (
-            json!([{ "call": "EraseEverything" }]),
+            json!([{ "call": "DeleteTable", "in": { "TableName": "orders" } }]),
             "may change only what it creates",
         ),
     ] {
