@@ -153,7 +153,7 @@ Examples:
   lookback check --explain restore/answer-says-creating
   lookback check --in-process --choices adversarial --seed 7
   lookback check --aws --region eu-west-1 --i-accept-costs --resume run.json
-  lookback check --aws --region eu-west-1 --i-accept-costs --budget 2 \\
+  lookback check --aws --region eu-west-1 --i-accept-costs --budget 3 \\
     --record run.jsonl.gz
   lookback check --replay run.jsonl.gz
 
