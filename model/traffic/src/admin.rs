@@ -14,7 +14,6 @@ const RNG_STREAM_ID: u64 = u64::MAX - 1;
 pub struct AdminOperation {
     /// The table's index in the profile.
     pub table: usize,
-    /// The operation.
     pub kind: AdminOperationKind,
     /// A random number for its parameters, such as the time to restore to.
     pub draw: u64,

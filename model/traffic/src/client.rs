@@ -45,7 +45,6 @@ pub struct Client {
 pub(crate) struct TableRef<'a> {
     /// Its index in the profile.
     pub index: usize,
-    /// Its name.
     pub name: &'a str,
     /// Its key types, indexes and number of keys.
     pub shape: &'a TableShape,
@@ -129,7 +128,7 @@ impl Client {
     pub(crate) fn uses_legacy_parameters(&mut self) -> bool {
         let per_mille = self.profile.values.legacy_per_mille;
         // At 0, use no random number, so that profiles without legacy parameters keep their request sequences.
-        per_mille > 0 && self.rng.chance(per_mille)
+        per_mille > 0 && self.rng.chance_per_mille(per_mille)
     }
 
     /// Picks the number of a key, following the profile's key distribution.
@@ -146,7 +145,7 @@ impl Client {
         let family = self.profile.mix.draw(&mut self.rng)?;
         let request = op::request(self, family)?;
         let repeat_per_mille = self.profile.values.same_token_per_mille;
-        if family == Family::TransactWrite && self.rng.chance(repeat_per_mille) {
+        if family == Family::TransactWrite && self.rng.chance_per_mille(repeat_per_mille) {
             self.pending_repeat = Some(request.clone());
         }
         call(family, request)
@@ -155,16 +154,16 @@ impl Client {
     fn next_pause(&mut self) -> Pause {
         let pace = self.profile.pace;
         // An occasional long pause.
-        if self.rng.chance(pace.quiet_per_mille) {
+        if self.rng.chance_per_mille(pace.quiet_per_mille) {
             let us = self.rng.between(pace.quiet_us_max / 2, pace.quiet_us_max);
             return Pause::For { us };
         }
-        if self.rng.chance(pace.burst_per_mille) {
+        if self.rng.chance_per_mille(pace.burst_per_mille) {
             self.burst_calls_left = self.rng.between(2, u64::from(pace.burst_calls_max));
             let before_us = self.rng.below(BURST_LEAD_US_MAX);
             // Wait until just before a whole second (`SecondEdge`), or the end of the interval in which a backup may
             // read its items (`BandEdge`).
-            return if self.rng.chance(500) {
+            return if self.rng.chance_per_mille(500) {
                 Pause::SecondEdge { before_us }
             } else {
                 Pause::BandEdge { before_us }

@@ -27,7 +27,7 @@ const SHARED_VALUE_COUNT: u64 = 3;
 
 /// What a write stores in [`VALUE`]: `unique_value`, or sometimes a value that several writes share.
 pub(crate) fn value(rng: &mut SeededRng, frequencies: Values, unique_value: &str) -> String {
-    if rng.chance(frequencies.repeated_per_mille) {
+    if rng.chance_per_mille(frequencies.repeated_per_mille) {
         format!("again-{}", rng.below(SHARED_VALUE_COUNT))
     } else {
         unique_value.to_owned()
@@ -56,14 +56,14 @@ pub(crate) fn item(
 ) -> WireItem {
     let mut item = table.key(key);
     item.insert(VALUE.to_owned(), WireValue::S(value));
-    if rng.chance(300) {
+    if rng.chance_per_mille(300) {
         let initial_count = rng.below(1_000);
         item.insert(COUNTER.to_owned(), WireValue::N(initial_count.to_string()));
     }
-    if rng.chance(700) {
+    if rng.chance_per_mille(700) {
         item.insert(GROUP.to_owned(), group(rng, table));
     }
-    if rng.chance(700) {
+    if rng.chance_per_mille(700) {
         item.insert(ORDER.to_owned(), order(rng, table));
     }
     let pad_bytes = rng.between(u64::from(sizes.bytes_min), u64::from(sizes.bytes_max));
@@ -75,7 +75,7 @@ pub(crate) fn item(
 
 /// Adds, to some items, attributes that faulty storage tends to alter.
 pub(crate) fn add_edge_case_attributes(rng: &mut SeededRng, item: &mut WireItem) {
-    if rng.chance(EDGE_CASE_PER_MILLE) {
+    if rng.chance_per_mille(EDGE_CASE_PER_MILLE) {
         let edge_cases = serde_json::Value::Object(edge_case_attributes_json(rng.below(u64::MAX)));
         for (name, value) in serde_json::from_value::<WireItem>(edge_cases).unwrap_or_default() {
             item.insert(name, value);

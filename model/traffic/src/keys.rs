@@ -30,7 +30,7 @@ impl Popularity {
                 let weights = (1..=u64::from(key_count)).map(|rank| 1_000_000 / rank);
                 rng.weighted(weights).unwrap_or(0) as u32
             }
-            Self::Hot { per_mille } if rng.chance(per_mille) => 0,
+            Self::Hot { per_mille } if rng.chance_per_mille(per_mille) => 0,
             Self::Hot { .. } => uniform_key(rng),
         }
     }

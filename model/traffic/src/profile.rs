@@ -11,7 +11,6 @@ use crate::table::{KeyType, Projected, TableShape};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Profile {
-    /// The tables.
     pub tables: Vec<TableShape>,
     /// The distribution of accesses over each table's keys.
     pub popularity: Popularity,

@@ -29,7 +29,7 @@ impl SeededRng {
     }
 
     /// Returns `true` with a probability of `per_mille` / 1000.
-    pub fn chance(&mut self, per_mille: u32) -> bool {
+    pub fn chance_per_mille(&mut self, per_mille: u32) -> bool {
         self.below(1_000) < u64::from(per_mille)
     }
 

@@ -21,7 +21,6 @@ pub enum Step {
 pub struct Call {
     /// Its family of operations.
     pub family: Family,
-    /// The request.
     pub request: Request,
 }
 

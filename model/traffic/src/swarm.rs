@@ -60,7 +60,7 @@ fn random_table(rng: &mut SeededRng) -> TableShape {
     ];
     let hash = rng.pick(KeyType::S, &non_string_key_types);
     let range = rng
-        .chance(600)
+        .chance_per_mille(600)
         .then(|| rng.pick(KeyType::S, &non_string_key_types));
     TableShape {
         keys: rng.pick(12, &[4, 24, 40]),
@@ -79,10 +79,10 @@ fn random_mix(rng: &mut SeededRng) -> Mix {
     let balanced = Mix::balanced();
     let mut mix = Mix::default();
     for family in Family::ALL {
-        if rng.chance(DISABLE_PER_MILLE) {
+        if rng.chance_per_mille(DISABLE_PER_MILLE) {
             continue;
         }
-        let factor = if rng.chance(BOOST_PER_MILLE) {
+        let factor = if rng.chance_per_mille(BOOST_PER_MILLE) {
             BOOST_FACTOR
         } else {
             1
@@ -114,8 +114,8 @@ fn random_pace(rng: &mut SeededRng) -> Pace {
 fn admin_weights(rng: &mut SeededRng) -> Vec<(AdminOperationKind, u32)> {
     let mut admin_weights: Vec<(AdminOperationKind, u32)> = Vec::new();
     for kind in AdminOperationKind::ALL {
-        if kind == AdminOperationKind::Backup || !rng.chance(DISABLE_PER_MILLE) {
-            let factor = if rng.chance(BOOST_PER_MILLE) {
+        if kind == AdminOperationKind::Backup || !rng.chance_per_mille(DISABLE_PER_MILLE) {
+            let factor = if rng.chance_per_mille(BOOST_PER_MILLE) {
                 BOOST_FACTOR
             } else {
                 1

@@ -44,7 +44,6 @@ impl KeyType {
 pub enum Projected {
     /// All attributes.
     All,
-    /// The keys.
     KeysOnly,
     /// The keys and the counter attribute of the generated items.
     Include,

@@ -21,6 +21,20 @@ const LEGEND_HEIGHT: f64 = 34.0;
 const TICK_LABEL_HALF_WIDTH: f64 = 46.0;
 const GAP_HALF_WIDTH: f64 = 5.0;
 const ZIGZAG_HEIGHT: f64 = 8.0;
+/// How far the strip of a gap reaches beyond the lanes, and its label beyond the strip.
+const GAP_OVERHANG: f64 = 6.0;
+const LABEL_CHARACTER_WIDTH: f64 = 7.0;
+const ARROW_WIDTH: f64 = 12.0;
+const AXIS_GAP: f64 = 4.0;
+const TICK_HEIGHT: f64 = 6.0;
+const AXIS_TITLE_BASELINE: f64 = 18.0;
+const TICK_LABEL_BASELINE: f64 = 19.0;
+const TICK_LABEL_LINE_HEIGHT: f64 = 15.0;
+/// A legend's entry is a swatch, a text and a gap.
+const LEGEND_SWATCH_WIDTH: f64 = 28.0;
+const LEGEND_CHARACTER_WIDTH: f64 = 6.6;
+const LEGEND_GAP: f64 = 18.0;
+const LEGEND_BASELINE: f64 = 9.0;
 
 /// A coordinate, rounded to a tenth of a pixel.
 #[derive(Clone, Copy)]
@@ -80,7 +94,7 @@ impl Plot {
     /// A lane's name, shortened to fit. Its tooltip has the whole name.
     pub fn lane_label(&self, name: &str, baseline: f64) -> Markup {
         let name = escape_hidden(name);
-        let columns = ((self.left - LABEL_X - 8.0) / 7.0) as usize;
+        let columns = ((self.left - LABEL_X - LANE_GAP) / LABEL_CHARACTER_WIDTH) as usize;
         html! {
             g {
                 title { (name) }
@@ -98,8 +112,8 @@ impl Plot {
             @if span.to_us.is_some() && span.from_us.is_some() {
                 rect class={ "bar " (class) } x=(Px(from)) y=(Px(top)) width=(Px(width)) height=(Px(BAR_HEIGHT)) rx="3" {}
             } @else {
-                @let right = if span.to_us.is_none() { to - 12.0 } else { to };
-                @let left = if span.from_us.is_none() { from + 12.0 } else { from };
+                @let right = if span.to_us.is_none() { to - ARROW_WIDTH } else { to };
+                @let left = if span.from_us.is_none() { from + ARROW_WIDTH } else { from };
                 path class={ "bar " (class) } d={
                     "M" (Px(left)) " " (Px(top)) "H" (Px(right))
                     @if span.to_us.is_none() { "L" (Px(to)) " " (Px(y)) }
@@ -125,9 +139,9 @@ impl Plot {
     fn gap(&self, gap: Break) -> Markup {
         let (x, top) = (
             f64::midpoint(gap.from, gap.to),
-            self.top + GAPS_HEIGHT - 6.0,
+            self.top + GAPS_HEIGHT - GAP_OVERHANG,
         );
-        let steps = ((self.bottom + 6.0 - top) / (2.0 * ZIGZAG_HEIGHT)).max(1.0) as usize;
+        let steps = ((self.bottom + GAP_OVERHANG - top) / (2.0 * ZIGZAG_HEIGHT)).max(1.0) as usize;
         let down = format!("l3 {ZIGZAG_HEIGHT}l-3 {ZIGZAG_HEIGHT}").repeat(steps);
         let up = format!("l3-{ZIGZAG_HEIGHT}l-3-{ZIGZAG_HEIGHT}").repeat(steps);
         html! {
@@ -140,7 +154,7 @@ impl Plot {
                     "M" (Px(x - GAP_HALF_WIDTH)) " " (Px(top)) (down)
                     "M" (Px(x + GAP_HALF_WIDTH)) " " (Px(top)) (down)
                 } {}
-                text class="note" text-anchor="middle" x=(Px(x)) y=(Px(top - 6.0)) { (duration(gap.length_us)) }
+                text class="note" text-anchor="middle" x=(Px(x)) y=(Px(top - GAP_OVERHANG)) { (duration(gap.length_us)) }
             }
         }
     }
@@ -152,7 +166,7 @@ impl Plot {
         ticks_us: &[i64],
         labels_us: impl IntoIterator<Item = i64>,
     ) -> Markup {
-        let y = self.bottom + 4.0;
+        let y = self.bottom + AXIS_GAP;
         // The x coordinate, text line (0 or 1) and text of each label that fits.
         let mut labels: Vec<(f64, usize, String)> = Vec::new();
         for us in labels_us {
@@ -173,11 +187,12 @@ impl Plot {
             line class="axis" x1=(Px(self.left)) x2=(Px(self.right)) y1=(Px(y)) y2=(Px(y)) {}
             @for us in ticks_us {
                 @let x = Px(self.scale.at(*us));
-                line class="axis" x1=(x) x2=(x) y1=(Px(y)) y2=(Px(y + 6.0)) {}
+                line class="axis" x1=(x) x2=(x) y1=(Px(y)) y2=(Px(y + TICK_HEIGHT)) {}
             }
-            text class="lane" x=(Px(LABEL_X)) y=(Px(y + 18.0)) { (time_format.axis_title()) }
+            text class="lane" x=(Px(LABEL_X)) y=(Px(y + AXIS_TITLE_BASELINE)) { (time_format.axis_title()) }
             @for (x, line, label) in &labels {
-                text class="tick" text-anchor="middle" x=(Px(*x)) y=(Px(y + 19.0 + *line as f64 * 15.0)) { (label) }
+                @let baseline = y + TICK_LABEL_BASELINE + *line as f64 * TICK_LABEL_LINE_HEIGHT;
+                text class="tick" text-anchor="middle" x=(Px(*x)) y=(Px(baseline)) { (label) }
             }
         }
     }
@@ -190,7 +205,7 @@ impl Plot {
         let mut next_x = self.left;
         let entries = entries.chain(gaps).map(|(class, text)| {
             let x = next_x;
-            next_x += 28.0 + 6.6 * text.len() as f64 + 18.0;
+            next_x += LEGEND_SWATCH_WIDTH + LEGEND_CHARACTER_WIDTH * text.len() as f64 + LEGEND_GAP;
             (x, class, text)
         });
         html! {
@@ -202,7 +217,7 @@ impl Plot {
                 } @else {
                     rect class=(class) x=(Px(x)) y=(Px(y)) width="20" height="10" rx="2" {}
                 }
-                text class="note" x=(Px(x + 28.0)) y=(Px(y + 9.0)) { (text) }
+                text class="note" x=(Px(x + LEGEND_SWATCH_WIDTH)) y=(Px(y + LEGEND_BASELINE)) { (text) }
             }
         }
     }

@@ -17,6 +17,13 @@ const ROW_HEIGHT: f64 = 22.0;
 const HISTOGRAM_HEIGHT: f64 = 80.0;
 const BUCKET_WIDTH: f64 = 5.0;
 const TICK_DISTANCE_MIN: f64 = 130.0;
+const FIRST_EVENT_INDENT: f64 = 14.0;
+const BUCKET_GAP: f64 = 1.0;
+const HISTOGRAM_LABEL_BASELINE: f64 = 17.0;
+const LANE_LABEL_BASELINE: f64 = 15.0;
+const BAR_LABEL_INDENT: f64 = 6.0;
+/// Measured from the middle of the bar.
+const BAR_LABEL_BASELINE: f64 = 4.0;
 
 /// What a bar or a counted call represents. It decides the colour and the entry in the legend.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -173,7 +180,7 @@ impl Timeline {
         let (left, right) = (PLOT_LEFT, PLOT_LEFT + width);
         let extent = ScaleExtent {
             left,
-            from: left + 14.0,
+            from: left + FIRST_EVENT_INDENT,
             to: right,
             right,
             gap_min,
@@ -222,9 +229,9 @@ impl Timeline {
         }
         html! {
             (plot.panel(top, HISTOGRAM_HEIGHT))
-            (plot.lane_label(&format!("calls, up to {peak} per column"), top + 17.0))
+            (plot.lane_label(&format!("calls, up to {peak} per column"), top + HISTOGRAM_LABEL_BASELINE))
             @for (class, x, y, height) in blocks {
-                rect class=(class) x=(Px(x)) y=(Px(y)) width=(Px(BUCKET_WIDTH - 1.0)) height=(Px(height)) {}
+                rect class=(class) x=(Px(x)) y=(Px(y)) width=(Px(BUCKET_WIDTH - BUCKET_GAP)) height=(Px(height)) {}
             }
         }
     }
@@ -236,15 +243,15 @@ fn append_lane(plot: &mut Plot, name: &str, bars: &[Bar]) -> Markup {
     plot.bottom += height + LANE_GAP;
     html! {
         (plot.panel(top, height))
-        (plot.lane_label(name, top + 15.0))
+        (plot.lane_label(name, top + LANE_LABEL_BASELINE))
         @for (index, row) in rows.iter().enumerate() {
             @let y = top + (index as f64 + 0.5) * ROW_HEIGHT;
             @for bar in row {
                 g { title { (bar.text) } (plot.bar(bar.span, y, bar.style.class_and_legend().0)) }
                 @if bar.is_labelled {
                     @let x_max = plot.right - bar.text.chars().count() as f64 * MONOSPACE_WIDTH;
-                    @let x = (plot.ends(bar.span).0 + 6.0).min(x_max).max(LABEL_X);
-                    text class="item" x=(Px(x)) y=(Px(y + 4.0)) { (bar.text) }
+                    @let x = (plot.ends(bar.span).0 + BAR_LABEL_INDENT).min(x_max).max(LABEL_X);
+                    text class="item" x=(Px(x)) y=(Px(y + BAR_LABEL_BASELINE)) { (bar.text) }
                 }
             }
         }

@@ -63,7 +63,7 @@ pub(super) fn writes(dataset: &Dataset, before: &Contents, round: usize) -> Vec<
 fn keys(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<Key> {
     let mut hash = values::scalar(schema.type_of(schema.hash), rng);
     let keys = (0..count).map(|_| {
-        if schema.range.is_none() || rng.chance(400) {
+        if schema.range.is_none() || rng.chance_per_mille(400) {
             hash = values::scalar(schema.type_of(schema.hash), rng);
         }
         (
@@ -109,7 +109,7 @@ impl Generator<'_> {
             ),
             _ => {
                 let effects = keys.into_iter().map(|key| {
-                    if self.rng.chance(300) {
+                    if self.rng.chance_per_mille(300) {
                         (key, None)
                     } else {
                         self.put(key)
@@ -128,7 +128,7 @@ impl Generator<'_> {
 
     /// A put, a delete or an update. `is_standalone` is false for an action of a transaction.
     fn single_item_write(&mut self, key: Key, is_standalone: bool) -> Write {
-        let parameters = if is_standalone && self.rng.chance(300) {
+        let parameters = if is_standalone && self.rng.chance_per_mille(300) {
             json!({ "ReturnValues": "ALL_OLD" })
         } else {
             json!({})
@@ -159,7 +159,7 @@ impl Generator<'_> {
     fn put(&mut self, key: Key) -> Effect {
         let mut body = Item::new();
         for name in ATTRIBUTE_NAMES.into_iter().chain([VALUE]) {
-            if self.rng.chance(500) {
+            if self.rng.chance_per_mille(500) {
                 body.insert(name.to_owned(), self.random_attribute_value(name));
             }
         }

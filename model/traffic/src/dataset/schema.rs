@@ -56,7 +56,6 @@ pub type Key = (Scalar, Option<Scalar>);
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Index {
-    /// Its name.
     pub name: &'static str,
     /// The name of its partition key.
     pub hash: &'static str,
@@ -154,7 +153,7 @@ impl Schema {
                 ("local-group", hash, Some(GROUP_INDEX_KEY)),
             ]);
         }
-        index_keys.retain(|_| rng.chance(500));
+        index_keys.retain(|_| rng.chance_per_mille(500));
         // Keep the last five.
         let indexes = index_keys
             .into_iter()

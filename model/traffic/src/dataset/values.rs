@@ -128,7 +128,7 @@ pub(super) fn edge_case_bytes(rng: &mut SeededRng) -> Vec<u8> {
 /// A random one of the edge-case numbers, with either sign.
 pub(super) fn edge_case_number(rng: &mut SeededRng) -> Number {
     let number = Number::parse(rng.pick("3", MAGNITUDES)).unwrap_or_else(|_| Number::from(0_u64));
-    if rng.chance(300) {
+    if rng.chance_per_mille(300) {
         number.negate()
     } else {
         number

@@ -29,7 +29,7 @@ pub(super) fn write(client: &mut Client, table: TableRef<'_>) -> Request {
         .into_iter()
         .enumerate()
     {
-        let request = if client.rng.chance(750) {
+        let request = if client.rng.chance_per_mille(750) {
             let item = full_item(client, table, key, Some(batch_position));
             WriteRequest {
                 put_request: Some(PutRequest { item }),
@@ -55,7 +55,7 @@ pub(super) fn get(client: &mut Client, table: TableRef<'_>) -> Request {
     let chosen = random_key_numbers(client, table, ITEMS_MAX);
     let keys = KeysAndAttributes {
         keys: chosen.into_iter().map(|key| table.key(key)).collect(),
-        consistent_read: client.rng.chance(750).then_some(true),
+        consistent_read: client.rng.chance_per_mille(750).then_some(true),
         ..KeysAndAttributes::default()
     };
     BatchGetItemInput {

@@ -84,7 +84,10 @@ fn non_empty(values: WireItem) -> Option<WireItem> {
 
 /// Sometimes requests the old item on failure. The consistency checker treats a returned item as a read.
 fn return_values_on_failure(client: &mut Client) -> Option<String> {
-    client.rng.chance(400).then(|| "ALL_OLD".to_owned())
+    client
+        .rng
+        .chance_per_mille(400)
+        .then(|| "ALL_OLD".to_owned())
 }
 
 pub(super) fn put(client: &mut Client, table: TableRef<'_>) -> Request {

@@ -12,7 +12,7 @@ use crate::table::{GLOBAL_INDEX, HASH, LOCAL_INDEX};
 fn limit(client: &mut Client) -> Option<i32> {
     client
         .rng
-        .chance(400)
+        .chance_per_mille(400)
         .then(|| client.rng.between(1, 8) as i32)
 }
 
@@ -25,7 +25,7 @@ fn index(client: &mut Client, table: TableRef<'_>) -> Option<&'static str> {
 
 /// Usually requests strong consistency, but never for a global index, which does not support it.
 fn consistent_read(client: &mut Client, index: Option<&str>) -> Option<bool> {
-    let strong = client.rng.chance(750) && index != Some(GLOBAL_INDEX);
+    let strong = client.rng.chance_per_mille(750) && index != Some(GLOBAL_INDEX);
     strong.then_some(true)
 }
 
@@ -44,7 +44,7 @@ pub(super) fn query(client: &mut Client, table: TableRef<'_>) -> Request {
         index_name: index.map(str::to_owned),
         limit: limit(client),
         consistent_read: consistent_read(client, index),
-        scan_index_forward: client.rng.chance(300).then_some(false),
+        scan_index_forward: client.rng.chance_per_mille(300).then_some(false),
         key_condition_expression: Some(format!("#{attribute} = :key")),
         expression_attribute_names: name_placeholders(&[attribute]),
         expression_attribute_values: Some(WireItem::from([(":key".to_owned(), value)])),

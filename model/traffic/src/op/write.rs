@@ -31,7 +31,7 @@ pub(super) fn full_item(
 /// Sometimes picks a ReturnValues setting: `NONE` or one of `kinds`. The consistency checker treats a returned item as a
 /// read.
 pub(super) fn return_values(client: &mut Client, kinds: &[&str]) -> Option<String> {
-    if client.rng.chance(600) {
+    if client.rng.chance_per_mille(600) {
         return None;
     }
     let kind = client.rng.pick("NONE", kinds);
@@ -107,7 +107,7 @@ pub(super) fn assignment(
     let mut updates = BTreeMap::from([legacy::update(VALUE, "PUT", Some(value.clone()))]);
     let mut values = WireItem::from([(":v".to_owned(), value)]);
     let mut expression = format!("SET #{VALUE} = :v");
-    if client.rng.chance(200) {
+    if client.rng.chance_per_mille(200) {
         attribute_names.push(GROUP);
         let group = item::group(&mut client.rng, table);
         updates.extend([legacy::update(GROUP, "PUT", Some(group.clone()))]);

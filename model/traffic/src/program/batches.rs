@@ -38,7 +38,7 @@ impl Generator<'_> {
             };
             let mut requests = Vec::new();
             for key in keys {
-                requests.push(if self.chance(350) {
+                requests.push(if self.chance_per_mille(350) {
                     json!({ "DeleteRequest": { "Key": key } })
                 } else {
                     let mut item = self.item(table);
@@ -68,7 +68,7 @@ impl Generator<'_> {
         for table in self.pick_tables(tables) {
             for key in self.distinct_keys(table, 1, 3) {
                 let mut get = json!({ "TableName": table.name, "Key": key });
-                if self.chance(300) {
+                if self.chance_per_mille(300) {
                     let mut placeholders = Placeholders::default();
                     set(
                         &mut get,
@@ -98,12 +98,12 @@ impl Generator<'_> {
         }
         if self.should_malform() {
             match items.first().cloned() {
-                Some(first) if self.chance(500) => items.push(first),
+                Some(first) if self.chance_per_mille(500) => items.push(first),
                 _ => items.push(json!({})),
             }
         }
         let mut body = json!({ "TransactItems": items });
-        if self.chance(200) {
+        if self.chance_per_mille(200) {
             let token = self.pick("${t}-1", &["${t}-2", "${t}-3"]).to_owned();
             let token = if self.should_malform() {
                 // One character more than the limit.
@@ -139,8 +139,8 @@ impl Generator<'_> {
                 self.update(&mut placeholders, table),
             );
         }
-        if kind == "ConditionCheck" || self.chance(250) {
-            let text = if self.chance(600) {
+        if kind == "ConditionCheck" || self.chance_per_mille(250) {
+            let text = if self.chance_per_mille(600) {
                 self.pick(
                     "attribute_exists(pk)",
                     &["attribute_not_exists(n)", "attribute_not_exists(pk)"],
@@ -150,7 +150,7 @@ impl Generator<'_> {
                 self.condition(&mut placeholders, 1)
             };
             set(&mut request, "ConditionExpression", text);
-            if self.chance(300) {
+            if self.chance_per_mille(300) {
                 set(
                     &mut request,
                     "ReturnValuesOnConditionCheckFailure",
@@ -165,7 +165,7 @@ impl Generator<'_> {
     /// Picks one random table, or all of them.
     fn pick_tables<'t>(&mut self, tables: &'t [TablePlan]) -> Vec<&'t TablePlan> {
         let count = tables.len() as u64;
-        if self.chance(400) {
+        if self.chance_per_mille(400) {
             return tables.iter().collect();
         }
         let position = self.between(0, count.saturating_sub(1)) as usize;

@@ -43,7 +43,7 @@ impl Generator<'_> {
             }
             6 => {
                 let function = self.pick("attribute_exists", &["attribute_not_exists"]);
-                let path = if self.chance(300) {
+                let path = if self.chance_per_mille(300) {
                     "pk".to_owned()
                 } else {
                     self.path(placeholders).0
@@ -52,7 +52,7 @@ impl Generator<'_> {
             }
             7 => {
                 let (path, kind) = self.path(placeholders);
-                let kind = if self.chance(500) {
+                let kind = if self.chance_per_mille(500) {
                     kind
                 } else {
                     self.any_type()
@@ -77,11 +77,13 @@ impl Generator<'_> {
             }
             9 => {
                 let (path, kind) = self.path(placeholders);
-                let kind = kind.set_element_type().unwrap_or(if self.chance(800) {
-                    Type::S
-                } else {
-                    kind
-                });
+                let kind = kind
+                    .set_element_type()
+                    .unwrap_or(if self.chance_per_mille(800) {
+                        Type::S
+                    } else {
+                        kind
+                    });
                 format!("contains({path}, {})", placeholders.value(self.value(kind)))
             }
             10 => {
@@ -95,12 +97,12 @@ impl Generator<'_> {
             _ => {
                 let (path, kind) = self.path(placeholders);
                 let comparator = self.comparator();
-                let operand = if self.chance(150) {
+                let operand = if self.chance_per_mille(150) {
                     self.path(placeholders).0
                 } else {
                     placeholders.value(self.value(kind))
                 };
-                if self.chance(100) {
+                if self.chance_per_mille(100) {
                     format!("{operand} {comparator} {path}")
                 } else {
                     format!("{path} {comparator} {operand}")
@@ -189,7 +191,7 @@ impl Generator<'_> {
             "="
         };
         let mut text = format!("{hash_name} {comparator} {}", placeholders.value(value));
-        if let Some((name, kind)) = range.filter(|_| self.chance(600)) {
+        if let Some((name, kind)) = range.filter(|_| self.chance_per_mille(600)) {
             let name = self.name(name, placeholders);
             let value = placeholders.value(self.key_value(kind, 7));
             let term = match self.between(0, 8) {
@@ -210,7 +212,7 @@ impl Generator<'_> {
             if !term.contains(&value) {
                 placeholders.remove_value(&value);
             }
-            text = if self.chance(100) {
+            text = if self.chance_per_mille(100) {
                 format!("{term} AND {text}")
             } else {
                 format!("{text} AND {term}")
@@ -229,7 +231,7 @@ impl Generator<'_> {
                 ],
             );
             text.push_str(invalid_suffix);
-        } else if self.chance(50) {
+        } else if self.chance_per_mille(50) {
             text = format!("({text})");
         }
         text
@@ -259,7 +261,7 @@ impl Generator<'_> {
         let mut top_level_names: Vec<&str> = Vec::new();
         let mut paths = Vec::new();
         for _ in 0..self.between(1, 4) {
-            let (name, kind) = if self.chance(200) {
+            let (name, kind) = if self.chance_per_mille(200) {
                 ("pk", Type::S)
             } else {
                 self.attribute()
@@ -270,8 +272,10 @@ impl Generator<'_> {
             top_level_names.push(name);
             let top = self.name(name, placeholders);
             paths.push(match kind {
-                Type::L if self.chance(600) => format!("{top}[{}]", self.between(0, 2)),
-                Type::M if self.chance(600) => format!("{top}.{}", self.pick("k", &["n", "s"])),
+                Type::L if self.chance_per_mille(600) => format!("{top}[{}]", self.between(0, 2)),
+                Type::M if self.chance_per_mille(600) => {
+                    format!("{top}.{}", self.pick("k", &["n", "s"]))
+                }
                 _ => top,
             });
         }
@@ -280,7 +284,7 @@ impl Generator<'_> {
 
     /// The name of one of the table's key attributes.
     pub fn key_name(&mut self, table: &TablePlan) -> &'static str {
-        if table.range.is_some() && self.chance(500) {
+        if table.range.is_some() && self.chance_per_mille(500) {
             "sk"
         } else {
             "pk"

@@ -40,7 +40,7 @@ impl Generator<'_> {
                 set(
                     &mut body,
                     "TimeToLiveSpecification",
-                    json!({ "Enabled": self.chance(800), "AttributeName": attribute }),
+                    json!({ "Enabled": self.chance_per_mille(800), "AttributeName": attribute }),
                 );
                 ProgramStep::new("UpdateTimeToLive", body)
             }
@@ -133,7 +133,7 @@ impl Generator<'_> {
     /// invalid, except that a few billing modes and throughputs are valid for a provisioned table.
     fn invalid_create_table(&mut self, table: &TablePlan) -> Value {
         let mut body = table.create.clone();
-        if self.chance(150) {
+        if self.chance_per_mille(150) {
             return body;
         }
         set(&mut body, "TableName", "${t}-x");

@@ -16,7 +16,7 @@ impl Generator<'_> {
         let Body::Json(body) = &mut step.body else {
             return step;
         };
-        if self.chance(120) {
+        if self.chance_per_mille(120) {
             let text = self.invalid_json(&body.to_string());
             step.body = Body::Raw(text);
             return step;
@@ -27,9 +27,9 @@ impl Generator<'_> {
         let Some(pointer) = pointers.get(position) else {
             return step;
         };
-        if self.chance(350) {
+        if self.chance_per_mille(350) {
             remove(body, pointer);
-        } else if self.chance(100) {
+        } else if self.chance_per_mille(100) {
             super::tables::set(body, "Unknown", json!(1));
         } else if let Some(value) = body.pointer_mut(pointer) {
             *value = self.arbitrary_json_value();

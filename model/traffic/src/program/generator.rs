@@ -15,18 +15,18 @@ impl Generator<'_> {
     /// Randomly decides whether the next part of a request is deliberately made invalid.
     pub fn should_malform(&mut self) -> bool {
         let per_mille = self.malformed_per_mille;
-        self.rng.chance(per_mille)
+        self.rng.chance_per_mille(per_mille)
     }
 
     /// Randomly decides whether the next request uses legacy parameters, such as Expected, instead of expressions.
     pub fn should_use_legacy(&mut self) -> bool {
         let per_mille = self.legacy_per_mille;
-        self.rng.chance(per_mille)
+        self.rng.chance_per_mille(per_mille)
     }
 
     /// True with this probability.
-    pub fn chance(&mut self, per_mille: u32) -> bool {
-        self.rng.chance(per_mille)
+    pub fn chance_per_mille(&mut self, per_mille: u32) -> bool {
+        self.rng.chance_per_mille(per_mille)
     }
 
     /// A uniform choice among the arguments.

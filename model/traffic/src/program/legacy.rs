@@ -58,7 +58,7 @@ impl Generator<'_> {
             _ => kind,
         };
         let values: Vec<Value> = (0..count).map(|_| self.value(kind)).collect();
-        if count == 0 && self.chance(700) {
+        if count == 0 && self.chance_per_mille(700) {
             json!({ "ComparisonOperator": operator })
         } else {
             json!({ "ComparisonOperator": operator, "AttributeValueList": values })
@@ -121,7 +121,7 @@ impl Generator<'_> {
             hash.0.to_owned(),
             json!({ "ComparisonOperator": operator, "AttributeValueList": [value] }),
         );
-        if let Some((name, kind)) = range.filter(|_| self.chance(600)) {
+        if let Some((name, kind)) = range.filter(|_| self.chance_per_mille(600)) {
             let operator = self.pick("EQ", &["LE", "LT", "GE", "GT", "BETWEEN", "BEGINS_WITH"]);
             let operator = if self.should_malform() {
                 "NE"

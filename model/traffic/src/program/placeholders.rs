@@ -81,8 +81,10 @@ impl Generator<'_> {
         let (name, kind) = self.attribute();
         let first = self.name(name, placeholders);
         match kind {
-            Type::L if self.chance(700) => (format!("{first}[{}]", self.between(0, 3)), Type::N),
-            Type::M if self.chance(700) => {
+            Type::L if self.chance_per_mille(700) => {
+                (format!("{first}[{}]", self.between(0, 3)), Type::N)
+            }
+            Type::M if self.chance_per_mille(700) => {
                 let (member, kind) = self.pick(
                     ("k", Type::S),
                     &[
@@ -93,7 +95,7 @@ impl Generator<'_> {
                     ],
                 );
                 let member = self.name(member, placeholders);
-                if kind == Type::L && self.chance(500) {
+                if kind == Type::L && self.chance_per_mille(500) {
                     (format!("{first}.{member}[0]"), Type::N)
                 } else {
                     (format!("{first}.{member}"), kind)
@@ -112,7 +114,7 @@ impl Generator<'_> {
         } else {
             is_literal_allowed
         };
-        if is_literal_allowed && self.chance(600) {
+        if is_literal_allowed && self.chance_per_mille(600) {
             name.to_owned()
         } else {
             placeholders.name(name)

@@ -18,9 +18,9 @@ impl Generator<'_> {
         let mut placeholders = Placeholders::default();
         if self.should_use_legacy() {
             set(&mut body, "KeyConditions", self.key_conditions(hash, range));
-            if self.chance(400) {
+            if self.chance_per_mille(400) {
                 set(&mut body, "QueryFilter", self.legacy_filter());
-                if self.chance(400) {
+                if self.chance_per_mille(400) {
                     self.add_conditional_operator(&mut body);
                 }
             }
@@ -30,7 +30,7 @@ impl Generator<'_> {
         } else {
             let text = self.key_condition(&mut placeholders, hash, range);
             set(&mut body, "KeyConditionExpression", text);
-            if self.chance(300) {
+            if self.chance_per_mille(300) {
                 set(
                     &mut body,
                     "FilterExpression",
@@ -38,8 +38,8 @@ impl Generator<'_> {
                 );
             }
         }
-        if self.chance(400) {
-            set(&mut body, "ScanIndexForward", self.chance(400));
+        if self.chance_per_mille(400) {
+            set(&mut body, "ScanIndexForward", self.chance_per_mille(400));
         }
         self.add_read_options(&mut body, table, index.as_ref(), placeholders);
         // Index entries with equal keys have no specified order, so single pages of an index cannot be compared.
@@ -57,13 +57,13 @@ impl Generator<'_> {
         let mut placeholders = Placeholders::default();
         if self.should_use_legacy() {
             set(&mut body, "ScanFilter", self.legacy_filter());
-            if self.chance(400) {
+            if self.chance_per_mille(400) {
                 self.add_conditional_operator(&mut body);
             }
             if self.should_malform() {
                 set(&mut body, "FilterExpression", "attribute_exists(n)");
             }
-        } else if self.chance(400) {
+        } else if self.chance_per_mille(400) {
             set(
                 &mut body,
                 "FilterExpression",
@@ -71,7 +71,7 @@ impl Generator<'_> {
             );
         }
         self.add_read_options(&mut body, table, index.as_ref(), placeholders);
-        if self.chance(150) {
+        if self.chance_per_mille(150) {
             let total_segments = if self.should_malform() {
                 self.pick(0, &[-1, 1_000_001])
             } else {
@@ -107,7 +107,7 @@ impl Generator<'_> {
             return None;
         }
         let count = table.indexes.len() as u64;
-        if count == 0 || !self.chance(450) {
+        if count == 0 || !self.chance_per_mille(450) {
             return None;
         }
         let position = self.between(0, count - 1) as usize;
@@ -125,10 +125,10 @@ impl Generator<'_> {
         mut placeholders: Placeholders,
     ) {
         let is_global_index = index.is_some_and(|index| index.is_global);
-        if self.chance(300) && (!is_global_index || self.chance(80)) {
-            set(body, "ConsistentRead", self.chance(600));
+        if self.chance_per_mille(300) && (!is_global_index || self.chance_per_mille(80)) {
+            set(body, "ConsistentRead", self.chance_per_mille(600));
         }
-        if self.chance(300) {
+        if self.chance_per_mille(300) {
             let limit = if self.should_malform() {
                 self.pick(0, &[-1, 2_147_483_647])
             } else {
@@ -136,7 +136,7 @@ impl Generator<'_> {
             };
             set(body, "Limit", limit);
         }
-        if self.chance(120) {
+        if self.chance_per_mille(120) {
             let mut start = self.key(table);
             if let Some(index) = index {
                 for (name, kind) in std::iter::once(index.hash).chain(index.range) {
@@ -148,17 +148,17 @@ impl Generator<'_> {
         }
         let uses_expressions =
             body.get("KeyConditions").is_none() && body.get("ScanFilter").is_none();
-        if self.chance(200) && (uses_expressions || self.should_malform()) {
-            let text = if is_global_index && !self.chance(100) {
+        if self.chance_per_mille(200) && (uses_expressions || self.should_malform()) {
+            let text = if is_global_index && !self.chance_per_mille(100) {
                 self.pick("pk", &["g", "h"]).to_owned()
             } else {
                 self.projection(&mut placeholders)
             };
             set(body, "ProjectionExpression", text);
-        } else if !uses_expressions && self.chance(250) {
+        } else if !uses_expressions && self.chance_per_mille(250) {
             set(body, "AttributesToGet", self.attributes_to_get());
         }
-        if self.chance(150) {
+        if self.chance_per_mille(150) {
             let is_projected =
                 body.get("ProjectionExpression").is_some() || body.get("AttributesToGet").is_some();
             let valid_select = match (is_projected, index) {
@@ -166,7 +166,7 @@ impl Generator<'_> {
                 (false, Some(_)) => self.pick("ALL_PROJECTED_ATTRIBUTES", &["COUNT"]),
                 (false, None) => self.pick("COUNT", &["ALL_ATTRIBUTES"]),
             };
-            let select = if self.should_malform() || self.chance(40) {
+            let select = if self.should_malform() || self.chance_per_mille(40) {
                 self.pick(
                     "ALL_ATTRIBUTES",
                     &["ALL_PROJECTED_ATTRIBUTES", "SPECIFIC_ATTRIBUTES", "COUNT"],

@@ -27,14 +27,14 @@ impl Generator<'_> {
         let mut placeholders = Placeholders::default();
         if self.should_use_legacy() {
             set(&mut body, "AttributeUpdates", self.attribute_updates());
-            if self.chance(300) {
+            if self.chance_per_mille(300) {
                 self.add_expected(&mut body);
             }
             if self.should_malform() {
                 set(&mut body, "UpdateExpression", "REMOVE n");
             }
         } else {
-            if !self.chance(30) {
+            if !self.chance_per_mille(30) {
                 set(
                     &mut body,
                     "UpdateExpression",
@@ -59,8 +59,8 @@ impl Generator<'_> {
 
     /// Randomly adds ConsistentRead and a projection.
     pub fn add_get_options(&mut self, body: &mut Value) {
-        if self.chance(500) {
-            set(body, "ConsistentRead", self.chance(700));
+        if self.chance_per_mille(500) {
+            set(body, "ConsistentRead", self.chance_per_mille(700));
         }
         if self.should_use_legacy() {
             set(body, "AttributesToGet", self.attributes_to_get());
@@ -68,7 +68,7 @@ impl Generator<'_> {
                 return;
             }
         }
-        if self.chance(350) {
+        if self.chance_per_mille(350) {
             let mut placeholders = Placeholders::default();
             set(
                 body,
@@ -90,7 +90,7 @@ impl Generator<'_> {
                 return;
             }
         }
-        if self.chance(350) {
+        if self.chance_per_mille(350) {
             set(
                 body,
                 "ConditionExpression",
@@ -98,7 +98,7 @@ impl Generator<'_> {
             );
         }
         placeholders.finish(self, body);
-        if self.chance(200) {
+        if self.chance_per_mille(200) {
             let on_failure = self.pick("ALL_OLD", &["NONE"]);
             let on_failure = if self.should_malform() {
                 "ALL_NEW"
@@ -111,7 +111,7 @@ impl Generator<'_> {
 
     fn add_expected(&mut self, body: &mut Value) {
         set(body, "Expected", self.expected());
-        if self.chance(300) {
+        if self.chance_per_mille(300) {
             self.add_conditional_operator(body);
         }
     }
@@ -128,7 +128,7 @@ impl Generator<'_> {
 
     /// Randomly adds ReturnValues, ReturnConsumedCapacity and ReturnItemCollectionMetrics.
     fn add_return_options(&mut self, body: &mut Value, valid_return_values: &[&'static str]) {
-        if self.chance(500) {
+        if self.chance_per_mille(500) {
             let name = self.pick("ALL_OLD", valid_return_values);
             let name = if self.should_malform() {
                 self.pick("ALL_NEW", &["UPDATED_OLD", "all_old", "SOME", ""])
@@ -143,7 +143,7 @@ impl Generator<'_> {
 
     /// Randomly adds ReturnConsumedCapacity.
     pub fn add_return_capacity(&mut self, body: &mut Value) {
-        if self.chance(150) {
+        if self.chance_per_mille(150) {
             let name = self.pick("TOTAL", &["INDEXES", "NONE"]);
             let name = if self.should_malform() { "ALL" } else { name };
             set(body, "ReturnConsumedCapacity", name);
@@ -152,7 +152,7 @@ impl Generator<'_> {
 
     /// Randomly adds ReturnItemCollectionMetrics.
     pub fn add_return_metrics(&mut self, body: &mut Value) {
-        if self.chance(80) {
+        if self.chance_per_mille(80) {
             let name = self.pick("SIZE", &["NONE"]);
             let name = if self.should_malform() { "COUNT" } else { name };
             set(body, "ReturnItemCollectionMetrics", name);

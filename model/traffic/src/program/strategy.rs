@@ -68,7 +68,7 @@ impl Programs {
             legacy_per_mille,
         };
         let mut tables = vec![generator.table(FIRST_TABLE)];
-        if generator.chance(300) {
+        if generator.chance_per_mille(300) {
             tables.push(generator.table(SECOND_TABLE));
         }
         generator.malformed_per_mille = malformed_per_mille;
@@ -83,10 +83,10 @@ impl Programs {
                 pick_family(generator.rng, &families)
             };
             let mut step = generate_step(&mut generator, family.unwrap_or(Family::Put), &tables);
-            if generator.chance(corruption_per_mille) {
+            if generator.chance_per_mille(corruption_per_mille) {
                 step = generator.corrupt(step);
             }
-            if self.gaps && generator.chance(100) {
+            if self.gaps && generator.chance_per_mille(100) {
                 step.gap_s = generator.pick(1, &[60, 599, 601, 3600]);
             }
             steps.push(step);
@@ -143,10 +143,14 @@ const FAMILIES: [(Family, u64); 11] = [
 fn pick_family_weights(rng: &mut SeededRng) -> Vec<(Family, u64)> {
     let mut families = Vec::new();
     for (family, weight) in FAMILIES {
-        if rng.chance(OMIT_PER_MILLE) {
+        if rng.chance_per_mille(OMIT_PER_MILLE) {
             continue;
         }
-        let factor = if rng.chance(BOOST_PER_MILLE) { 6 } else { 1 };
+        let factor = if rng.chance_per_mille(BOOST_PER_MILLE) {
+            6
+        } else {
+            1
+        };
         families.push((family, weight * factor));
     }
     families

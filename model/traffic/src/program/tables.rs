@@ -33,9 +33,9 @@ impl Generator<'_> {
     /// A table with random key types, indexes and projections. Its indexes use the attributes `g`, `h` and `o` as keys.
     pub fn table(&mut self, name: &'static str) -> TablePlan {
         let hash = self.key_type();
-        let range = self.chance(650).then(|| self.key_type());
+        let range = self.chance_per_mille(650).then(|| self.key_type());
         let mut indexes = Vec::new();
-        if range.is_some() && self.chance(450) {
+        if range.is_some() && self.chance_per_mille(450) {
             indexes.push(IndexPlan {
                 name: "by-order",
                 is_global: false,
@@ -43,7 +43,7 @@ impl Generator<'_> {
                 range: Some(("o", Type::N)),
             });
         }
-        if self.chance(500) {
+        if self.chance_per_mille(500) {
             let range = self.pick(
                 None,
                 &[
@@ -59,7 +59,7 @@ impl Generator<'_> {
                 range,
             });
         }
-        if self.chance(200) {
+        if self.chance_per_mille(200) {
             indexes.push(IndexPlan {
                 name: "by-number",
                 is_global: true,
@@ -93,7 +93,7 @@ impl Generator<'_> {
         let mut body =
             json!({ "TableName": name, "KeySchema": key_schema("pk", range.map(|_| "sk")) });
         let (mut local, mut global) = (Vec::new(), Vec::new());
-        let provisioned = self.chance(250);
+        let provisioned = self.chance_per_mille(250);
         for index in indexes {
             keys.push(index.hash);
             keys.extend(index.range);
@@ -133,7 +133,7 @@ impl Generator<'_> {
         }
         if provisioned {
             set(&mut body, "ProvisionedThroughput", throughput(5));
-            if self.chance(500) {
+            if self.chance_per_mille(500) {
                 set(&mut body, "BillingMode", "PROVISIONED");
             }
         } else {
@@ -153,27 +153,27 @@ impl Generator<'_> {
 
     /// Randomly adds settings that have no effect on items to a CreateTable request.
     fn add_settings(&mut self, body: &mut Value) {
-        if self.chance(60) {
+        if self.chance_per_mille(60) {
             set(body, "Tags", json!([{ "Key": "team", "Value": "a" }]));
         }
-        if self.chance(60) {
+        if self.chance_per_mille(60) {
             set(
                 body,
                 "TableClass",
                 self.pick("STANDARD", &["STANDARD_INFREQUENT_ACCESS"]),
             );
         }
-        if self.chance(60) {
+        if self.chance_per_mille(60) {
             set(body, "DeletionProtectionEnabled", false);
         }
-        if self.chance(40) {
+        if self.chance_per_mille(40) {
             set(
                 body,
                 "StreamSpecification",
                 json!({ "StreamEnabled": true, "StreamViewType": "NEW_IMAGE" }),
             );
         }
-        if self.chance(30) {
+        if self.chance_per_mille(30) {
             set(body, "SSESpecification", json!({ "Enabled": false }));
         }
     }
@@ -225,7 +225,7 @@ impl Generator<'_> {
         let mut item = self.key(table);
         for _ in 0..self.between(0, 6) {
             let (name, kind) = self.attribute();
-            let value = if matches!(name, "g" | "h" | "o") && !self.chance(30) {
+            let value = if matches!(name, "g" | "h" | "o") && !self.chance_per_mille(30) {
                 self.key_value(kind, 4)
             } else {
                 self.value(kind)

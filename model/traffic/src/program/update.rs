@@ -55,7 +55,7 @@ impl Generator<'_> {
             .filter(|(_, actions)| !actions.is_empty())
             .map(|(keyword, actions)| format!("{keyword} {}", actions.join(", ")))
             .collect();
-        if self.chance(200) {
+        if self.chance_per_mille(200) {
             parts.reverse();
         }
         parts.join(" ")

@@ -92,7 +92,7 @@ impl Generator<'_> {
 
     /// A random value that usually has this type.
     pub fn value(&mut self, kind: Type) -> Value {
-        let kind = if self.chance(25) {
+        let kind = if self.chance_per_mille(25) {
             self.any_type()
         } else {
             kind
@@ -109,7 +109,7 @@ impl Generator<'_> {
             Type::S => json!({ "S": self.text() }),
             Type::N => json!({ "N": self.number() }),
             Type::B => json!({ "B": self.bytes() }),
-            Type::Bool => json!({ "BOOL": self.chance(500) }),
+            Type::Bool => json!({ "BOOL": self.chance_per_mille(500) }),
             Type::Null => json!({ "NULL": true }),
             Type::Ss => json!({ "SS": self.set_elements(Self::text) }),
             Type::Ns => json!({ "NS": self.set_elements(Self::number) }),

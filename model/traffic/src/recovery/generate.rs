@@ -198,7 +198,7 @@ impl Generator {
     /// Picks an id, favouring the newest so that long chains of dependent steps form.
     fn pick_id(&mut self, ids: Vec<Id>) -> Option<Id> {
         let (&newest, others) = ids.split_last()?;
-        Some(if self.rng.chance(400) {
+        Some(if self.rng.chance_per_mille(400) {
             newest
         } else {
             self.rng.pick(newest, others)
@@ -229,7 +229,7 @@ impl Generator {
         });
         let reused = self
             .pick_id(free_names.collect())
-            .filter(|_| self.rng.chance(700));
+            .filter(|_| self.rng.chance_per_mille(700));
         NewTable {
             id: self.next_id(),
             name: reused.unwrap_or(self.next_id()),
@@ -274,7 +274,7 @@ impl Generator {
         {
             return;
         }
-        let duration_s = if self.rng.chance(self.full_wait_per_mille) {
+        let duration_s = if self.rng.chance_per_mille(self.full_wait_per_mille) {
             tolerance_s
         } else {
             self.rng.pick(0, &[tolerance_s - 2])
@@ -298,7 +298,7 @@ impl Generator {
         let enabled_s = self
             .table(table)?
             .recovery
-            .filter(|_| self.rng.chance(850))
+            .filter(|_| self.rng.chance_per_mille(850))
             .map_or(0, |it| it.enabled_at.s_max);
         let saved_times = self
             .state
@@ -307,13 +307,13 @@ impl Generator {
             .filter(|(_, at)| at.s_max > enabled_s);
         if let Some(saved_time_id) = self
             .pick_id(saved_times.map(|(id, _)| *id).collect())
-            .filter(|_| self.rng.chance(600))
+            .filter(|_| self.rng.chance_per_mille(600))
         {
             return Some(saved_time_id);
         }
         let saved_time_id = self.save_time(tolerance_s)?;
         self.write(table);
-        if self.rng.chance(200) {
+        if self.rng.chance_per_mille(200) {
             let period_s = self.table(table)?.recovery?.period_s;
             self.wait_near(*self.state.saved_times.get(&saved_time_id)?, period_s);
         }
@@ -337,7 +337,7 @@ impl Generator {
     fn create_table(&mut self) -> Id {
         let (target, data) = (self.new_table(), self.dataset());
         // A `History` dataset includes writes that are invalid only if the table has an index.
-        let has_indexes = self.rng.chance(750) || self.dataset_kind == Kind::History;
+        let has_indexes = self.rng.chance_per_mille(750) || self.dataset_kind == Kind::History;
         self.push(Step::CreateTable {
             target,
             data,
@@ -347,7 +347,7 @@ impl Generator {
     }
 
     fn write(&mut self, table: Id) -> Option<()> {
-        if self.rng.chance(80) {
+        if self.rng.chance_per_mille(80) {
             self.push(Step::WriteExpiring { table });
         }
         self.push(Step::Write { table })
@@ -358,13 +358,15 @@ impl Generator {
         let is_empty = self
             .table(table)
             .is_some_and(|it| it.timeline.current().newest.is_empty);
-        if self.rng.chance(if is_empty { 970 } else { 300 }) {
+        if self.rng.chance_per_mille(if is_empty { 970 } else { 300 }) {
             self.write(table);
         }
     }
 
     fn enable_recovery(&mut self, table: Id) {
-        if self.table(table).is_some_and(|it| it.recovery.is_none()) && self.rng.chance(970) {
+        if self.table(table).is_some_and(|it| it.recovery.is_none())
+            && self.rng.chance_per_mille(970)
+        {
             let period_days = Some(self.rng.pick(35, &[35, 35, 7, 2]));
             self.push(Step::SetRecovery { table, period_days });
         }

@@ -11,10 +11,6 @@ use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
 /// A wait followed by an action. The two shrink independently.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-#[expect(
-    missing_docs,
-    reason = "the members are named after what they stand for in a request"
-)]
 pub struct Step {
     pub gap_us: i64,
     pub action: Action,
@@ -31,10 +27,6 @@ impl Step {
 /// so any subsequence of a program is valid.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-#[expect(
-    missing_docs,
-    reason = "the members are named after what they stand for in a request"
-)]
 pub enum Action {
     /// Only time passes.
     Nothing,
@@ -115,10 +107,6 @@ pub enum Action {
 /// The target time of a restore.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-#[expect(
-    missing_docs,
-    reason = "the members are named after what they stand for in a request"
-)]
 pub enum When {
     Latest,
     Earliest,

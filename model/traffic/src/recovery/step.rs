@@ -34,7 +34,6 @@ pub struct NewTable {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-#[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum Step {
     /// Creates an empty table with the keys of `data`.
     CreateTable {
@@ -233,7 +232,6 @@ impl Format {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-#[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum Scope {
     /// All items at the saved time with the id `mark`, or else at present.
     Full { mark: Option<Id> },
@@ -297,7 +295,6 @@ impl Burst {
 /// A capability that a service may lack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
-#[expect(missing_docs, reason = "the names are those of DynamoDB's features")]
 pub enum Feature {
     Backups,
     SystemBackups,

@@ -16,13 +16,21 @@ const HOT_KEYS: u64 = 6;
 const PAUSE_US_MAX: u64 = 4_000;
 /// How long a transaction may stay open between its first row and the next, in microseconds.
 const HELD_US_MAX: u64 = 12_000;
+/// Every [`Row::number`] that a client writes is below this, and a claim succeeds for half of them.
+const NUMBER_LIMIT: usize = 100;
+const CLAIM_LIMIT: i64 = 50;
+const TRANSACTION_ROWS_MIN: usize = 2;
+const TRANSACTION_ROWS_MAX: usize = 4;
+const REVERSED_ONE_IN: usize = 30;
+const REPEATABLE_ONE_IN: usize = 4;
+const HELD_ONE_IN: usize = 5;
+const DELETED_ONE_IN: usize = 8;
 
 /// Identifies a row.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RowId {
     /// The table's index.
     pub table: usize,
-    /// The key.
     pub key: String,
 }
 
@@ -83,6 +91,10 @@ impl Calls {
         usize::try_from(self.rng.rand_range(0..bound)).unwrap_or(0)
     }
 
+    fn one_in(&mut self, draws: usize) -> bool {
+        self.random_below(draws) == 0
+    }
+
     /// The tables of a random database.
     fn tables(&mut self) -> Vec<usize> {
         let database = self.random_below(self.databases.len());
@@ -91,11 +103,7 @@ impl Calls {
 
     fn row_id(&mut self, tables: &[usize]) -> RowId {
         let table = self.random_below(tables.len());
-        let keys = if self.random_below(2) == 0 {
-            HOT_KEYS
-        } else {
-            KEYS
-        };
+        let keys = if self.one_in(2) { HOT_KEYS } else { KEYS };
         RowId {
             table: tables.get(table).copied().unwrap_or(0),
             key: format!("k{:02}", self.rng.rand_range(0..keys)),
@@ -105,7 +113,7 @@ impl Calls {
     fn row(&mut self, row_id: &RowId) -> Row {
         Row {
             key: row_id.key.clone(),
-            number: i64::try_from(self.random_below(100)).unwrap_or(0),
+            number: i64::try_from(self.random_below(NUMBER_LIMIT)).unwrap_or(0),
             writer: self.writer(),
         }
     }
@@ -118,11 +126,12 @@ impl Calls {
     /// Distinct rows of one database. Their order is sometimes reversed, to provoke deadlocks.
     fn row_ids(&mut self) -> Vec<RowId> {
         let tables = self.tables();
-        let rows = 2 + self.random_below(3);
+        let rows = TRANSACTION_ROWS_MIN
+            + self.random_below(TRANSACTION_ROWS_MAX - TRANSACTION_ROWS_MIN + 1);
         let mut row_ids: Vec<RowId> = (0..rows).map(|_| self.row_id(&tables)).collect();
         row_ids.sort();
         row_ids.dedup();
-        if self.random_below(30) == 0 {
+        if self.one_in(REVERSED_ONE_IN) {
             row_ids.reverse();
         }
         row_ids
@@ -144,15 +153,15 @@ impl Calls {
                 return Operation::Look(row_ids);
             }
             let options = TransactionOptions {
-                repeatable: self.random_below(4) == 0,
-                held_us: if self.random_below(5) == 0 {
+                repeatable: self.one_in(REPEATABLE_ONE_IN),
+                held_us: if self.one_in(HELD_ONE_IN) {
                     self.rng.rand_range(0..HELD_US_MAX)
                 } else {
                     0
                 },
             };
             let rows = row_ids.into_iter().map(|row_id| {
-                let row = (self.random_below(8) > 0).then(|| self.row(&row_id));
+                let row = (!self.one_in(DELETED_ONE_IN)).then(|| self.row(&row_id));
                 (row_id, row)
             });
             return Operation::Write(rows.collect(), options);
@@ -165,7 +174,7 @@ impl Calls {
             25..50 => Operation::Put(row_id, row),
             50..56 => Operation::Insert(row_id, row),
             56..66 => Operation::Count(row_id, row.writer),
-            66..72 => Operation::Claim(row_id, row, 50),
+            66..72 => Operation::Claim(row_id, row, CLAIM_LIMIT),
             _ => Operation::Delete(row_id),
         }
     }

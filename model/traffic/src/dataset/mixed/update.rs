@@ -87,7 +87,7 @@ impl Generator<'_> {
         let mut item = self.current_item(&key).cloned().unwrap_or_default();
         let mut updates = Map::new();
         for name in self.random_attribute_names() {
-            let value = (updates.is_empty() || self.rng.chance(500))
+            let value = (updates.is_empty() || self.rng.chance_per_mille(500))
                 .then(|| self.random_attribute_value(name));
             updates.insert(
                 name.to_owned(),
@@ -110,7 +110,7 @@ impl Generator<'_> {
         let before = self.current_item(&key).cloned().unwrap_or_default();
         let mut item = before.clone();
         let mut expression = Expression {
-            applies_at_most_once: is_standalone && self.rng.chance(600),
+            applies_at_most_once: is_standalone && self.rng.chance_per_mille(600),
             ..Expression::default()
         };
         for name in self.random_attribute_names() {
@@ -122,7 +122,9 @@ impl Generator<'_> {
             let source = self.rng.pick(VALUE, &ATTRIBUTE_NAMES);
             let value = match before.get(source) {
                 Some(copied)
-                    if expression.applies_at_most_once && !is_index_key && self.rng.chance(200) =>
+                    if expression.applies_at_most_once
+                        && !is_index_key
+                        && self.rng.chance_per_mille(200) =>
                 {
                     let source = expression.name_placeholder(source);
                     expression.add_action("SET", format!("{path} = {source}"), None);

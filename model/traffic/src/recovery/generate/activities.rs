@@ -55,7 +55,9 @@ impl Generator {
         })?;
         self.wait_out_tolerance(BACKUP_TOLERANCE_S);
         self.maybe_write(table);
-        self.rng.chance(600).then(|| self.restore_backup(table))?
+        self.rng
+            .chance_per_mille(600)
+            .then(|| self.restore_backup(table))?
     }
 
     fn restore_backup(&mut self, _: Id) -> Option<()> {
@@ -80,7 +82,7 @@ impl Generator {
     fn restore_to_time(&mut self, table: Id) -> Option<()> {
         self.maybe_write(table);
         self.enable_recovery(table);
-        let saved_time_id = if self.rng.chance(750) {
+        let saved_time_id = if self.rng.chance_per_mille(750) {
             Some(self.past_saved_time(table, PITR_TOLERANCE_S)?)
         } else {
             self.wait_out_tolerance(RESTORABLE_LAG_S_MAX + PITR_TOLERANCE_S);
@@ -130,7 +132,7 @@ impl Generator {
         self.wait(period_s - BACKUP_TOLERANCE_S)?;
         let to = self.save_time(BACKUP_TOLERANCE_S)?;
         self.maybe_write(table);
-        let new_image_only = self.rng.chance(300);
+        let new_image_only = self.rng.chance_per_mille(300);
         self.push_export(
             table,
             Scope::Incremental {
@@ -179,7 +181,7 @@ impl Generator {
     }
 
     fn delete_table(&mut self, table: Id) -> Option<()> {
-        let system_backup = self.rng.chance(650).then(|| {
+        let system_backup = self.rng.chance_per_mille(650).then(|| {
             self.enable_recovery(table);
             self.maybe_write(table);
             self.next_id()
@@ -189,11 +191,11 @@ impl Generator {
             table,
             system_backup,
         })?;
-        if self.rng.chance(350) {
+        if self.rng.chance_per_mille(350) {
             self.create_table();
         }
         let backup = system_backup?;
-        if self.rng.chance(300) {
+        if self.rng.chance_per_mille(300) {
             self.wait_near(deleted_at, SYSTEM_BACKUP_RETENTION_S);
         }
         self.restore(backup)
