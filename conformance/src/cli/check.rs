@@ -299,7 +299,10 @@ impl<'a> Check<'a> {
         // These errors come last, so that the results of the cases are reported in any event.
         soak_status?;
         if let Some(history_verdicts) = history_verdicts? {
-            print(&traces::text(&history_verdicts));
+            // They say nothing about the service, so they are worth a line only if Lookback has changed its mind.
+            if self.args.verbose || history_verdicts.iter().any(|it| it.difference.is_some()) {
+                print(&traces::text(&history_verdicts));
+            }
         }
         if self.selection.smoke.is_some() {
             let spared_count = match results.completion.is_complete() {

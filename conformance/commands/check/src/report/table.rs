@@ -92,7 +92,7 @@ pub fn markdown(columns: &[Column]) -> String {
             .collect();
         lines.push(format!("| {} |", cells.join(" | ")));
     };
-    line("capability", &|column| column.title.clone());
+    line("group", &|column| column.title.clone());
     line("---", &|_| "---".to_owned());
     for name in names {
         line(name, &|column| {

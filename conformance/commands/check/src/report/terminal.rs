@@ -246,7 +246,7 @@ pub fn table(report: &Report) -> Table {
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
     let names = counts(&report.figures).map(|(name, _)| name.to_owned());
-    table.set_header(row("capability", names.into(), "cases".to_owned()));
+    table.set_header(row("group", names.into(), "cases".to_owned()));
     for capability in &report.capabilities {
         table.add_row(numbers(&capability.name, &capability.figures));
     }

@@ -310,8 +310,8 @@ async fn classify_differences(
         .await?;
     if classified.unrecorded > 0 {
         not_proved.push(format!(
-            "For {} with no recorded write, that no write was made and exactly undone within {} s. Exports may omit such a \
-             pair; they show no sign of one in this table.",
+            "The exports record no write that explains {}. They could omit one that was undone within {} s, but show no \
+             sign of that in this table.",
             counted(classified.unrecorded, "wrong item"), seconds(periods.step_us)
         ));
     }

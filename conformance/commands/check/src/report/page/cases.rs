@@ -69,7 +69,7 @@ pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Markup {
                     option value="" { "any" }
                     @for (cause, number) in numbered_causes { option value=(number) { (number) ". " (cause.title) } }
                 } }
-                (filter_select("Capability", "capability", &capabilities.collect::<Vec<_>>()))
+                (filter_select("Group", "capability", &capabilities.collect::<Vec<_>>()))
                 (filter_select("Level", "level", &LEVELS.map(|level| level.name)))
                 (filter_select("Evidence", "evidence", &strengths.iter().map(|it| it.words()).collect::<Vec<_>>()))
                 label.tick { input type="checkbox" name="unexpected"; "Unexpected" }

@@ -52,10 +52,10 @@ pub fn render(report: &Report) -> Markup {
     };
     html! {
         details.matrix open {
-            summary { h2 { "Capabilities" } }
+            summary { h2 { "Groups" } }
             table {
                 thead { tr {
-                    th scope="col" { span.sr-only { "capability" } }
+                    th scope="col" { span.sr-only { "group" } }
                     @for ((verdict, short), _) in visible_cells(&report.figures) {
                         th scope="col" { abbr title=(verdict) { (short) } }
                     }

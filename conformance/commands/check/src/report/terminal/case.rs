@@ -73,7 +73,7 @@ pub fn render(case: &CaseReport, chars_max: usize, columns: Option<usize>) -> St
     }
     for observed in &case.observed {
         let answer = shortened(&observed.answer, chars_max);
-        lines.line("recorded", &format!("{}: {answer}", observed.step));
+        lines.line("observed", &format!("{}: {answer}", observed.step));
     }
     lines.command("repeat", &case.repeat);
     if (case.standing, case.verdict) == (Standing::Unexpected, Verdict::Pass) {
