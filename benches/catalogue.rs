@@ -3,7 +3,7 @@
 //!
 //! The benchmark stops if a case fails.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
+#![allow(clippy::expect_used)] // A bench may panic.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -2,7 +2,7 @@
 //!
 //! The table has at most a few backups at a time. Deleting them again is not measured.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
+#![allow(clippy::expect_used)] // A bench may panic.
 
 use std::cell::RefCell;
 use std::time::Duration;

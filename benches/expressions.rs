@@ -1,6 +1,6 @@
 //! Parses conditions, projections and updates, and applies them to an item of 1 KB.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
+#![allow(clippy::expect_used)] // A bench may panic.
 
 use std::collections::BTreeMap;
 use std::hint::black_box;

@@ -4,7 +4,7 @@
 //! Half the calls are PutItem and half GetItem; every thousandth is a backup of a hundred items. A line has about a hundred
 //! bytes, because short lines are the slow case. Dropping the parsed history is not measured.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
+#![allow(clippy::expect_used)] // A bench may panic.
 
 use std::hint::black_box;
 use std::time::Duration;

@@ -6,7 +6,7 @@
 //!
 //! PutItem replaces an existing item, so its time includes freeing the old one.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
+#![allow(clippy::expect_used)] // A bench may panic.
 
 use std::cell::RefCell;
 use std::hint::black_box;

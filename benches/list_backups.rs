@@ -3,7 +3,7 @@
 //! Most backups are of one table; a hundred, spread over the whole time, are of another, and one is a SYSTEM backup. Each
 //! benchmark's name includes the number of backups on its page.
 
-#![allow(missing_docs, clippy::expect_used, clippy::panic)] // Criterion's macros make public functions; a bench may panic.
+#![allow(clippy::expect_used, clippy::panic)] // A bench may panic.
 
 use std::cell::RefCell;
 use std::time::Duration;

@@ -3,7 +3,7 @@
 //! `all` returns every item, `filtered` none, `counted` only their number. A page ends at 1 MB, so a call examines about a
 //! thousand items. Dropping the responses is not measured.
 
-#![allow(missing_docs, clippy::expect_used, clippy::panic)] // Criterion's macros make public functions; a bench may panic.
+#![allow(clippy::expect_used, clippy::panic)] // A bench may panic.
 
 use std::cell::RefCell;
 use std::time::Duration;

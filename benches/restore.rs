@@ -2,7 +2,7 @@
 //!
 //! Deleting and freeing the restored table is not measured. The binary `restore_memory` measures a restore's memory.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
+#![allow(clippy::expect_used)] // A bench may panic.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;

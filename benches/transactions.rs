@@ -2,7 +2,7 @@
 //!
 //! Making the requests is not measured; nor is dropping the responses.
 
-#![allow(missing_docs, clippy::expect_used)] // Criterion's macros make public functions; a bench may panic.
+#![allow(clippy::expect_used)] // A bench may panic.
 
 use std::cell::RefCell;
 use std::time::Duration;

@@ -10,7 +10,6 @@ use oorandom::Rand64;
 /// A call on a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RegisterCall {
-    /// The register.
     pub key: u32,
     /// The client, numbered per key.
     pub client: u32,

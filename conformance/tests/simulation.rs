@@ -3,7 +3,7 @@
 //!
 //! That build is unoptimised, because optimising takes longer than it saves in these tests. With `LOOKBACK_SIMULATE_RELEASE`
 //! set, they use the release build, which a caller that runs `lookback simulate` needs anyway.
-#![allow(clippy::unwrap_used, missing_docs)]
+#![allow(clippy::unwrap_used)]
 
 use std::path::Path;
 use std::process::{Command, Stdio};

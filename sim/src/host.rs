@@ -26,7 +26,6 @@ pub trait Role {
 
 /// A node's process. A restart creates a new one.
 pub struct Host {
-    /// The node.
     pub id: NodeId,
     /// The simulated environment.
     pub world: Rc<World>,

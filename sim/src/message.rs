@@ -78,7 +78,6 @@ pub enum RaftMessage {
         position: noraft::LogPosition,
         /// The voting members.
         voters: Vec<NodeId>,
-        /// The state.
         machine: Rc<StateMachine>,
     },
 }

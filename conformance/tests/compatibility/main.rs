@@ -4,8 +4,7 @@
     clippy::unwrap_used,
     clippy::expect_used,
     clippy::indexing_slicing,
-    deprecated,
-    missing_docs
+    deprecated
 )]
 
 mod fourth_release;

@@ -28,8 +28,7 @@
     clippy::expect_used,
     clippy::indexing_slicing,
     clippy::panic,
-    clippy::disallowed_methods,
-    missing_docs
+    clippy::disallowed_methods
 )]
 
 mod backups;

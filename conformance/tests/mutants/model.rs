@@ -142,7 +142,6 @@ pub struct Reply {
 }
 
 impl Reply {
-    /// A success.
     pub fn ok(body: Value) -> Self {
         Self { status: 200, body }
     }

@@ -1,10 +1,5 @@
 //! `lookback soak --sql` on an existing PostgreSQL server: `cargo test --test postgres -- --ignored`.
-#![allow(
-    clippy::unwrap_used,
-    clippy::indexing_slicing,
-    clippy::panic,
-    missing_docs
-)]
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic)]
 #![cfg(unix)]
 
 mod access;

@@ -109,7 +109,6 @@ impl Verdict {
 /// A rule and how often it was applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RuleCount {
-    /// The rule.
     pub rule: Rule,
     /// The number of items, backups, restores, exports or transactions that it was applied to.
     pub times: u64,
@@ -301,7 +300,6 @@ pub enum Role {
     Write,
     /// A write with an unknown outcome.
     UncertainWrite,
-    /// A read.
     Read,
     /// The value of an item in a backup, restore or export.
     ArtefactRead,

@@ -92,7 +92,6 @@ pub enum Mismatch<V> {
 /// A key for which an invariant does not hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference<K, V> {
-    /// The key.
     pub key: K,
     /// How the data for that key differs from what is expected.
     pub departure: Mismatch<V>,

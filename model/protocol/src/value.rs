@@ -34,7 +34,6 @@ pub enum AttributeValue {
     M(Attributes),
     /// A list.
     L(Vec<AttributeValue>),
-    /// A boolean.
     Bool(bool),
     /// The null value.
     Null,

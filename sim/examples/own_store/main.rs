@@ -2,7 +2,7 @@
 //!
 //! `RUSTFLAGS='--cfg madsim' cargo run -p lookback-sim --target-dir target/simulate --example own_store`; everything is in
 //! `store.rs`.
-#![allow(clippy::print_stdout, missing_docs)]
+#![allow(clippy::print_stdout)]
 
 #[cfg(madsim)]
 mod store;

@@ -7,7 +7,6 @@ use crate::partition::PartitionMeta;
 /// A partition that held the table's items at a given time.
 #[derive(Clone, Debug)]
 pub struct Source {
-    /// The partition.
     pub meta: PartitionMeta,
     /// The partitions that it was split from, oldest first.
     pub ancestors: Vec<PartitionMeta>,

@@ -38,7 +38,6 @@ pub struct Step {
     pub at_us: i64,
     /// The actor that executes the step.
     pub by: Lane,
-    /// The action.
     #[serde(rename = "do")]
     pub doing: Action,
 }
@@ -103,7 +102,6 @@ pub enum Action {
 /// A request of a step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Call {
-    /// The request.
     #[serde(
         flatten,
         serialize_with = "write_request",
@@ -119,7 +117,6 @@ pub struct Call {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AdminStep {
-    /// The operation.
     pub kind: AdminOperationKind,
     /// The name of the table that it works on.
     pub table: String,

@@ -36,7 +36,6 @@ const FILL_CONNECTIONS: usize = 8;
 /// A service under comparison, with the tables created in it.
 #[derive(Debug)]
 pub struct Participant {
-    /// The service.
     pub service: Service,
     /// The connections that generate load.
     pub pool: Pool,

@@ -16,7 +16,6 @@ pub const PAIRS_MIN: usize = 6;
 /// A median ratio with its 95 % confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Ratio {
-    /// The median.
     pub median: f64,
     /// The lower bound of the interval.
     pub low: f64,

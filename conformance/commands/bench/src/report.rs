@@ -41,7 +41,6 @@ pub struct Report {
 /// A service's name, startup time and memory.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ServiceSummary {
-    /// Its name.
     pub name: String,
     /// The time from its start to its first response, if the benchmark started it.
     pub start_ms: Option<f64>,

@@ -206,7 +206,6 @@ pub(crate) enum Authority {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Setting {
-    /// Its name.
     pub name: String,
     /// How the copy compares.
     #[serde(flatten)]
@@ -242,7 +241,6 @@ pub enum SettingState {
 pub struct Report {
     /// The source table.
     pub table: String,
-    /// Its region.
     pub region: String,
     /// Its account, if the service gives its ARN.
     pub account: Option<String>,

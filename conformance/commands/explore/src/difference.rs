@@ -32,7 +32,6 @@ pub enum Kind {
 /// A class of differences: the same operation, differing in the same way.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Cause {
-    /// The operation.
     pub operation: String,
     /// The kind of difference.
     pub kind: Kind,

@@ -53,7 +53,6 @@ pub enum Event<'a> {
     /// Its item program did not show the difference again, so nothing was saved.
     #[non_exhaustive]
     NotReproduced {
-        /// The difference.
         cause: &'a Cause,
         /// The number of the program.
         program: u64,

@@ -12,7 +12,6 @@ use lookback_traffic::program::tree::ValueTree as _;
 /// The smallest program found, and what differs in it.
 #[derive(Clone, Debug)]
 pub struct Shrunk {
-    /// The program.
     pub program: Program,
     /// The difference that it shows.
     pub difference: Difference,

@@ -27,7 +27,6 @@ const TAG_VIRTUAL_WAIT: Duration = Duration::from_secs(60);
 /// The outcome of a call.
 #[derive(Clone, Debug)]
 pub enum Outcome {
-    /// A response.
     Answer(Box<Answer>),
     /// The pages of a Query or Scan, joined.
     Pages(Value),

@@ -43,7 +43,6 @@ pub enum CorpusError {
         "cannot read {path}: {reason}; give the folder with `cases/` and `clauses/` by --corpus"
     )]
     Unreadable {
-        /// The path.
         path: String,
         /// The operating system's error.
         reason: String,
@@ -51,7 +50,6 @@ pub enum CorpusError {
     /// A data file is malformed.
     #[error("{path}: {reason}; fix the file")]
     Malformed {
-        /// The path.
         path: String,
         /// The parse error, with line and column.
         reason: String,

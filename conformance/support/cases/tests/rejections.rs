@@ -2,7 +2,7 @@
 //! catches accidental changes.
 //!
 //! After an intended change: `INSTA_UPDATE=always cargo test -p lookback-cases --test rejections`.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, missing_docs)]
+#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 use std::collections::BTreeSet;
 use std::path::Path;

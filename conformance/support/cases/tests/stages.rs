@@ -1,5 +1,5 @@
 //! The modules of this crate are the stages of one run: none uses a later stage.
-#![allow(clippy::unwrap_used, clippy::disallowed_methods, missing_docs)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::path::{Path, PathBuf};
 

@@ -96,7 +96,6 @@ impl Environment {
         url.filter(|_| !self.is_true("ignore_configured_endpoint_urls"))
     }
 
-    /// The region.
     pub fn region(&self) -> Option<String> {
         let variable = |name| self.variables.get(name).ok();
         (variable("AWS_REGION").or_else(|| variable("AWS_DEFAULT_REGION")))

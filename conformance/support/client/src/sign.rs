@@ -19,7 +19,6 @@ pub type Headers = Vec<(String, String)>;
 pub struct Signer<'a> {
     /// The signing name of the service: `dynamodb`, `s3` or `sts`.
     pub service: &'a str,
-    /// The region.
     pub region: &'a str,
     /// The credentials to sign with.
     pub credentials: &'a Credentials,

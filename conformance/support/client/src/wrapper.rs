@@ -16,7 +16,6 @@ use crate::{Description, RawAnswer, Request, Target, Unreachable};
 pub type Pending<'a, T, E = Unreachable> = BoxFuture<'a, Result<T, E>>;
 
 /// A target in front of another. The methods are those of [`Target`].
-#[allow(missing_docs)]
 pub trait Wrapper: Send + Sync {
     /// The target behind it.
     fn inner(&self) -> &dyn Target;
@@ -59,7 +58,6 @@ pub struct S3Request<'a> {
 }
 
 /// The methods of [`Buckets`].
-#[allow(missing_docs)]
 pub enum S3Action<'a> {
     Names,
     List,
@@ -75,7 +73,6 @@ pub enum S3Action<'a> {
 }
 
 /// What the methods of [`Buckets`] return.
-#[allow(missing_docs)]
 pub enum S3Reply {
     Done(()),
     Names(Vec<String>),

@@ -49,7 +49,6 @@ pub struct Location {
 /// An attribute that differs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct AttributeDifference {
-    /// Its name.
     pub name: String,
     /// The expected value, or `None` if the attribute should be absent.
     #[serde(skip_serializing_if = "Option::is_none")]

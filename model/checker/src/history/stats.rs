@@ -9,7 +9,6 @@ use super::{Entry, Header, History, Kinds, Return, Truncation};
 /// The statistics of a history. They are deterministic, including their order.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Stats {
-    /// The header.
     pub header: Header,
     /// Where the file was truncated, if it was.
     pub truncated: Option<Truncation>,
@@ -66,7 +65,6 @@ pub struct Latency {
     pub p90: u64,
     /// The 99th percentile.
     pub p99: u64,
-    /// The maximum.
     pub max: u64,
 }
 

@@ -12,7 +12,6 @@ use crate::register::UNBOUNDED_US;
 /// The lifetime of one table: from its creation until another table of that name replaces it.
 #[derive(Clone, Debug)]
 pub struct TableSpan {
-    /// Its name.
     pub name: String,
     /// When its creation began, in microseconds.
     pub from_us: i64,

@@ -5,8 +5,7 @@
     clippy::expect_used,
     clippy::indexing_slicing,
     clippy::panic,
-    clippy::disallowed_types,
-    missing_docs
+    clippy::disallowed_types
 )]
 
 mod allocation;

@@ -12,7 +12,6 @@ pub(super) enum TokenKind {
     Digits,
     /// One of `( ) [ ] , . + -`.
     Punctuation(u8),
-    /// A comparator.
     Comparator(Comparator),
     /// A character that begins no token.
     Unknown,

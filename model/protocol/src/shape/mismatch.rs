@@ -50,7 +50,6 @@ pub(crate) enum Expected {
     Boolean,
     /// A text in base64.
     Blob,
-    /// A list.
     List,
     /// A map or a structure that is a member of a structure.
     Field,

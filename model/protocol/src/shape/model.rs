@@ -55,7 +55,6 @@ pub enum Kind {
         /// The permitted length.
         length: Bounds,
     },
-    /// A string.
     String {
         /// Its length in UTF-16 units, as Java counts.
         length: Bounds,
@@ -72,7 +71,6 @@ pub enum Kind {
     Long(Bounds),
     /// A floating-point number.
     Double,
-    /// A boolean.
     Boolean,
     /// Seconds since the Unix epoch (WIRE-003).
     Timestamp,
@@ -110,9 +108,7 @@ pub struct Member {
 /// Inclusive bounds of a value or of a length.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Bounds {
-    /// The minimum.
     pub min: Option<i64>,
-    /// The maximum.
     pub max: Option<i64>,
 }
 

@@ -63,7 +63,6 @@ macro_rules! impl_response_from {
 macro_rules! operations {
     ($($name:ident($input:ident) -> $output:ident;)*) => {
         /// An operation of the API. This enum gets no new variants; see [`OperationInput`].
-        #[allow(missing_docs)]
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Operation { $($name,)* }
 
@@ -83,7 +82,6 @@ macro_rules! operations {
         }
 
         /// A typed request.
-        #[allow(missing_docs)]
         #[derive(Clone, Debug, PartialEq)]
         pub enum Request { $($name(Box<$input>),)* }
 
@@ -116,8 +114,6 @@ macro_rules! operations {
             }
         }
 
-        /// A response.
-        #[allow(missing_docs)]
         #[derive(Clone, Debug, PartialEq)]
         pub enum Response { $($name(Box<$output>),)* }
 

@@ -1,7 +1,7 @@
 //! The structures of the API model as types, written by `build.rs`.
 
 // The generated code matches on the member index, which triggers lints for structures with one member or none.
-#![allow(missing_docs, unused_variables)]
+#![allow(unused_variables)]
 #![allow(clippy::single_match, clippy::match_single_binding)]
 
 use std::collections::BTreeMap;

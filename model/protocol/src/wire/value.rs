@@ -42,7 +42,6 @@ pub enum WireValue {
     M(BTreeMap<String, WireValue>),
     /// A list.
     L(Vec<WireValue>),
-    /// A boolean.
     Bool(bool),
     /// The null value. `false` is invalid.
     Null(bool),

@@ -25,7 +25,6 @@ use crate::tenant::Tenant;
 pub struct BegunExport {
     /// The export's ARN.
     pub arn: String,
-    /// The bucket.
     pub bucket: String,
     /// S3BucketOwner, if the request had one (EXPORT-FULL-012).
     pub bucket_owner: Option<String>,

@@ -29,7 +29,6 @@ pub enum ReportFileError {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct ReportFile {
-    /// The report.
     pub report: Report,
     /// Whether its failures list every difference. Earlier releases ended a case at its first mismatch.
     pub is_complete: bool,

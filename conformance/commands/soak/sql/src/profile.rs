@@ -108,7 +108,6 @@ pub enum ProfileError {
     /// The file is not a valid profile.
     #[error("{name}: {why}")]
     Form {
-        /// The file.
         name: String,
         /// What is wrong, with line and column.
         why: String,

@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 /// A row of a test table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
-    /// The key.
     pub key: String,
     /// A counter.
     pub number: i64,

@@ -68,7 +68,6 @@ pub enum SqlError {
     /// A program is missing.
     #[error("the program {name} is not installed; to install it: {install}")]
     Missing {
-        /// Its name.
         name: String,
         /// How to install it.
         install: String,

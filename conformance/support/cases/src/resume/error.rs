@@ -10,7 +10,6 @@ pub enum ResumeError {
         "{path} is in use by another lookback process{who}; wait for its end, or give another FILE"
     )]
     InUse {
-        /// The file.
         path: PathBuf,
         /// The lock holder as a message fragment, such as ` (process 12)`; empty if unknown.
         who: String,
@@ -29,7 +28,6 @@ pub enum ResumeError {
          the run has made (lookback sweep --prefix lb-r)"
     )]
     Damaged {
-        /// The file.
         path: PathBuf,
         /// The position of the damage: a line, or a line and a column.
         place: String,
@@ -38,17 +36,13 @@ pub enum ResumeError {
     },
     /// The file is not a state file.
     #[error("{path}:1: this is not a --resume state file; it was left as it is: give another FILE")]
-    NotOurs {
-        /// The file.
-        path: PathBuf,
-    },
+    NotOurs { path: PathBuf },
     /// A later version of this program wrote the file.
     #[error(
         "{path}:3: version {version} of the format, written by {tool}, and this program knows version {known}; use that program, \
          or give another FILE"
     )]
     Newer {
-        /// The file.
         path: PathBuf,
         /// The file's format version.
         version: u64,
@@ -63,7 +57,6 @@ pub enum ResumeError {
          another FILE"
     )]
     Foreign {
-        /// The file.
         path: PathBuf,
         /// The field of the target's identity that differs, such as `region`.
         member: &'static str,
@@ -78,7 +71,6 @@ pub enum ResumeError {
          FILE and delete what the run has made (lookback sweep --prefix {prefix}- --older-than 0s)"
     )]
     Changed {
-        /// The file.
         path: PathBuf,
         /// The id of the case, escaped for use in a JSON pointer.
         id: String,

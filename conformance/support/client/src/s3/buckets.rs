@@ -32,7 +32,6 @@ impl S3Error {
 /// An object in a listing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListedObject {
-    /// Its key.
     pub key: String,
     /// Its size in bytes.
     pub size: u64,
@@ -43,7 +42,6 @@ pub struct ListedObject {
 /// A downloaded object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FetchedObject {
-    /// Its bytes.
     pub bytes: Vec<u8>,
     /// Its ETag, without quotes.
     pub etag: String,

@@ -47,7 +47,6 @@ pub struct Instance {
 /// A request whose connection was closed without a response.
 #[derive(Clone, Debug)]
 pub struct BrokenRequest {
-    /// The request.
     pub request: Request,
     /// How many bytes the service had printed when it was sent.
     output_bytes: u64,

@@ -11,7 +11,6 @@ use crate::history::{Entry, VERSION};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{place}: {problem}")]
 pub struct HistoryError {
-    /// The location.
     pub place: Location,
     /// The cause.
     pub problem: Problem,
@@ -96,14 +95,10 @@ pub enum Problem {
     NotAnEntry,
     /// An entry of an unknown kind. It cannot be skipped, since it might change the meaning of other entries.
     #[error("an entry of the unknown kind `{kind}`; known are {}", KINDS.join(", "))]
-    UnknownKind {
-        /// The kind.
-        kind: String,
-    },
+    UnknownKind { kind: String },
     /// An entry with missing or invalid members.
     #[error("not a `{kind}`: {reason}")]
     Form {
-        /// The kind.
         kind: &'static str,
         /// What is wrong.
         reason: String,
@@ -121,34 +116,23 @@ pub enum Problem {
     },
     /// Two calls with one id.
     #[error("a second call with id {id}; ids are unique")]
-    CallTwice {
-        /// The id.
-        id: u64,
-    },
+    CallTwice { id: u64 },
     /// Two backups, restores or exports have the same id.
     #[error("a second artefact with id {id}; ids are unique")]
-    ArtefactTwice {
-        /// The id.
-        id: u64,
-    },
+    ArtefactTwice { id: u64 },
     /// An entry refers to a call that no earlier line defines.
     #[error("this `{found}` names call {id}, and no line before it is the call")]
     NoSuchCall {
         /// The kind of the entry.
         found: &'static str,
-        /// The id.
         id: u64,
     },
     /// Two returns of one call.
     #[error("a second return of call {id}; a call returns once")]
-    ReturnTwice {
-        /// The id.
-        id: u64,
-    },
+    ReturnTwice { id: u64 },
     /// A return is timestamped before its call.
     #[error("call {id} returns at {at_us}, before it was made at {called_us}")]
     ReturnBeforeCall {
-        /// The id.
         id: u64,
         /// When the call returned, in microseconds.
         at_us: i64,
@@ -160,7 +144,6 @@ pub enum Problem {
         "the return of call {id} {has}; give it `out`, `error` (with or without `out`) or `uncertain`"
     )]
     Outcome {
-        /// The id.
         id: u64,
         /// A description of the defect.
         has: &'static str,

@@ -108,7 +108,6 @@ pub enum Operation {
         put_condition: PutCondition,
         put_outcome: PutOutcome,
     },
-    /// A transaction.
     TransactWrite {
         writes: Vec<(usize, ItemState)>,
         /// An item that it does not write, with the state that its condition requires.

@@ -30,7 +30,6 @@ type KeyShape = Option<(KeyType, usize)>;
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct JsonAttribute<'t> {
-    /// Its name.
     pub name: Cow<'t, str>,
     /// Its text, such as `"id":{"S":"a"}`.
     pub text: &'t str,
