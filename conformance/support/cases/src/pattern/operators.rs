@@ -41,8 +41,6 @@ pub(super) fn compare(
         "$not" => {
             let expected = if *argument == serde_json::json!({ "$any": true }) {
                 "nothing".to_owned()
-            } else if *argument == serde_json::json!({ "$length": 0 }) {
-                "at least one element".to_owned()
             } else {
                 format!("anything but {}", shown(argument))
             };
