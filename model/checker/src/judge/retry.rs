@@ -16,7 +16,7 @@ use crate::trace::{ItemChanges, ItemFeatures};
 const QUICK_STEPS_PER_OP: u64 = 20;
 
 /// The settings of the heuristic searches. Each considers older unanswered writes than the one before.
-const GUIDED_STRATEGIES: [SearchStrategy; 3] = [
+pub(super) const GUIDED_STRATEGIES: [SearchStrategy; 3] = [
     SearchStrategy {
         optional_write_age_max: 160,
         optional_write_penalty: 20,

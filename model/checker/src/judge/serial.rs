@@ -275,15 +275,14 @@ fn conclude(
     };
     let is_narrow = by_item(members).count() <= NARROW_ITEMS_MAX;
     let steps_max = STEPS_MAX + STEPS_PER_OP * members.len() as u64;
+    let is_decisive = is_narrow && unjudged.blurred > 0 && blurred_steps_max > 0;
     let steps_max = match members.len() {
-        _ if is_narrow && unjudged.blurred > 0 && blurred_steps_max > 0 => {
-            steps_max.max(blurred_steps_max)
-        }
+        _ if is_decisive => steps_max.max(blurred_steps_max),
         count if count <= SEARCHED_OPS_MAX => steps_max,
         count if count <= NARROW_OPS_MAX && is_narrow && unjudged.reads > 0 => steps_max,
         _ => return conclusion,
     };
-    let result = search::run(context.trace, members, steps_max);
+    let result = search::run(context.trace, members, steps_max, is_decisive);
     match result.order {
         Order::Possible => Conclusion::NoContradiction(Unjudged::default()),
         Order::Impossible => Conclusion::Contradiction {

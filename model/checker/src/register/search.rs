@@ -23,8 +23,7 @@ mod visited;
 mod walk;
 
 use self::layout::Layout;
-use self::lookahead::NoFeatures;
-pub(crate) use self::lookahead::{Feature, Features, require_sole_providers};
+pub(crate) use self::lookahead::{Feature, Features, NoFeatures, require_sole_providers};
 use self::walk::BestFirstSearch;
 pub(crate) use self::walk::SearchStrategy;
 use super::{Changes, Op, Order, ValueId};

@@ -293,7 +293,11 @@ impl Resolver {
             return self.skip_unchecked("a call on a table before its creation");
         }
         if ambiguous && is_read(builder, unresolved.effect) {
-            return self.skip_ambiguous_read(&overlapping);
+            // A read without a response, such as the duplicate of one, shows nothing that could be checked.
+            if unresolved.is_required {
+                self.skip_ambiguous_read(&overlapping);
+            }
+            return;
         }
         for table in overlapping {
             let Some(lifetime) = self.tables.get(table as usize) else {

@@ -103,3 +103,11 @@ fn an_unanswered_write_may_take_effect_much_later_but_only_once() {
     script.get(102, 103, "a", Some(2));
     assert!(!passes_with_a_read(&mut script, false, "1"));
 }
+
+/// A simulation of the reference model, in which an old duplicated update can explain a read beside transactions.
+#[test]
+fn transactions_among_many_unanswered_updates_are_decided() {
+    let history = read(include_bytes!("blurred-read.jsonl").as_slice()).unwrap();
+    let verdict = judge(&history, &Contract::dynamodb(), &Options::default());
+    assert!(verdict.is_pass(), "{:#?}", verdict.unknowns);
+}

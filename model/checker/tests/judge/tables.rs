@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::script::{Script, item, us};
+use crate::script::{Script, item, key, us};
 
 fn create_table_request() -> Value {
     json!({
@@ -147,4 +147,25 @@ fn a_table_declared_again_under_the_same_name_starts_with_its_declared_items() {
         script.get(2_000, 2_010, "a", read);
         assert_eq!(script.judge("dynamodb").is_pass(), should_pass);
     }
+}
+
+#[test]
+fn the_duplicate_of_a_read_leaves_nothing_unjudged_when_the_table_may_be_created_again() {
+    let mut script = Script::new();
+    script.put(1_000, 1_010, "a", 1);
+    let get = json!({"TableName": "t", "Key": key("a"), "ConsistentRead": true, "ProjectionExpression": "pk"});
+    let read = script.call(1_100, 1_110, "GetItem", get, json!({"Item": key("a")}));
+    script.line(
+        1_110,
+        json!({"fault": {"at_us": us(1_110), "kind": "duplicated", "call": read}}),
+    );
+    script.call(
+        2_000,
+        2_010,
+        "DeleteTable",
+        json!({"TableName": "t"}),
+        json!({}),
+    );
+    script.timed_out(3_000, 3_010, "CreateTable", create_table_request());
+    script.assert_passes("dynamodb");
 }

@@ -4,8 +4,9 @@ use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
 use super::{Member, by_item, steps};
-use crate::register::search::{SearchResult, search};
-use crate::register::{ABSENT, Changes, Effect, Op, UNBOUNDED_US, ValueId};
+use crate::judge::retry::GUIDED_STRATEGIES;
+use crate::register::search::{NoFeatures, SearchResult, search, search_with_strategy};
+use crate::register::{ABSENT, Changes, Effect, Op, Order, UNBOUNDED_US, ValueId};
 use crate::trace::{ItemChanges, Trace};
 
 /// What a step does to one item.
@@ -25,7 +26,13 @@ struct Product<'t> {
     states: IndexSet<Vec<ValueId>, FxBuildHasher>,
 }
 
-pub(super) fn run(trace: &Trace, members: &[Member<'_>], steps_max: u64) -> SearchResult {
+/// With `is_guided`, the guided searches follow if the exhaustive one is given up.
+pub(super) fn run(
+    trace: &Trace,
+    members: &[Member<'_>],
+    steps_max: u64,
+    is_guided: bool,
+) -> SearchResult {
     let (mut ops, numbers) = steps(members);
     let mut numbers = numbers.into_iter();
     let mut steps = vec![(true, Vec::new()); ops.len()];
@@ -75,7 +82,17 @@ pub(super) fn run(trace: &Trace, members: &[Member<'_>], steps_max: u64) -> Sear
         // No state has the id that stands for absence.
         states: [Vec::new(), initial].into_iter().collect(),
     };
-    search(ABSENT + 1, &ops, &mut product, steps_max)
+    let result = search(ABSENT + 1, &ops, &mut product, steps_max);
+    if result.order != Order::Unknown || !is_guided {
+        return result;
+    }
+    let mut features = NoFeatures(&mut product);
+    let mut guided = GUIDED_STRATEGIES
+        .into_iter()
+        .map(|strategy| search_with_strategy(ABSENT + 1, &ops, &mut features, steps_max, strategy));
+    guided
+        .find(|it| it.order == Order::Possible)
+        .unwrap_or(result)
 }
 
 impl Changes for Product<'_> {

@@ -44,7 +44,7 @@ pub(crate) trait Features {
 }
 
 /// Reports no features, which disables pruning.
-pub(super) struct NoFeatures<'a>(pub &'a mut dyn Changes);
+pub(crate) struct NoFeatures<'a>(pub &'a mut dyn Changes);
 
 impl Features for NoFeatures<'_> {
     fn changes(&mut self) -> &mut dyn Changes {
