@@ -21,7 +21,7 @@
 //! state machines; `archive` and `jobs` implement backup and restore; `router` serves clients; `fault` injects faults;
 //! `bugs` lists the planted bugs.
 
-// The rest of the workspace is built without `--cfg madsim`; this crate is then empty.
+// Outside the checkout, a build may lack `--cfg madsim`; this crate is then empty.
 #![cfg(madsim)]
 
 mod archive;

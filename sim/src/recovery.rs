@@ -13,6 +13,7 @@ mod driver;
 mod expiry;
 mod exports;
 mod imports;
+mod lifetimes;
 mod scenario;
 mod shrink;
 mod tables;

@@ -16,6 +16,7 @@ mod rates;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod tokens;
 
 use std::collections::BTreeSet;
 
@@ -195,6 +196,8 @@ pub(crate) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
     if is_exclusive {
         violations.extend(members::judge(calls));
         violations.extend(rates::judge(&spec));
+        violations.extend(tokens::judge(&spec));
+        violations.extend(listings::judge_tables(&spec));
     }
     let mut reported = BTreeSet::new();
     violations.retain(|violation| reported.insert(violation.clauses.clone()));

@@ -63,8 +63,8 @@ use crate::verdict::Rule;
 #[allow(deprecated)]
 pub use crate::compat::{CallOf, IndexTaken, ItemOf, Placed, SourceOf, Taken};
 
-/// The only reason in [`Trace::unread`] that does not make the verdict unknown: such a read may show the old
-/// table or the new one.
+/// The only reason in [`Trace::unread`] that does not make the verdict unknown: both the old table and the new one
+/// may explain such a read.
 pub(crate) const READ_DURING_REPLACEMENT: &str = "a read while its table was replaced";
 
 /// A history whose operations are grouped by item.

@@ -15,6 +15,7 @@ mod page;
 mod planted_bugs;
 mod pool;
 mod reference;
+mod regressions;
 mod saved;
 mod single_run;
 mod summary;
@@ -29,7 +30,7 @@ use lookback_sim::recovery;
 
 use args::{EXAMPLES, LONG_HELP_EXAMPLES, ReportArgs, ReportCommand, SimulateArgs};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use lookback_command::{CommandError, report_error, report_usage_error, with_short_help};
+use lookback_command::{CommandError, print, report_error, report_usage_error, with_short_help};
 use systems::{AnyBug, AnyPlan, SystemName};
 
 /// The simulation of `lookback`.
@@ -123,15 +124,23 @@ fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
             .map_or_else(|| seeds(args), |seed| Ok(vec![seed]))?;
         return determinism::run(args, &seeds, determinism::Replay::Seeds(&config));
     }
-    if let Some(seed) = args.seed {
-        return single_run::run(args, plan(&config, seed)?);
-    }
-    if args.trace || args.html.is_some() {
+    if args.seed.is_none() && (args.trace || args.html.is_some()) {
         return Err(CommandError(
             "--trace and --html show one run: give --seed or --plan".to_owned(),
         ));
     }
-    campaign::run(args, config)
+    let folder = args.regressions.as_deref();
+    let has_regression = folder.map_or(Ok(false), regressions::replay)?;
+    let status = match args.seed {
+        Some(seed) => single_run::run(args, plan(&config, seed)?)?,
+        None => campaign::run(args, config)?,
+    };
+    // Last, because the end of a log is what a failed job shows.
+    if has_regression && status == 0 {
+        print("a saved plan still has a finding, so this run fails\n");
+        return Ok(EXIT_FINDING);
+    }
+    Ok(status)
 }
 
 /// Runs `lookback report` and returns the exit status of the campaign.

@@ -1,6 +1,6 @@
 //! Simulates a custom store with each of three bugs, finds the bug, and shrinks the failing run.
 //!
-//! `RUSTFLAGS='--cfg madsim' cargo run -p lookback-sim --target-dir target/simulate --example own_store`; everything is in
+//! `cargo run --example own_store`; everything is in
 //! `store.rs`.
 #![allow(clippy::print_stdout)]
 

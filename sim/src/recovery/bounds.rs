@@ -3,7 +3,7 @@
 //! They are checked after the program, on a table in another region, without network faults and without a record.
 
 use lookback_protocol::error::ErrorCode;
-use lookback_protocol::time::{DAY_US, HOUR_US, MILLISECOND_US, SECOND_US};
+use lookback_protocol::time::{DAY_US, HOUR_US, MILLISECOND_US, MINUTE_US, SECOND_US};
 use lookback_protocol::wire::Operation;
 use lookback_traffic::recovery::Place;
 use serde_json::{Value, json};
@@ -12,9 +12,11 @@ use super::client::{Client, Reply, epoch_seconds, merged, string_at};
 use super::exports::BUCKET;
 use crate::runtime::{Sleep, now_us, sleep_us};
 
-const TABLE: &str = "bounds";
+pub(super) const TABLE: &str = "bounds";
 /// RESTORE-028.
 const CONCURRENT_RESTORES_MAX: usize = 50;
+/// How many restores beyond the quota are started as others end.
+const FURTHER_RESTORES: usize = 5;
 
 fn index() -> Value {
     json!({
@@ -24,7 +26,7 @@ fn index() -> Value {
     })
 }
 
-fn restore_input(target: &str) -> Value {
+pub(super) fn restore_input(target: &str) -> Value {
     json!({ "SourceTableName": TABLE, "TargetTableName": target, "UseLatestRestorableTime": true })
 }
 
@@ -63,10 +65,17 @@ impl Client {
         Sleep::until((now_us() + 2 * DAY_US + 6 * HOUR_US) / SECOND_US * SECOND_US).await;
         let arn = self.check_background_work()?;
         self.check_request_validation(&arn)?;
-        self.check_restore_quota().await
+        self.check_restore_quota().await?;
+        // The restores end meanwhile.
+        sleep_us(2 * HOUR_US).await;
+        self.check_lifetimes(&arn).await
     }
 
-    fn outcome(&self, operation: Operation, input: &Value) -> Option<Result<Value, ErrorCode>> {
+    pub(super) fn outcome(
+        &self,
+        operation: Operation,
+        input: &Value,
+    ) -> Option<Result<Value, ErrorCode>> {
         let request = self.request(operation, input)?;
         Some(
             match self
@@ -84,7 +93,7 @@ impl Client {
         )
     }
 
-    fn accepted(&self, operation: Operation, input: &Value) -> Option<Value> {
+    pub(super) fn accepted(&self, operation: Operation, input: &Value) -> Option<Value> {
         self.outcome(operation, input)?.map_or_else(
             |code| {
                 let subject = format!("{} ({})", operation.name(), code.name());
@@ -157,35 +166,41 @@ impl Client {
         Some(())
     }
 
-    /// Asks for one restore more than the quota. It may be accepted only if an earlier one has ended.
+    /// Asks for more restores than the quota. Each must be accepted exactly if fewer than that many tables are CREATING.
     async fn check_restore_quota(&self) -> Option<()> {
-        let targets = (0..CONCURRENT_RESTORES_MAX).map(|it| format!("{TABLE}-{it}"));
-        for target in targets.clone() {
-            self.accepted(
-                Operation::RestoreTableToPointInTime,
-                &restore_input(&target),
-            )?;
+        let is_creating = |target: &String| {
+            let body = self.outcome(Operation::DescribeTable, &json!({ "TableName": target }));
+            matches!(body, Some(Ok(it)) if string_at(&it, "/Table/TableStatus") == Some("CREATING"))
+        };
+        let (mut running, deadline_us) = (Vec::new(), now_us() + 2 * HOUR_US);
+        for number in 0..CONCURRENT_RESTORES_MAX + FURTHER_RESTORES {
+            let target = format!("{TABLE}-{number}");
+            loop {
+                if running.len() == CONCURRENT_RESTORES_MAX {
+                    running.retain(is_creating);
+                }
+                let is_full = running.len() == CONCURRENT_RESTORES_MAX;
+                let input = restore_input(&target);
+                let error = self
+                    .outcome(Operation::RestoreTableToPointInTime, &input)?
+                    .err();
+                let message = match is_full {
+                    true => "more than 50 restores run at once (RESTORE-028)",
+                    false => "a restore is rejected while fewer than 50 run (RESTORE-028)",
+                };
+                let expected = is_full.then_some(ErrorCode::LimitExceededException);
+                self.driver.ensure(error == expected, message, &target)?;
+                if !is_full {
+                    break;
+                }
+                self.driver
+                    .ensure(now_us() < deadline_us, "no restore ends", TABLE)?;
+                sleep_us(MINUTE_US).await;
+            }
+            running.push(target);
             // Slower than any rate limit of restores.
             sleep_us(110 * MILLISECOND_US).await;
         }
-        let last = self.outcome(
-            Operation::RestoreTableToPointInTime,
-            &restore_input("surplus"),
-        )?;
-        if last == Err(ErrorCode::LimitExceededException) {
-            // Restores that have ended do not count.
-            sleep_us(2 * HOUR_US).await;
-            let input = restore_input("surplus");
-            return self
-                .accepted(Operation::RestoreTableToPointInTime, &input)
-                .map(drop);
-        }
-        let has_ended = |target| {
-            let body = self.outcome(Operation::DescribeTable, &json!({ "TableName": target }));
-            matches!(body, Some(Ok(it)) if string_at(&it, "/Table/TableStatus") == Some("ACTIVE"))
-        };
-        let message = "more than 50 restores run at once (RESTORE-028)";
-        self.driver
-            .ensure(targets.into_iter().any(has_ended), message, TABLE)
+        Some(())
     }
 }

@@ -46,9 +46,14 @@ impl Client {
             ("put", 1),
             ("removed", 1),
             ("updated", 1),
+            ("years-overdue", -4 * 365),
+            ("too-old", -6 * 365),
         ] {
             self.put_expiring(key, days).await?;
         }
+        let text = json!({ "S": (now_us() / SECOND_US).to_string() });
+        let input = json!({ "Item": { "pk": { "S": "text" }, "expires_s": text } });
+        self.call_on_table(Operation::PutItem, input, &[]).await?;
         // Often before the deletion of the item that has already expired.
         sleep_us(self.rng.between(0, HOUR_US / 3)).await;
         for (key, days) in [("forward", 1), ("overdue", 300), ("put", 300)] {
@@ -63,8 +68,8 @@ impl Client {
             self.call_on_table(Operation::UpdateItem, input, &[])
                 .await?;
         }
-        let kept = ["overdue", "put", "removed", "updated"];
-        let message = "time to live does not follow the latest expiry time of each item (TTL-005)";
+        let kept = ["overdue", "put", "removed", "text", "too-old", "updated"];
+        let message = "time to live does not delete exactly the items whose latest time is a number of the past five years (TTL-005)";
         self.expect_after_deletions(&kept, message).await?;
 
         self.put_expiring("while-off", 1).await?;

@@ -24,6 +24,7 @@ use super::backups::wait_until_restorable;
 use super::client::{Client, Reply, Role, epoch_seconds, merged, string_at, timestamp_us_at};
 use super::coverage::CoveragePoint;
 use super::imports::BAD_ITEMS_FAILURE;
+use super::writers::sent_us;
 use crate::runtime::{now_us, sleep_us};
 
 pub(super) const BUCKET: &str = "simulation";
@@ -222,6 +223,14 @@ impl Client {
         if let Some(violation_message) = broken_rule(&changes, (from_us, to_us)) {
             return self.driver.fail(violation_message, export.arn);
         }
+        let has_last_times = changes.iter().all(|change| {
+            let sent_us = change.new_image.as_deref().and_then(sent_us);
+            sent_us.is_none_or(|it| it <= change.write_timestamp_us)
+        });
+        let violation_message =
+            "a record's time precedes the write of its new image (EXPORT-INCR-017)";
+        self.driver
+            .ensure(has_last_times, violation_message, &export.arn)?;
         for at_us in self.exact_writes_us(table, from_us..to_us) {
             self.driver.ensure(
                 changes.iter().any(|it| it.write_timestamp_us == at_us),

@@ -2,6 +2,7 @@
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
+use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::Operation;
 use lookback_traffic::recovery::Id;
 use serde_json::{Map, Value, json};
@@ -134,6 +135,14 @@ impl Client {
             result => Some(is_write && result.is_some()),
         }
     }
+}
+
+/// When the request was sent that put this item, if it is one of the writers'. Their attribute ends with that time.
+pub(super) fn sent_us(item: &Item) -> Option<i64> {
+    let AttributeValue::S(text) = item.get("writer")? else {
+        return None;
+    };
+    text.rsplit('-').next()?.parse().ok()
 }
 
 /// The key whose attributes are these digits. Four or eight digits are valid as a string, as a number and as base64.

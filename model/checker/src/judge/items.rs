@@ -10,7 +10,7 @@ use super::{decided, retry};
 use crate::contract::{Joint, Scope};
 use crate::register::windows::{Windows, intersection};
 use crate::register::{Changes, Effect, Op, Order, Solver};
-use crate::trace::{ItemChanges, OpSource, TracedItem, TracedOp};
+use crate::trace::{Change, ItemChanges, OpSource, TracedItem, TracedOp};
 use crate::verdict::{Decided, Rule, Unknown};
 use crate::witness::item_name;
 
@@ -137,6 +137,17 @@ impl ItemProblem {
         self.op_indices.clear();
         self.separate_reads.clear();
         for (op_index, traced) in context.trace.ops_of(item).iter().enumerate() {
+            // A condition of an unanswered transaction says nothing about its item alone.
+            if let Effect::Changes(change) = traced.op.effect
+                && !traced.op.must
+                && context
+                    .trace
+                    .changes
+                    .get(change as usize)
+                    .is_some_and(Change::is_read)
+            {
+                continue;
+            }
             let OpSource::Artefact(artefact) = traced.source else {
                 self.joint_ops.push(traced.op);
                 self.op_indices.push(op_index);

@@ -36,7 +36,9 @@ struct Backup<'a> {
 
 pub(super) fn judge(spec: &Specification<'_>) -> Vec<Violation> {
     let mut violations = Vec::new();
-    for backup in backups(spec, &mut violations).into_values() {
+    let backups = Vec::from_iter(backups(spec, &mut violations).into_values());
+    violations.extend(surplus_system_backup(spec, &backups));
+    for backup in backups {
         violations.extend(backup.check_deletions());
         violations.extend(backup.check_listed_rightly().filter(|_| spec.is_exclusive));
         let created = backup.details.get("BackupCreationDateTime");
@@ -67,6 +69,38 @@ pub(super) fn judge(spec: &Specification<'_>) -> Vec<Violation> {
         }
     }
     violations
+}
+
+/// Reports SYSTEM backups that outnumber the calls which can have left them: each deletion leaves one (SYSTEM-BACKUP-001).
+fn surplus_system_backup(spec: &Specification<'_>, backups: &[Backup<'_>]) -> Option<Violation> {
+    let system_backups = backups.iter().filter_map(|backup| {
+        string_member(backup.details, "BackupType").filter(|it| *it == "SYSTEM")?;
+        let created = spec.on_recorder(backup.details.get("BackupCreationDateTime")?)?;
+        let causes = spec
+            .tables
+            .system_backup_causes(backup.table(), created.from_us);
+        let is_known = spec.tables.is_known_at(backup.table(), created.from_us);
+        (is_known && !causes.is_empty()).then_some((backup, causes))
+    });
+    let system_backups: Vec<_> = system_backups.collect();
+    system_backups.iter().find_map(|(backup, causes)| {
+        let is_cause = |call: &&ControlCall| causes.iter().any(|it| it.id == call.id);
+        let rivals = system_backups.iter().filter(|it| it.1.iter().all(is_cause));
+        let rivals: Vec<&Backup<'_>> = rivals.map(|it| it.0).collect();
+        if rivals.len() <= causes.iter().map(|it| it.effects_max()).sum::<usize>() {
+            return None;
+        }
+        let summary = format!(
+            "A deletion leaves more than one SYSTEM backup. {} has {}.",
+            backup.table()?,
+            Vec::from_iter(rivals.iter().map(|it| it.arn)).join(" and ")
+        );
+        let causes = causes.iter().map(|it| it.fact("may have left one backup"));
+        let shown = rivals.iter().map(|it| it.first_description);
+        let shown = shown.map(|it| it.fact("showed a backup"));
+        let facts = causes.chain(shown).collect();
+        Some(violation("SYSTEM-BACKUP-001", summary, facts))
+    })
 }
 
 /// Every backup that some response describes, by its ARN without the region. Adds the listings that repeat one to
@@ -249,8 +283,10 @@ impl Backup<'_> {
         let (clause, has_cause) = match string_member(self.details, "BackupType")? {
             "SYSTEM" => (
                 "SYSTEM-BACKUP-009",
-                spec.tables
-                    .may_leave_system_backup(self.table(), created_us),
+                !spec
+                    .tables
+                    .system_backup_causes(self.table(), created_us)
+                    .is_empty(),
             ),
             "USER" => (
                 "LIST-BACKUPS-001",

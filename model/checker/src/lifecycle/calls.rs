@@ -1,6 +1,6 @@
 //! Collects the calls of the control plane from the entries of a history.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_protocol::time::SECOND_US;
 use serde_json::value::RawValue;
@@ -139,6 +139,26 @@ impl ControlCalls {
             let stamp_us = time_us(call.output()?.pointer(member)?)?;
             Some((stamp_us, (call.sent_us, call.returned_us)))
         })
+    }
+
+    /// The ARNs of the exports of whole tables that a response shows as COMPLETED.
+    pub fn complete_exports(&self) -> BTreeSet<&str> {
+        let descriptions = self
+            .calls
+            .values()
+            .filter_map(|call| Some((call, call.output()?.get("ExportDescription")?)));
+        let (mut completed, mut partial) = (BTreeSet::<&str>::new(), BTreeSet::<&str>::new());
+        for (call, description) in descriptions {
+            let arn = string_member(description, "ExportArn");
+            let is_requested = |member| call.input.get(member).is_some_and(|it| !it.is_null());
+            if is_requested("FilterSpecification") || is_requested("IncrementalExportSpecification")
+            {
+                partial.extend(arn);
+            } else if string_member(description, "ExportStatus") == Some("COMPLETED") {
+                completed.extend(arn);
+            }
+        }
+        &completed - &partial
     }
 
     /// When the export that the call with this id returned may first have been requested.

@@ -1,4 +1,5 @@
-//! Joins the pages of listings, and checks that exports are listed and described for 90 days (EXPORT-API-015).
+//! Joins the pages of listings, and checks that they show the tables that exist (TABLE-017), and that exports are listed and
+//! described for 90 days (EXPORT-API-015).
 
 use std::collections::BTreeMap;
 
@@ -6,8 +7,10 @@ use lookback_protocol::time::DAY_US;
 use serde_json::Value;
 
 use super::{
-    ControlCall, ControlCalls, Interval, Specification, VISIBILITY_US, string_member, violation,
+    ControlCall, ControlCalls, Interval, Specification, Truth, VISIBILITY_US, string_member,
+    violation,
 };
+use crate::arn::Arn;
 use crate::verdict::Violation;
 
 /// A listing from its first page to its last. It holds whatever existed during all of that time.
@@ -54,6 +57,35 @@ pub(super) fn listings<'a>(
         }
     }
     complete
+}
+
+/// The first complete ListTables that omits a table or shows a deleted one, although it had the time to notice the change.
+pub(super) fn judge_tables(spec: &Specification<'_>) -> Option<Violation> {
+    let cursor = ("LastEvaluatedTableName", "ExclusiveStartTableName");
+    let listings = listings(spec.calls, "ListTables", "TableNames", cursor);
+    // A name that is still an ARN belongs to another region or account.
+    let names = spec.tables.names().filter(|it| Arn::parse(it).is_none());
+    let mut pairs = names.flat_map(|name| listings.iter().map(move |it| (name, it)));
+    pairs.find_map(|(name, listing)| {
+        let (table, cause) = spec.tables.before(Some(name), listing.first);
+        let (_, last_cause) = spec.tables.before(Some(name), listing.last);
+        let cause = cause.filter(|it| last_cause.is_some_and(|last| std::ptr::eq(*it, last)))?;
+        if spec.present(listing.first).from_us < table.settled_us.saturating_add(VISIBILITY_US) {
+            return None;
+        }
+        let is_listed = listing.entries.iter().any(|it| *it == name);
+        let (headline, fault) = match (table.exists, is_listed) {
+            (Truth::Yes, false) => ("A table is missing from a complete listing", "omits"),
+            (Truth::No, true) => ("A deleted table is still listed", "shows"),
+            _ => return None,
+        };
+        let facts = vec![
+            cause.fact("last changed the table"),
+            listing.last.fact("ended the listing"),
+        ];
+        let summary = format!("{headline}. ListTables {fault} {name}.");
+        Some(violation("TABLE-017", summary, facts))
+    })
 }
 
 /// The first call that may have started an export, and the first that returned it.

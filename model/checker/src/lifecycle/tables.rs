@@ -188,6 +188,10 @@ impl<'a> Tables<'a> {
         tables
     }
 
+    pub fn names(&self) -> impl Iterator<Item = &'a str> {
+        self.0.keys().copied()
+    }
+
     fn episodes(&self, name: Option<&str>) -> &[Episode<'a>] {
         name.and_then(|name| self.0.get(name))
             .map_or(&[], Vec::as_slice)
@@ -232,16 +236,17 @@ impl<'a> Tables<'a> {
             && episodes.all(|it| it.to_us < from_us || it.during.exists == Truth::Yes)
     }
 
-    /// Whether a table of this name may have been deleted with recovery enabled near this time, or have had recovery
-    /// enabled while it was being deleted (SYSTEM-BACKUP-009, -010).
-    pub fn may_leave_system_backup(&self, name: Option<&str>, at_us: i64) -> bool {
-        self.episodes(name).iter().any(|it| {
-            it.calls.iter().any(|call| call.created_table().is_none())
-                && it.during.exists != Truth::Yes
+    /// The calls that may have deleted a table of this name with recovery enabled near this time, or have enabled recovery
+    /// while it was being deleted (SYSTEM-BACKUP-009, -010).
+    pub fn system_backup_causes(&self, name: Option<&str>, at_us: i64) -> Vec<&'a ControlCall> {
+        let episodes = self.episodes(name).iter().filter(|it| {
+            it.during.exists != Truth::Yes
                 && it.during.has_recovery != Truth::No
                 && at_us >= it.from_us.saturating_sub(SETTLING_US)
                 && at_us <= it.to_us.saturating_add(SETTLING_US)
-        })
+        });
+        let calls = episodes.flat_map(|it| it.calls.iter().copied());
+        calls.filter(|it| it.created_table().is_none()).collect()
     }
 }
 

@@ -1,5 +1,7 @@
 //! Tests of the rules about backup retention and rate limits.
 
+mod existence;
+
 use serde_json::{Value, json};
 
 use crate::trace::Trace;

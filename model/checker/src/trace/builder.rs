@@ -74,8 +74,8 @@ pub struct Builder {
     pub(super) segment_reads: SegmentReads,
     /// The accepted exports, by the id of each call that requested them.
     pub(super) accepted_exports: BTreeMap<u64, ExportId>,
-    /// The first attempts of transactions, by their client token.
-    pub(super) first_attempts_by_token: BTreeMap<String, FirstAttempt>,
+    /// The first attempts of transactions, by their client token and the digest of their actions.
+    pub(super) first_attempts_by_token: BTreeMap<(String, u64), FirstAttempt>,
     /// The number of entries that could not be checked, by reason.
     pub(super) unchecked_counts: BTreeMap<String, u64>,
     pub(super) unknown_writes: UnknownWrites,
@@ -265,19 +265,13 @@ impl Builder {
     pub fn finish(mut self) -> Trace {
         let mut pending_calls = std::mem::take(&mut self.pending_calls);
         pending_calls.sort_unstable_keys();
-        for (_, call) in pending_calls {
-            self.add_completed_call(&CompletedCall {
-                call: &call,
-                at_us: UNBOUNDED_US,
-                outcome: Outcome::Uncertain,
-                error: None,
-                position: None,
-            });
-        }
-        for call in std::mem::take(&mut self.rejected_duplicates) {
+        let rejected_duplicates = std::mem::take(&mut self.rejected_duplicates);
+        for call in &rejected_duplicates {
             self.duplicated_call_ids.remove(&call.id);
+        }
+        for call in pending_calls.values().chain(&rejected_duplicates) {
             self.add_completed_call(&CompletedCall {
-                call: &call,
+                call,
                 at_us: UNBOUNDED_US,
                 outcome: Outcome::Uncertain,
                 error: None,
@@ -403,9 +397,14 @@ impl Builder {
         }
     }
 
-    /// Counts a call whose item cannot be identified as unchecked, if the call succeeded.
+    /// Counts a call whose item cannot be identified as unchecked, if its response says something about the item.
     pub(super) fn skip_unknown_item(&mut self, completed: &CompletedCall<'_>) {
-        if matches!(completed.outcome, Outcome::Answered(_)) {
+        if let Outcome::Answered(_)
+        | Outcome::Rejected(
+            "ConditionalCheckFailedException" | "TransactionCanceledException",
+            _,
+        ) = completed.outcome
+        {
             self.skip_unchecked(&format!(
                 "a call on {}, whose key or first content is not known; check the name, or add a `table` line",
                 completed.call.tables().join(", ")
@@ -436,6 +435,11 @@ impl Builder {
             rules.find_map(|rules| rules.key.key_of_argument(&key).ok())?
         };
         Some(self.intern_key(name_id, key))
+    }
+
+    /// The id of the table name of a key.
+    pub(super) fn name_id_of(&self, key: u32) -> Option<u32> {
+        Some(self.keys.get_index(key as usize)?.0)
     }
 
     /// Interns a key of the table with this name, and returns its id.

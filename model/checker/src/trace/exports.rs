@@ -15,7 +15,7 @@ pub(super) enum ExportId {
     Call(u64),
 }
 
-/// How many exports were accepted, and how many of those were not read.
+/// How many exports were accepted, and how many of those were not read and may have no whole table to read.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ExportCounts {
     pub accepted: usize,
@@ -35,7 +35,8 @@ impl Builder {
         self.accepted_exports.insert(call, export);
     }
 
-    pub(super) fn count_exports(&self) -> ExportCounts {
+    /// Counts the exports, and counts as unchecked those that hold a whole table and were not read.
+    pub(super) fn count_exports(&mut self) -> ExportCounts {
         let accepted: BTreeSet<&ExportId> = self.accepted_exports.values().collect();
         let calls = self.calls_with_recorded_content.iter();
         let read: BTreeSet<&ExportId> = calls
@@ -45,9 +46,19 @@ impl Builder {
         let unmatched = self.artefacts.iter().filter(|artefact| {
             artefact.call.is_none() && matches!(&*artefact.metadata.kind, "export" | "export-at")
         });
-        ExportCounts {
+        let (unmatched, complete) = (unmatched.count(), self.control_calls.complete_exports());
+        let is_complete =
+            |export: &&&ExportId| matches!(export, ExportId::Arn(arn) if complete.contains(&**arn));
+        let unread_complete = accepted.difference(&read).filter(is_complete).count();
+        let counts = ExportCounts {
             accepted: accepted.len(),
-            unread: (accepted.len() - read.len()).saturating_sub(unmatched.count()),
+            unread: (accepted.len() - read.len()).saturating_sub(unmatched.max(unread_complete)),
+        };
+        for _ in unmatched..unread_complete {
+            self.skip_unchecked(
+                "a COMPLETED export of a whole table was not read; write an `artefact` line for it",
+            );
         }
+        counts
     }
 }

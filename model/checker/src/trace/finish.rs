@@ -2,6 +2,7 @@
 
 mod duplicates;
 mod implied_reads;
+mod replaced;
 mod restored;
 mod transactions;
 
@@ -16,6 +17,7 @@ use super::{
     Change, Observed, OpSource, READ_DURING_REPLACEMENT, TableSpan, Trace, TracedItem, TracedOp,
 };
 use crate::register::{ABSENT, Effect, Op, UNBOUNDED_US, ValueId};
+use crate::verdict::Rule;
 
 #[derive(Clone, Copy, Debug)]
 struct ItemOp {
@@ -31,6 +33,8 @@ struct Resolver {
     /// The initial value by table and key. The index in this map is the item's index.
     items: IndexMap<(u32, u32), ValueId, FxBuildHasher>,
     ops: Vec<ItemOp>,
+    /// The reads that overlap several tables of their name. They are assigned after the writes.
+    ambiguous_reads: Vec<UnresolvedOp>,
     /// The number of operations that could not be checked, by reason.
     unchecked_counts: BTreeMap<&'static str, u64>,
 }
@@ -49,21 +53,35 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
     add_duplicated_requests(&mut builder);
     let unresolved_ops = std::mem::take(&mut builder.unresolved_ops);
     resolver.ops.reserve(unresolved_ops.len());
-    for unresolved in unresolved_ops {
-        resolver.assign_to_item(&builder, unresolved);
+    for ops in unresolved_ops.chunk_by(|a, b| a.atomic_group == b.atomic_group) {
+        if ops.first().is_some_and(|op| is_transactional(&builder, op)) {
+            resolver.assign_transaction(&mut builder, ops);
+        } else {
+            ops.iter()
+                .for_each(|op| resolver.assign_to_item(&builder, *op));
+        }
     }
+    drop(unresolved_ops);
+    resolver.assign_ambiguous_reads(&builder);
     let has_injected_faults = !builder.faults.is_empty();
     builder
         .restores
         .finish(&builder.calls_with_recorded_content, has_injected_faults);
+    let mut missing_system_backups = builder.missing_system_backups();
     if builder.allows_other_clients {
+        for missing in missing_system_backups.drain(..) {
+            builder.skip_unchecked(&format!(
+                "{} left no SYSTEM backup, and another client may have disabled its recovery; if there was none, judge by \
+                 dynamodb-exclusive",
+                missing.table
+            ));
+        }
         for arn in builder.restores.excuse_deleted_backups() {
             builder.skip_unchecked(&format!(
                 "{arn} is gone, and another client may have deleted it; if there was none, judge by dynamodb-exclusive"
             ));
         }
     }
-    let missing_system_backups = builder.missing_system_backups();
     if builder.restores.has_unrestored_backup(has_injected_faults) {
         builder.skip_unchecked("every restore of a backup failed, so its items were not compared");
     }
@@ -119,7 +137,7 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
 }
 
 /// A duplicated request may take effect again at any later time, including the writes that its response listed as
-/// unprocessed.
+/// unprocessed. The copy of a transaction is a transaction of its own.
 fn add_duplicated_requests(builder: &mut Builder) {
     if builder.duplicated_call_ids.is_empty() {
         return;
@@ -155,11 +173,23 @@ fn add_duplicated_requests(builder: &mut Builder) {
             effect,
             hi_us: UNBOUNDED_US,
             is_required: false,
-            atomic_group: 0,
             ..*unresolved
         });
     }
+    for ops in copies.chunk_by_mut(|a, b| a.atomic_group == b.atomic_group) {
+        let atomic_group = match ops.first().filter(|op| is_transactional(builder, op)) {
+            Some(op) => builder.new_atomic_group(Rule::TransactionInstant, op.source),
+            None => 0,
+        };
+        ops.iter_mut().for_each(|op| op.atomic_group = atomic_group);
+    }
     builder.unresolved_ops.extend(copies);
+}
+
+/// Whether the operation is an action of TransactWriteItems.
+fn is_transactional(builder: &Builder, op: &UnresolvedOp) -> bool {
+    let group = builder.atomic_groups.get(op.atomic_group as usize);
+    group.is_some_and(|it| it.rule == Rule::TransactionInstant)
 }
 
 fn is_read(builder: &Builder, effect: Effect) -> bool {
@@ -192,6 +222,7 @@ impl Resolver {
             tables_by_name,
             items: IndexMap::default(),
             ops: Vec::new(),
+            ambiguous_reads: Vec::new(),
             unchecked_counts: BTreeMap::new(),
         }
     }
@@ -263,7 +294,7 @@ impl Resolver {
         *self.unchecked_counts.entry(reason).or_default() += 1;
     }
 
-    /// Skips a read that may have been of any of these tables. A short overlap during a replacement is harmless, but after a
+    /// Skips a read that several of these tables may explain. A short overlap during a replacement is harmless, but after a
     /// creation with an unknown outcome no later read can be checked.
     fn skip_ambiguous_read(&mut self, tables: &[u32]) {
         let lifetimes = tables.iter().filter_map(|it| self.tables.get(*it as usize));
@@ -283,60 +314,60 @@ impl Resolver {
         to_id(index)
     }
 
+    /// The tables that an operation may have met.
+    fn tables_of(&self, builder: &Builder, op: &UnresolvedOp) -> Vec<u32> {
+        let name_id = builder.name_id_of(op.key);
+        name_id.map_or_else(Vec::new, |it| {
+            self.overlapping_tables(it, op.lo_us, op.hi_us)
+        })
+    }
+
     fn assign_to_item(&mut self, builder: &Builder, unresolved: UnresolvedOp) {
-        let Some((name_id, _)) = builder.keys.get_index(unresolved.key as usize) else {
-            return;
-        };
-        let overlapping = self.overlapping_tables(*name_id, unresolved.lo_us, unresolved.hi_us);
-        let ambiguous = overlapping.len() > 1;
-        if overlapping.is_empty() {
-            return self.skip_unchecked("a call on a table before its creation");
-        }
-        if ambiguous && is_read(builder, unresolved.effect) {
+        match &*self.tables_of(builder, &unresolved) {
+            [] => self.skip_unchecked("a call on a table before its creation"),
+            [only] => self.add_op(*only, unresolved),
             // A read without a response, such as the duplicate of one, shows nothing that could be checked.
-            if unresolved.is_required {
-                self.skip_ambiguous_read(&overlapping);
+            _ if is_read(builder, unresolved.effect) => self
+                .ambiguous_reads
+                .extend(unresolved.is_required.then_some(unresolved)),
+            tables => {
+                let optional = UnresolvedOp {
+                    is_required: false,
+                    atomic_group: 0,
+                    ..unresolved
+                };
+                tables.iter().for_each(|it| self.add_op(*it, optional));
             }
-            return;
         }
-        for table in overlapping {
-            let Some(lifetime) = self.tables.get(table as usize) else {
-                continue;
-            };
-            // A table has no `rules` (key schema) if its content is unknown.
-            if lifetime.rules.is_none() {
-                self.skip_unchecked("a call on a table that was restored or imported");
-                continue;
-            }
-            let lo_us = if unresolved.is_eventually_consistent {
+    }
+
+    fn add_op(&mut self, table: u32, unresolved: UnresolvedOp) {
+        // A table has no `rules` (key schema) if its content is unknown.
+        let lifetime = self.tables.get(table as usize);
+        let Some(lifetime) = lifetime.filter(|it| it.rules.is_some()) else {
+            return self.skip_unchecked("a call on a table that was restored or imported");
+        };
+        let op = Op {
+            lo_us: if unresolved.is_eventually_consistent {
                 lifetime.from_us
             } else {
                 unresolved.lo_us
-            };
-            let is_required = unresolved.is_required && !ambiguous;
-            let item = self.intern_item(table, unresolved.key);
-            self.ops.push(ItemOp {
-                item,
-                traced: TracedOp {
-                    op: Op {
-                        lo_us,
-                        hi_us: if is_required {
-                            unresolved.hi_us
-                        } else {
-                            UNBOUNDED_US
-                        },
-                        effect: unresolved.effect,
-                        must: is_required,
-                    },
-                    source: unresolved.source,
-                    tie: if ambiguous {
-                        0
-                    } else {
-                        unresolved.atomic_group
-                    },
-                },
-            });
-        }
+            },
+            hi_us: if unresolved.is_required {
+                unresolved.hi_us
+            } else {
+                UNBOUNDED_US
+            },
+            effect: unresolved.effect,
+            must: unresolved.is_required,
+        };
+        let item = self.intern_item(table, unresolved.key);
+        let traced = TracedOp {
+            op,
+            source: unresolved.source,
+            tie: unresolved.atomic_group,
+        };
+        self.ops.push(ItemOp { item, traced });
     }
 
     /// The items, and their operations sorted by item and start time.

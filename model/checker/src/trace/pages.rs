@@ -189,6 +189,9 @@ impl Builder {
                 DuplicateSource::Page(summarise_call(completed)),
             );
         }
+        if !page.is_index_read && !covers_range {
+            self.skip_unchecked("Scan or Query whose segment or key condition cannot be read");
+        }
         if page.is_index_read || !covers_range {
             self.paginations
                 .remove(&(completed.call.client, page.segment));

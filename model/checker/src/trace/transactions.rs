@@ -1,13 +1,16 @@
 //! TransactWriteItems and TransactGetItems: each call accesses all its items atomically.
 
 use std::collections::BTreeSet;
+use std::hash::BuildHasher;
 
 use lookback_protocol::item_op::ReturnValues;
 use lookback_protocol::wire::transaction::{
     TransactGetItemsInput, TransactWriteItem, TransactWriteItemsInput,
 };
 use lookback_protocol::wire::{AnswerItem, item_from_wire};
+use rustc_hash::FxBuildHasher;
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
 use super::reads::ItemBody;
@@ -75,32 +78,38 @@ impl Builder {
         }
         let took_effect = matches!(completed.outcome, Outcome::Answered(_));
         let creation_count = self.creation_count(&input.transact_items);
-        let token = input.client_request_token.as_ref();
-        let took_effect =
-            match token.and_then(|token| self.first_attempts_by_token.get(token).copied()) {
-                Some(first) => {
-                    let same_tables = first.creation_count == creation_count;
-                    if same_tables {
-                        // The token makes retries idempotent: all attempts together are one transaction.
-                        self.merge_retry(completed, first.atomic_group, took_effect);
-                    }
-                    let retry_us = if took_effect {
-                        completed.at_us
-                    } else {
-                        completed.call.at_us
-                    };
-                    if same_tables && retry_us.saturating_sub(first.at_us) <= TOKEN_VALIDITY_US {
-                        return;
-                    }
-                    // The token has expired or a table was recreated, so idempotency is not guaranteed: this attempt
-                    // and each later one may take effect again.
-                    false
+        // With other actions, a token belongs to another transaction: its first use may have expired, or never arrived.
+        let token = input.client_request_token.map(|token| {
+            let request: Value = completed.input().unwrap_or_default();
+            (token, FxBuildHasher.hash_one(request.get("TransactItems")))
+        });
+        let took_effect = match token
+            .as_ref()
+            .and_then(|token| self.first_attempts_by_token.get(token).copied())
+        {
+            Some(first) => {
+                let same_tables = first.creation_count == creation_count;
+                if same_tables {
+                    // The token makes retries idempotent: all attempts together are one transaction.
+                    self.merge_retry(completed, first.atomic_group, took_effect);
                 }
-                None => took_effect,
-            };
+                let retry_us = if took_effect {
+                    completed.at_us
+                } else {
+                    completed.call.at_us
+                };
+                if same_tables && retry_us.saturating_sub(first.at_us) <= TOKEN_VALIDITY_US {
+                    return;
+                }
+                // The token has expired or a table was recreated, so idempotency is not guaranteed: this attempt
+                // and each later one may take effect again.
+                false
+            }
+            None => took_effect,
+        };
         let source = self.register_call(completed);
         let atomic_group = self.new_atomic_group(Rule::TransactionInstant, source);
-        if let Some(token) = input.client_request_token {
+        if let Some(token) = token {
             self.first_attempts_by_token
                 .entry(token)
                 .or_insert(FirstAttempt {
@@ -109,12 +118,19 @@ impl Builder {
                     at_us: completed.call.at_us,
                 });
         }
+        let action_count = input.transact_items.len();
         for transact_item in input.transact_items {
             let Some(transact_item) = self.parse_action(transact_item) else {
                 self.record_unknown_write_call(completed, "a member of its request cannot be read");
                 continue;
             };
             let Some(key) = transact_item.key else {
+                // The other actions may take effect only if this one could.
+                if matches!(completed.outcome, Outcome::Uncertain) && action_count > 1 {
+                    self.skip_unchecked(
+                        "an unanswered transaction on an item whose table or key is not known",
+                    );
+                }
                 self.skip_unknown_item(completed);
                 continue;
             };
@@ -126,9 +142,6 @@ impl Builder {
             } else {
                 Observed::Unknown
             };
-            if !took_effect && matches!(transact_item.action, ItemAction::Read) {
-                continue;
-            }
             let effect =
                 self.write_effect(transact_item.action, transact_item.expressions, observed);
             self.unresolved_ops.push(UnresolvedOp {
@@ -201,6 +214,11 @@ impl Builder {
                 unresolved.is_required = true;
             }
         }
+        let group = self.atomic_groups.get(atomic_group as usize);
+        let call = group.and_then(|it| self.calls.get_mut(it.call as usize));
+        if let Some(call) = call.filter(|_| is_acknowledged) {
+            call.answered_us = call.answered_us.min(completed.at_us);
+        }
     }
 
     /// Each action whose condition failed is a read. The other actions reveal nothing.
@@ -217,10 +235,10 @@ impl Builder {
             if reason.code != "ConditionalCheckFailed" {
                 continue;
             }
-            let Some(transact_item) = self.parse_action(transact_item) else {
-                continue;
-            };
-            let Some(key) = transact_item.key else {
+            let transact_item = self.parse_action(transact_item);
+            let Some((key, transact_item)) = transact_item.and_then(|it| Some((it.key?, it)))
+            else {
+                self.skip_unknown_item(completed);
                 continue;
             };
             let item = transact_item

@@ -172,10 +172,12 @@ impl Builder {
     /// Handles a write whose key cannot be determined. Unless it was acknowledged, it is assumed to have been rejected.
     /// An acknowledged one is recorded as a write with an unknown effect, or as unchecked if the key schema is unknown.
     pub(super) fn add_write_without_key(&mut self, completed: &CompletedCall<'_>, name_id: u32) {
-        if self.newest_key_rules(name_id).is_none() {
-            self.skip_unknown_item(completed);
-        } else if matches!(completed.outcome, Outcome::Answered(_)) {
+        if self.newest_key_rules(name_id).is_some()
+            && matches!(completed.outcome, Outcome::Answered(_))
+        {
             self.record_unknown_write_call(completed, "its key cannot be read");
+        } else {
+            self.skip_unknown_item(completed);
         }
     }
 

@@ -206,6 +206,17 @@ fn summary(
                 None => "a write".to_owned(),
             },
         };
+        let is_answered = |candidate: &Candidate| {
+            let traced = ops.get(candidate.op_index);
+            traced.is_some_and(|it| fact(trace, read_intervals, item, it).shown_us.1 < UNBOUNDED_US)
+        };
+        if !lost.iter().all(|it| is_answered(it)) {
+            return format!(
+                "A write that took effect is missing from {short_reader}. {name}: {lost_write_label} had taken effect by {}, as \
+                 responses show, and is missing: {reader} {observation}.",
+                format_time(last.op.hi_us)
+            );
+        }
         let acknowledged_when = format!(
             "at {}, {} before {}",
             format_time(last.op.hi_us),

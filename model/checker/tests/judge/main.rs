@@ -23,6 +23,7 @@ mod script;
 mod search;
 mod tables;
 mod transactions;
+mod unanswered;
 /// Histories that would pass if a check were skipped silently.
 mod unchecked;
 /// Writes that the checker does not model.

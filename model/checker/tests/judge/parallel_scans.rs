@@ -49,7 +49,8 @@ fn all_segments_together_must_return_every_item_once() {
 fn segments_that_do_not_cover_one_table_prove_no_absence() {
     assert_eq!(outcome_of(&[(0, &[])]), Pass);
     assert_eq!(outcome_of(&[(0, &[]), (0, &[])]), Pass);
-    assert_eq!(outcome_of(&[(0, &[]), (2, &[])]), Pass);
+    // There is no third segment, so what that Scan had to return is not known.
+    assert_eq!(outcome_of(&[(0, &[]), (2, &[])]), Outcome::Unknown);
     for (member, value) in [
         ("TotalSegments", json!(3)),
         ("TableName", json!("other")),

@@ -169,3 +169,19 @@ fn the_duplicate_of_a_read_leaves_nothing_unjudged_when_the_table_may_be_created
     script.timed_out(3_000, 3_010, "CreateTable", create_table_request());
     script.assert_passes("dynamodb");
 }
+
+#[test]
+fn a_read_while_the_table_is_replaced_must_fit_the_old_table_or_the_new_one() {
+    for (name, value, is_legal) in [
+        ("a", None, true),
+        ("a", Some(2), false),
+        ("b", Some(1), false),
+    ] {
+        let mut script = recreated_table();
+        script.get(1_500, 3_020, name, value);
+        script.get(1_500, 3_020, "a", Some(1));
+        let verdict = script.judge("dynamodb");
+        assert_eq!(verdict.is_pass(), is_legal, "{verdict:#?}");
+        assert_eq!(verdict.violations.is_empty(), is_legal);
+    }
+}

@@ -184,3 +184,32 @@ fn a_table_may_be_missing_before_its_first_use_and_after_a_deletion_began() {
     script.timed_out(52, 60, "DeleteTable", json!({"TableName": "t"}));
     script.assert_passes("dynamodb");
 }
+
+#[test]
+fn a_completed_export_of_a_whole_table_must_be_read() {
+    for (status, filter, expected) in [
+        ("COMPLETED", None, Outcome::Unknown),
+        ("COMPLETED", Some(json!({})), Outcome::Pass),
+        ("FAILED", None, Outcome::Pass),
+    ] {
+        let mut script = Script::new();
+        script.put(1_000, 1_010, "a", 1);
+        script.backup(100_000, &[item("a", 1)]);
+        let input = json!({"TableArn": "t", "S3Bucket": "files", "FilterSpecification": filter});
+        let output = json!({"ExportDescription": {"ExportArn": "x", "ExportStatus": status}});
+        script.call(200_000, 201_000, "ExportTableToPointInTime", input, output);
+        assert_eq!(script.judge("dynamodb").outcome(), expected, "{status}");
+    }
+}
+
+#[test]
+fn a_query_whose_key_range_is_not_known_is_unknown() {
+    for (condition, expected) in [("pk = :a", Outcome::Pass), ("v = :a", Outcome::Unknown)] {
+        let mut script = Script::new();
+        script.put(1_000, 1_010, "a", 1);
+        let input = json!({"TableName": "t", "KeyConditionExpression": condition, "ExpressionAttributeValues": {":a": {"S": "a"}}});
+        let output = json!({"Items": [item("a", 1)]});
+        script.call(2_000, 2_010, "Query", input, output);
+        assert_eq!(script.judge("dynamodb").outcome(), expected);
+    }
+}

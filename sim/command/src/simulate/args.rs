@@ -98,6 +98,9 @@ pub struct SimulateArgs {
     /// Where shrunk findings are saved: plan, history, verdict
     #[arg(long, value_name = "DIR", default_value = "target/simulate", help_heading = FINDINGS)]
     pub save: PathBuf,
+    /// First run the plans in this folder, which had findings before; the plan of each shrunk finding is added
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["mutants", "meta", "plan", "trace"], help_heading = FINDINGS)]
+    pub regressions: Option<PathBuf>,
     /// Maximum number of runs for shrinking one finding; 0 disables shrinking
     #[arg(long, value_name = "N", default_value = "400", help_heading = FINDINGS)]
     pub shrink_runs: u32,

@@ -1,5 +1,6 @@
 //! Runs a campaign's seeds in parallel.
 
+use std::collections::BTreeSet;
 use std::num::NonZeroU64;
 use std::time::Instant;
 
@@ -23,6 +24,7 @@ pub fn run(args: &SimulateArgs, config: CampaignConfig) -> Result<u8, CommandErr
     let interrupt = Interrupt::listen()?;
     let started = Instant::now();
     let mut campaign = Campaign::new(config.clone());
+    let mut printed_causes = BTreeSet::new();
     let work = |seed: &u64| {
         let mut seed_result = Campaign::new(config.clone());
         seed_result.add(
@@ -39,7 +41,7 @@ pub fn run(args: &SimulateArgs, config: CampaignConfig) -> Result<u8, CommandErr
         work,
         |bar, seed, seed_result| {
             let seed_result = seed_result?;
-            let failure_lines = summary::failure_lines(&seed_result);
+            let failure_lines = summary::failure_lines(&seed_result, &mut printed_causes);
             if !failure_lines.is_empty() {
                 bar.suspend(|| print(&failure_lines));
             }

@@ -7,9 +7,10 @@ use serde_json::Value;
 
 use super::args::SimulateArgs;
 use super::interrupt::Interrupt;
+use super::regressions::PLAN_SUFFIX;
 use super::systems::{AnyPlan, ShrunkPlan};
 use super::{command, saved};
-use lookback_command::{CommandError, counted, print};
+use lookback_command::{CommandError, counted, print, write};
 
 /// A longer plan is only saved.
 const PRINTED_STEPS_MAX: usize = 20;
@@ -69,7 +70,11 @@ impl FailingPlan {
         };
         let result = shrunk.plan.run(RunOptions::default());
         let name = format!("{}-{}", self.file_prefix, self.finding.slug());
-        let files = saved::save(&args.save, &name, &shrunk.plan, &result)?;
+        let mut files = saved::save(&args.save, &name, &shrunk.plan, &result)?;
+        if let Some(folder) = &args.regressions {
+            files.plan = folder.join(format!("{name}{PLAN_SUFFIX}"));
+            write(&files.plan, &shrunk.plan.to_json())?;
+        }
         let (before, after) = (shrunk.before, shrunk.after);
         let suffix = if shrunk.finished {
             ""

@@ -59,7 +59,7 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
     for gap in &gaps {
         print(&format!("{gap}\n"));
     }
-    print(&summary::failure_lines(campaign));
+    print(&summary::failure_lines(campaign, &mut Default::default()));
     print(&summary::text(campaign, None));
     let without_result = count_missing_seeds(campaign);
     if without_result > 0 && gaps.is_empty() && campaign.interrupted.is_none() {

@@ -143,6 +143,7 @@ impl System for Reference {
                 context,
                 self.object_failures_per_mille,
                 items_per_step,
+                self.bug,
             )),
             proxy: self.bug.map(FaultyProxy::new).map(RefCell::new),
         })
@@ -200,11 +201,14 @@ impl Store for ReferenceStore {
             Place::OtherRegion => Caller::new("111122223333", "eu-west-1"),
             _ => Caller::new("444455556666", "us-east-1"),
         };
-        Some(
-            self.service
+        let service = &mut *self.service.borrow_mut();
+        self.bucket.borrow_mut().run_due_transfers(service);
+        Some(match &self.proxy {
+            Some(proxy) => proxy
                 .borrow_mut()
-                .apply(time::now_us(), &caller, request),
-        )
+                .apply_elsewhere(service, &caller, request),
+            None => service.apply(time::now_us(), &caller, request),
+        })
     }
 
     fn violated_invariant(&self) -> Option<String> {

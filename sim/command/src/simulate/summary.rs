@@ -1,14 +1,17 @@
 //! The text summary of a campaign.
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::time::Duration;
 
 use lookback_command::counted;
-use lookback_sim::{Campaign, Sometimes, recovery};
+use lookback_sim::{Campaign, Finding, Sometimes, recovery};
 
 use super::command;
 
 const UNREACHED_LISTED_MAX: usize = 30;
+/// How many seeds are named for one cause.
+const SEEDS_LISTED_MAX: usize = 5;
 
 /// The progress bar's message: findings and throughput.
 pub fn progress_message(campaign: &Campaign, elapsed: Duration) -> String {
@@ -36,9 +39,28 @@ fn virtual_s(campaign: &Campaign) -> f64 {
         .sum()
 }
 
-/// One line for each failing seed: the command that reproduces it, and the finding.
-pub fn failure_lines(campaign: &Campaign) -> String {
-    let lines = campaign.failing().map(|(seed, result)| {
+/// The failing seeds by their worst finding, in the order of the first seeds.
+fn seeds_by_cause(campaign: &Campaign) -> Vec<(&Finding, Vec<u64>)> {
+    let mut causes: Vec<(&Finding, Vec<u64>)> = Vec::new();
+    for (seed, result) in campaign.failing() {
+        let cause = result.findings.first();
+        match causes.iter_mut().find(|it| Some(it.0) == cause) {
+            Some((_, seeds)) => seeds.push(seed),
+            None => causes.extend(cause.map(|it| (it, vec![seed]))),
+        }
+    }
+    causes
+}
+
+/// One line for each cause that is not among `known`, which gains it: the command that repeats its first seed, and the finding.
+pub fn failure_lines(campaign: &Campaign, known: &mut BTreeSet<Finding>) -> String {
+    let failing = campaign.failing();
+    let firsts = failing.filter(|it| {
+        it.1.findings
+            .first()
+            .is_some_and(|it| known.insert(it.clone()))
+    });
+    let lines = firsts.map(|(seed, result)| {
         let reproduce_command = command::for_seed(&campaign.kind, seed);
         let finding = result.findings.first().map(ToString::to_string);
         let (finding, description) = (finding.unwrap_or_default(), result.told.as_deref());
@@ -87,6 +109,16 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
         ),
     };
     let _ = writeln!(text, "{heading}: {outcome}");
+    for (cause, seeds) in seeds_by_cause(campaign) {
+        let listed = Vec::from_iter(seeds.iter().take(SEEDS_LISTED_MAX).map(u64::to_string));
+        let more = if seeds.len() > listed.len() {
+            ", …"
+        } else {
+            ""
+        };
+        let count = counted(seeds.len(), "seed");
+        let _ = writeln!(text, "  {cause} in {count}: {}{more}", listed.join(", "));
+    }
     if let Some(interrupted) = campaign.interrupted {
         let _ = writeln!(text, "  {interrupted} seeds: the others were not run");
     }

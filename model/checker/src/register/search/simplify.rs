@@ -21,6 +21,8 @@ pub(super) struct Simplified {
 /// Removes redundant operations and merges equivalent values.
 pub(super) fn simplify(initial: ValueId, ops: &[Op], changes: &mut dyn Changes) -> Simplified {
     let mut ops = ops.to_vec();
+    // An optional read, such as a condition of an unanswered transaction, can always be left out.
+    ops.retain(|op| op.must || !matches!(op.effect, Effect::Changes(it) if changes.is_read(it)));
     let only_plain_ops = !ops.iter().any(|op| matches!(op.effect, Effect::Changes(_)));
     let mut aliases = Map::default();
     let results = write_results(&ops, changes);

@@ -22,7 +22,16 @@ pub(super) fn confirm_transactions(
             if traced.op.must || traced.tie == 0 || value == item.initial || value == ABSENT {
                 continue;
             }
-            let writes = ops.iter().filter(|other| match other.op.effect {
+            let reads = ops.iter().filter(|other| {
+                other.op.effect == Effect::Sees(value) && matches!(other.source, OpSource::Call(_))
+            });
+            let Some(first_read_end_us) = reads.map(|read| read.op.hi_us).min() else {
+                continue;
+            };
+            let mut others = ops.iter().filter(|other| {
+                !std::ptr::eq(*other, traced) && other.op.lo_us <= first_read_end_us
+            });
+            let has_other_source = others.any(|other| match other.op.effect {
                 Effect::Writes(written) => written == value,
                 // An update or a conditional write.
                 Effect::Changes(change) => changes
@@ -30,11 +39,7 @@ pub(super) fn confirm_transactions(
                     .is_some_and(|change| change.may_write(value)),
                 Effect::Sees(_) => false,
             });
-            let reads = ops.iter().filter(|other| {
-                other.op.effect == Effect::Sees(value) && matches!(other.source, OpSource::Call(_))
-            });
-            if writes.count() == 1
-                && let Some(first_read_end_us) = reads.map(|read| read.op.hi_us).min()
+            if !has_other_source
                 && let Some(confirmed_us) = confirmed_us.get_mut(traced.tie as usize)
             {
                 *confirmed_us = (*confirmed_us).min(first_read_end_us);

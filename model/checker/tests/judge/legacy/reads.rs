@@ -61,6 +61,7 @@ fn a_query_with_key_conditions_proves_presence_and_absence() {
 }
 
 #[test]
-fn an_empty_result_of_a_query_with_invalid_key_conditions_is_no_violation() {
-    assert_clean_pass(&query_script("NE", &[]));
+fn an_empty_result_of_a_query_with_invalid_key_conditions_is_unknown() {
+    let verdict = query_script("NE", &[]).judge("dynamodb");
+    assert_eq!(verdict.outcome(), lookback_checker::Outcome::Unknown);
 }

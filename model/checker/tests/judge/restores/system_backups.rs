@@ -1,6 +1,6 @@
 //! Deleting a table with point-in-time recovery (PITR) must leave a SYSTEM backup that ListBackups shows.
 
-use lookback_checker::Outcome::{Pass, Violation};
+use lookback_checker::Outcome::{self, Pass, Unknown, Violation};
 use lookback_checker::history::{Entry, POLLING_CLIENT};
 use lookback_checker::verdict::Witness;
 use lookback_checker::{Contract, judge};
@@ -23,6 +23,14 @@ fn deleted_with_pitr() -> CallLog {
 }
 
 impl CallLog {
+    /// Asserts the outcome without other clients. With them, a missing backup proves nothing: one may have disabled recovery.
+    #[track_caller]
+    fn assert_exclusive_outcome(&self, outcome: Outcome) {
+        let verdict = self.0.judge("dynamodb-exclusive");
+        assert_eq!(verdict.outcome(), outcome, "{verdict:#?}");
+        self.assert_outcome(if outcome == Pass { Pass } else { Unknown });
+    }
+
     fn set_pitr(&mut self, enabled: bool) -> &mut Self {
         self.call("UpdateContinuousBackups", pitr_request(enabled), json!({}))
     }
@@ -48,13 +56,13 @@ impl CallLog {
 fn a_system_backup_that_is_never_listed_is_a_violation() {
     deleted_with_pitr()
         .list_backups(&[])
-        .assert_outcome(Violation);
+        .assert_exclusive_outcome(Violation);
     deleted_with_pitr()
         .list_backups(&[
             backup_summary("USER", "1"),
             backup_summary("SYSTEM", "earlier"),
         ])
-        .assert_outcome(Violation);
+        .assert_exclusive_outcome(Violation);
     let status =
         json!({"PointInTimeRecoveryDescription": {"PointInTimeRecoveryStatus": "ENABLED"}});
     CallLog::new()
@@ -65,7 +73,7 @@ fn a_system_backup_that_is_never_listed_is_a_violation() {
         )
         .delete_table()
         .list_backups(&[])
-        .assert_outcome(Violation);
+        .assert_exclusive_outcome(Violation);
 }
 
 #[test]
@@ -73,10 +81,10 @@ fn a_system_backup_may_be_listed_late_or_without_a_table_id() {
     deleted_with_pitr()
         .list_backups(&[])
         .list_backups(&[backup_summary("SYSTEM", "1")])
-        .assert_outcome(Pass);
+        .assert_exclusive_outcome(Pass);
     deleted_with_pitr()
         .list_backups(&[json!({"BackupArn": "1", "TableName": "t"})])
-        .assert_outcome(Pass);
+        .assert_exclusive_outcome(Pass);
     deleted_with_pitr()
         .list_backups(&[])
         .call(
@@ -84,7 +92,7 @@ fn a_system_backup_may_be_listed_late_or_without_a_table_id() {
             json!({"TableName": "t"}),
             json!({"Table": {"TableStatus": "DELETING"}}),
         )
-        .assert_outcome(Pass);
+        .assert_exclusive_outcome(Pass);
 }
 
 #[test]
@@ -98,7 +106,7 @@ fn only_a_complete_listing_within_the_retention_period_proves_a_system_backup_mi
     ] {
         deleted_with_pitr()
             .call("ListBackups", input, json!({}))
-            .assert_outcome(Pass);
+            .assert_exclusive_outcome(Pass);
     }
     let mut log = deleted_with_pitr();
     log.call(
@@ -106,14 +114,14 @@ fn only_a_complete_listing_within_the_retention_period_proves_a_system_backup_mi
         json!({"BackupType": "SYSTEM"}),
         json!({"LastEvaluatedBackupArn": "x"}),
     )
-    .assert_outcome(Pass);
+    .assert_exclusive_outcome(Pass);
     log.call("ListBackups", second_page, json!({}))
-        .assert_outcome(Violation);
+        .assert_exclusive_outcome(Violation);
     for (after_s, outcome) in [(59, Pass), (61, Violation), (36 * 86_400, Pass)] {
         let mut log = deleted_with_pitr();
         // Shift the time of the latest call, so that the next one comes `after_s` after the deletion, not 600 s.
         log.1 += (after_s - 600) * 1_000;
-        log.list_backups(&[]).assert_outcome(outcome);
+        log.list_backups(&[]).assert_exclusive_outcome(outcome);
     }
 }
 
@@ -122,29 +130,29 @@ fn no_system_backup_is_due_if_pitr_may_have_been_off() {
     CallLog::new()
         .delete_table()
         .list_backups(&[])
-        .assert_outcome(Pass);
+        .assert_exclusive_outcome(Pass);
     CallLog::new()
         .set_pitr(true)
         .set_pitr(false)
         .delete_table()
         .list_backups(&[])
-        .assert_outcome(Pass);
+        .assert_exclusive_outcome(Pass);
     deleted_with_pitr()
         .set_pitr(false)
         .list_backups(&[])
-        .assert_outcome(Pass);
+        .assert_exclusive_outcome(Pass);
     let mut unanswered = deleted_with_pitr();
     unanswered
         .0
         .timed_out(1, 2, "UpdateContinuousBackups", pitr_request(false));
-    unanswered.list_backups(&[]).assert_outcome(Pass);
+    unanswered.list_backups(&[]).assert_exclusive_outcome(Pass);
     let mut recreated = CallLog::new();
     recreated.set_pitr(true);
     recreated.0.table("t", recreated.1 + 2, &[]);
     recreated
         .delete_table()
         .list_backups(&[])
-        .assert_outcome(Pass);
+        .assert_exclusive_outcome(Pass);
 }
 
 #[test]
@@ -164,7 +172,11 @@ fn a_missing_system_backup_is_shown_with_the_poller_and_one_move_of_the_clock() 
             call.client = POLLING_CLIENT;
         }
     }
-    let verdict = judge(&history, &Contract::dynamodb(), &Default::default());
+    let verdict = judge(
+        &history,
+        &Contract::dynamodb_exclusive(),
+        &Default::default(),
+    );
     let violation = &verdict.violations[0];
     assert_eq!(violation.title(), "control-plane");
     let Witness { facts, context, .. } = &violation.witness;

@@ -1,12 +1,13 @@
 //! The planted bugs that need no memory: each alters a request on its way to the model, or the response.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
-use lookback_protocol::time::{DAY_US, MILLISECOND_US, MINUTE_US};
+use lookback_protocol::export::{ExportRecord, ExportRecords};
+use lookback_protocol::time::{DAY_US, MILLISECOND_US, MINUTE_US, SECOND_US};
 use lookback_protocol::wire::backup::{DeleteBackupOutput, DescribeBackupInput};
 use lookback_protocol::wire::continuous_backups::UpdateContinuousBackupsOutput;
 use lookback_protocol::wire::ttl::UpdateTimeToLiveOutput;
-use lookback_protocol::wire::{Request, Response};
-use lookback_reference::Service;
+use lookback_protocol::wire::{Request, Response, WireValue};
+use lookback_reference::{DueExport, Service};
 use lookback_sim::time::now_us;
 use serde_json::json;
 
@@ -76,6 +77,13 @@ pub(super) fn apply_altered(
             });
             call(service, "UpdateContinuousBackups", &enable, "");
         }
+        (Bug::AncientItemExpires, Request::PutItem(input)) => {
+            if let Some(WireValue::N(at_s)) = input.item.get_mut("expires_s")
+                && at_s.parse().is_ok_and(|it: i64| it < now_us() / SECOND_US)
+            {
+                *at_s = (now_us() / SECOND_US).to_string();
+            }
+        }
         (Bug::IndexesDropped, Request::RestoreTableFromBackup(input)) => {
             input.global_secondary_index_override = Some(Vec::new());
         }
@@ -142,4 +150,19 @@ pub(super) fn apply_altered(
         _ => {}
     }
     Ok(response)
+}
+
+/// The records of an export under [`Bug::RecordTimeEarly`].
+pub(super) fn with_early_times(export: &DueExport) -> Vec<ExportRecord> {
+    let period = export.description.incremental_export_specification.as_ref();
+    let from = period.and_then(|it| it.export_from_time);
+    let mut records = Vec::from_iter(export.within(0..export.count()));
+    for record in &mut records {
+        if let (ExportRecord::Change(change), Some(from)) = (record, from)
+            && change.old_image.is_some()
+        {
+            change.write_timestamp_us = from.0;
+        }
+    }
+    records
 }

@@ -12,6 +12,9 @@ use lookback_sim::recovery::OBJECT_STORE_FAILURE;
 use lookback_sim::{RunContext, time};
 use oorandom::Rand32;
 
+use super::ReferenceBug;
+use super::altered::with_early_times;
+
 pub struct Bucket {
     objects: BTreeMap<String, Rc<[u8]>>,
     failures_per_mille: u32,
@@ -19,12 +22,19 @@ pub struct Bucket {
     /// The exports whose records are being collected.
     partial_exports: Vec<PartialExport>,
     rng: Rand32,
+    bug: Option<ReferenceBug>,
     context: RunContext,
 }
 
 impl Bucket {
-    pub fn new(context: &RunContext, failures_per_mille: u32, items_per_step: usize) -> Self {
+    pub fn new(
+        context: &RunContext,
+        failures_per_mille: u32,
+        items_per_step: usize,
+        bug: Option<ReferenceBug>,
+    ) -> Self {
         Self {
+            bug,
             objects: BTreeMap::new(),
             failures_per_mille,
             items_per_step,
@@ -76,7 +86,12 @@ impl Bucket {
                 ExportProgress::Gone => continue,
             };
             let plan = ExportPlan::new(&export.description, &export.key).map_err(io::Error::other);
-            let written = plan.and_then(|plan| write_export(&plan, &export, self));
+            let written = plan.and_then(|plan| match self.bug {
+                Some(ReferenceBug::RecordTimeEarly) => {
+                    write_export(&plan, &*with_early_times(&export), self)
+                }
+                _ => write_export(&plan, &export, self),
+            });
             let arn = export.description.export_arn.unwrap_or_default();
             service.export_written(&arn, written.map_err(to_failure));
         }

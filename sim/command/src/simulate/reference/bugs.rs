@@ -1,4 +1,4 @@
-//! The catalogue of the reference model's planted bugs. The modules `faulty` and `altered` implement them in a proxy.
+//! The catalogue of the reference model's planted bugs. The modules `faulty` and `altered` implement them in front of the model.
 
 use serde::{Deserialize, Serialize};
 
@@ -94,4 +94,10 @@ bugs! {
     RenewalIgnored "renewed-item-expires" "TTL-005";
     /// Disabling time to live is acknowledged, and items go on expiring.
     ExpiryStaysOn "expiry-outlasts-its-disabling" "TTL-001";
+    /// An item expires although its time is more than five years past.
+    AncientItemExpires "ancient-item-expires" "TTL-005";
+    /// The record of an item that was overwritten has the time at which the export's period begins.
+    RecordTimeEarly "record-time-before-the-last-write" "EXPORT-INCR-017";
+    /// A restore counts against the quota for an hour, even if it has finished.
+    FinishedRestoreCounts "finished-restore-counts" "RESTORE-028";
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
-use lookback_protocol::time::{DAY_US, SECOND_US};
+use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
 use lookback_protocol::wire::backup::{BackupSummary, DescribeBackupOutput};
 use lookback_protocol::wire::{Operation, Request, Response, WireValue};
-use lookback_reference::Service;
+use lookback_reference::{Caller, Service};
 use lookback_sim::time::now_us;
 use serde_json::{Map, Value, json};
 
@@ -26,6 +26,8 @@ pub struct FaultyProxy {
     replacements: BTreeMap<String, Vec<Value>>,
     /// The times of the calls that the faulty rate limiter counts.
     rate_limited_calls_us: Vec<i64>,
+    /// When the restores began that the faulty quota counts.
+    restores_elsewhere_us: Vec<i64>,
     /// Throttled CreateBackup requests, which are executed anyway before the next ListBackups.
     deferred: Vec<Request>,
     /// For each table with a time to live, by the key `pk`: the first expiry time of each item, in seconds.
@@ -53,6 +55,7 @@ impl FaultyProxy {
             snapshots: BTreeMap::new(),
             replacements: BTreeMap::new(),
             rate_limited_calls_us: Vec::new(),
+            restores_elsewhere_us: Vec::new(),
             deferred: Vec::new(),
             first_expiries_s: BTreeMap::new(),
         }
@@ -84,6 +87,25 @@ impl FaultyProxy {
             Err(_) => {}
         }
         result
+    }
+
+    /// Handles a request of another region or account.
+    pub fn apply_elsewhere(
+        &mut self,
+        service: &mut Service,
+        caller: &Caller,
+        request: Request,
+    ) -> Result<Response, ServiceError> {
+        let is_counted = self.bug == Bug::FinishedRestoreCounts
+            && request.operation() == Operation::RestoreTableToPointInTime;
+        let restores_us = self.restores_elsewhere_us.iter();
+        if is_counted && restores_us.filter(|it| now_us() - **it < HOUR_US).count() >= 50 {
+            let code = ErrorCode::LimitExceededException;
+            return Err(ServiceError::new(code, "Subscriber limit exceeded"));
+        }
+        let response = service.apply(now_us(), caller, request)?;
+        self.restores_elsewhere_us.extend(is_counted.then(now_us));
+        Ok(response)
     }
 
     /// The faulty response to a request, if the bug responds without calling the model.

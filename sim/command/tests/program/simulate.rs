@@ -1,15 +1,4 @@
 //! The command `lookback simulate`, as a user runs it.
-#![cfg(madsim)]
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
-
-#[cfg(unix)]
-#[path = "../../../conformance/tests/process/guarded.rs"]
-mod guarded;
 
 use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
@@ -211,7 +200,7 @@ fn meta_option_finds_equal_event_logs_in_two_processes() {
 fn run_and_interrupt(arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lookback-simulate"));
     let command = command.args(arguments).stdout(Stdio::piped());
-    let mut process = guarded::Guarded::spawn(command.stderr(Stdio::null()));
+    let mut process = crate::guarded::Guarded::spawn(command.stderr(Stdio::null()));
     let mut printed = BufReader::new(process.child().stdout.take().unwrap());
     printed.read_line(&mut String::new()).unwrap();
     process.interrupt();

@@ -1,7 +1,5 @@
 //! `lookback simulate --system reference`, as a user runs it. That system is the in-memory model of DynamoDB, not the
 //! simulated distributed store.
-#![cfg(madsim)]
-#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 use std::path::Path;
 use std::process::Command;
@@ -95,4 +93,48 @@ fn saved_plan_and_history_reproduce_a_shrunk_bug() {
 fn options_of_the_distributed_store_are_rejected() {
     assert!(simulate("--system reference --profile swarm", 2).contains("--profile"));
     assert!(simulate("--system reference --bug no-sync", 2).contains("other system"));
+}
+
+#[test]
+fn seeds_with_one_cause_are_reported_together() {
+    let printed = simulate("--bug latest-time-stale --seeds 3 --shrink-runs 0", 1);
+    assert_eq!(printed.matches("--seed ").count(), 1, "{printed}");
+    assert!(printed.contains("in 3 seeds: 1, 2, 3\n"), "{printed}");
+}
+
+#[test]
+fn a_finding_is_kept_in_the_users_folder_and_fails_later_runs_until_it_is_fixed() {
+    let folder = Path::new(FOLDER).join("kept");
+    std::fs::remove_dir_all(&folder).ok();
+    let options = "--regressions kept --save kept-findings --shrink-runs 4";
+    simulate(&format!("--bug latest-time-stale --seeds 1 {options}"), 1);
+    let mut files = std::fs::read_dir(&folder).unwrap();
+    let path = files.next().unwrap().unwrap().path();
+    let later = format!("--system reference --seed 2 {options}");
+    assert!(simulate(&later, 1).contains("1 saved plan in kept: 1 with a finding"));
+
+    let mut plan: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+    plan["reference"]["bug"] = Value::Null;
+    std::fs::write(&path, plan.to_string()).unwrap();
+    assert!(simulate(&later, 0).contains("1 saved plan in kept: 0 with a finding"));
+    std::fs::write(&path, "{").unwrap();
+    assert!(simulate(&later, 2).contains(".plan.json"));
+}
+
+/// Only virtual time reaches these clauses, so the simulation has to judge each, or its reference has to say why not.
+#[test]
+fn every_clause_that_takes_days_is_accounted_for() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let page = std::fs::read_to_string(root.join("docs/simulation-reference.md")).unwrap();
+    let (_, section) = page.split_once("## Clauses that take days").unwrap();
+    let mut missing = Vec::new();
+    for file in std::fs::read_dir(root.join("corpus/clauses")).unwrap() {
+        let text = std::fs::read(file.unwrap().path()).unwrap();
+        let group: Value = serde_json::from_slice(&text).unwrap();
+        let clauses = group["clauses"].as_array().into_iter().flatten();
+        let slow = clauses.filter(|it| it["observe"]["how"] == "days");
+        let ids = slow.map(|it| it["id"].as_str().unwrap().to_owned());
+        missing.extend(ids.filter(|id| !section.contains(id)));
+    }
+    assert_eq!(missing, [""; 0]);
 }

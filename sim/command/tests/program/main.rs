@@ -1,0 +1,15 @@
+//! The program `lookback-simulate`, as a user runs it.
+#![cfg(madsim)]
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::indexing_slicing,
+    clippy::panic
+)]
+
+#[cfg(unix)]
+#[path = "../../../../conformance/tests/product/guarded.rs"]
+mod guarded;
+mod reference;
+mod saved_case;
+mod simulate;
