@@ -79,6 +79,26 @@ impl Service {
         answer
     }
 
+    /// Like [`Service::answer`], but an eventually consistent read of a table misses the writes of the last second.
+    #[doc(hidden)]
+    pub fn answer_stale(
+        &mut self,
+        now_us: i64,
+        caller: &Caller,
+        target: Option<&str>,
+        body: &[u8],
+    ) -> Answer {
+        self.answers_stale = true;
+        let answer = self.answer(now_us, caller, target, body);
+        self.answers_stale = false;
+        answer
+    }
+
+    /// Whether a read with this ConsistentRead misses the last writes.
+    pub(crate) fn is_stale(&self, consistent_read: Option<bool>) -> bool {
+        self.answers_stale && consistent_read != Some(true)
+    }
+
     fn respond(
         &mut self,
         now_us: i64,

@@ -8,6 +8,7 @@ use lookback_protocol::wire::Timestamp;
 use lookback_protocol::wire::import::{ImportSummary, ImportTableDescription, ImportTableInput};
 use lookback_protocol::wire::table::CreateTableInput;
 
+use crate::arn::Arn;
 use crate::caller::Caller;
 use crate::failure::Failure;
 use crate::table::Definition;
@@ -115,11 +116,15 @@ impl Import {
 
     /// The entry for ListImports (IMPORT-043).
     pub fn summary(&self, now_us: i64) -> ImportSummary {
+        // No recorded summary has the owner that the service fills in (record 20.1).
+        let mut source = self.request.s3_bucket_source.clone();
+        let account = Arn::parse(&self.arn).map(|arn| arn.account);
+        source.s3_bucket_owner.take_if(|it| Some(&**it) == account);
         ImportSummary {
             import_arn: Some(self.arn.clone()),
             import_status: Some(self.status(now_us).to_owned()),
             table_arn: Some(self.table_arn.clone()),
-            s3_bucket_source: Some(self.request.s3_bucket_source.clone()),
+            s3_bucket_source: Some(source),
             cloud_watch_log_group_arn: Some(self.log_group_arn()),
             input_format: Some(self.request.input_format.clone()),
             start_time: Some(Timestamp(self.started_us)),

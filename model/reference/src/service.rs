@@ -63,6 +63,8 @@ pub struct Service {
     pub(crate) history_us_max: Option<i64>,
     /// Whether the current request came through [`Service::answer_in_part`].
     pub(crate) answers_in_part: bool,
+    /// Whether it came through [`Service::answer_stale`].
+    pub(crate) answers_stale: bool,
     /// The resources of each account and region.
     pub(crate) tenants: BTreeMap<Caller, Tenant>,
     pub(crate) storage: Storage,

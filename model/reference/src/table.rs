@@ -128,6 +128,8 @@ pub(crate) struct Table {
     pub store: StoreId,
     pub ttl: Ttl,
     pub tags: Tags,
+    /// Whether it had tags before the last change of them. The tagging service goes on listing such a table.
+    pub was_tagged: bool,
     /// The tags of its latest stream (TAG-001).
     pub stream_tags: Tags,
     pub policy: Policy,
@@ -233,6 +235,7 @@ impl Table {
             store: init.store,
             ttl: Ttl::default(),
             tags: init.tags,
+            was_tagged: false,
             stream_tags: Tags::default(),
             policy: Policy::default(),
             stream_policy: Policy::default(),

@@ -33,7 +33,9 @@ pub(crate) fn read_record(line: &[u8]) -> Result<ExportRecord, String> {
         }));
     }
     let wire_item = line.remove("Item").filter(|_| has_one_member);
-    let wire_item = wire_item.ok_or_else(|| unknown_record_shape().to_owned())?;
+    let wire_item = wire_item.ok_or(
+        "expected one field alone, Item or Record: in Ion, a change is wrapped as {Record:{Metadata:…,Keys:…}}",
+    )?;
     Ok(ExportRecord::Item(Arc::new(validated_item(wire_item)?)))
 }
 

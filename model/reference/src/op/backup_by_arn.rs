@@ -1,4 +1,4 @@
-//! Validates backup ARNs (VALIDATION-006, -009, -010; AWS record 1.17 in `corpus/records`).
+//! Validates backup ARNs (VALIDATION-006, -009, -010; AWS records 1.17 and 20.6 in `corpus/records`).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 
@@ -16,27 +16,51 @@ pub(crate) struct ParsedBackupArn<'a> {
     pub region: &'a str,
 }
 
+/// Why a text is not the ARN of one of the caller's backups.
+pub(crate) enum BackupArnFault {
+    /// It has another account, or no region.
+    Foreign,
+    /// It does not consist of a table's ARN, `/backup/` and a name.
+    Form,
+    /// Its partition, service, region or id cannot exist.
+    Part,
+}
+
+impl From<BackupArnFault> for ServiceError {
+    fn from(fault: BackupArnFault) -> Self {
+        match fault {
+            BackupArnFault::Foreign => access_denied(),
+            BackupArnFault::Form => Self::validation("Invalid Backup ARN"),
+            BackupArnFault::Part => Self::validation("Invalid Request: BackupArn is not valid"),
+        }
+    }
+}
+
 /// Parses a backup ARN and checks that it belongs to the caller's account.
 pub(crate) fn parse_backup_arn<'a>(
     text: &'a str,
     caller: &Caller,
-) -> Result<ParsedBackupArn<'a>, ServiceError> {
-    let invalid = || ServiceError::validation("Invalid Backup ARN");
+) -> Result<ParsedBackupArn<'a>, BackupArnFault> {
     let text = text.strip_suffix('\n').unwrap_or(text);
-    let arn = Arn::parse(text).ok_or_else(invalid)?;
+    // The account of any ARN is checked first (VALIDATION-032).
+    if let ["arn", _, _, _, account, resource] = *Vec::from_iter(text.splitn(6, ':'))
+        && !resource.is_empty()
+        && account != caller.account
+    {
+        return Err(BackupArnFault::Foreign);
+    }
+    let arn = Arn::parse(text).ok_or(BackupArnFault::Form)?;
     let Some(("backup", id)) = arn.child else {
-        return Err(invalid());
+        return Err(BackupArnFault::Form);
     };
-    if !is_resource_name(arn.table) || !is_resource_id(id) {
-        return Err(invalid());
+    if !is_resource_name(arn.table) || id.len() < 3 {
+        return Err(BackupArnFault::Form);
     }
-    if arn.region.is_empty() || arn.account != caller.account {
-        return Err(access_denied());
+    if arn.region.is_empty() {
+        return Err(BackupArnFault::Foreign);
     }
-    if !arn.is_valid_for(caller) {
-        return Err(ServiceError::validation(
-            "Invalid Request: BackupArn is not valid",
-        ));
+    if !arn.is_valid_for(caller) || !is_resource_id(id) {
+        return Err(BackupArnFault::Part);
     }
     Ok(ParsedBackupArn {
         text,

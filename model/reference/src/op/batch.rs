@@ -209,7 +209,7 @@ pub(crate) fn batch_get_item(
                 }
                 continue;
             }
-            let existing = target.get(service, &key);
+            let existing = target.read(service, call, &key, table_request.consistent_read);
             let size_bytes = existing.as_deref().map_or(0, item_size_bytes);
             bytes += size_bytes;
             if bytes > READ_BYTES_MAX || read_budget.next().is_none() {

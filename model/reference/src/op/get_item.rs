@@ -1,4 +1,4 @@
-//! GetItem (ITEM-011). The model always returns the latest version, even for eventually consistent reads.
+//! GetItem (ITEM-011). Even an eventually consistent read returns the latest version, except through [`Service::answer_stale`].
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ pub(crate) fn get_item(
 
     let target = TargetTable::find(service, call, &input.table_name)?;
     let key = get::admit(&target.rules, &key)?;
-    let item = target.get(service, &key);
+    let item = target.read(service, call, &key, input.consistent_read);
     let detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
     let mut consumption = Consumption::default();
     consumption.read(

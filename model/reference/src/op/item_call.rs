@@ -71,6 +71,21 @@ impl TargetTable {
         service.storage.store(self.store).get(key).cloned()
     }
 
+    /// Like [`Self::get`], for a read with this ConsistentRead.
+    pub fn read(
+        &self,
+        service: &Service,
+        call: &Call<'_>,
+        key: &Key,
+        consistent_read: Option<bool>,
+    ) -> Option<Arc<Item>> {
+        let store = service.storage.store(self.store);
+        match service.is_stale(consistent_read) {
+            true => store.get_stale(key, call.now_us).cloned(),
+            false => store.get(key).cloned(),
+        }
+    }
+
     /// The item size limit applies to an item plus its local index entries (AWS record 13.17). `message` is the
     /// error message.
     pub fn check_size_with_local_indexes(

@@ -5,7 +5,7 @@ use std::ops::Bound;
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::backup::{BackupSummary, ListBackupsInput, ListBackupsOutput};
 
-use super::backup_by_arn::parse_backup_arn;
+use super::backup_by_arn::{BackupArnFault, parse_backup_arn};
 use crate::backup::{BackupKey, BackupKind};
 use crate::listing::BackupFilter;
 use crate::service::{Call, Service};
@@ -24,13 +24,20 @@ pub(crate) fn list_backups(
         .as_deref()
         .map(|text| table_name(text, "tableName", call.caller))
         .transpose()?;
-    let start = parse_cursor(input, call)?;
+    let start = parse_cursor(input, table, call)?;
     let lower_us = input
         .time_range_lower_bound
         .map_or(i64::MIN, |bound| bound.0);
     let upper_us = input
         .time_range_upper_bound
         .map_or(i64::MAX, |bound| bound.0);
+    let mut bounds = [input.time_range_lower_bound, input.time_range_upper_bound].into_iter();
+    if bounds.any(|bound| bound.is_some_and(|it| it.0 < 0)) {
+        // LIST-BACKUPS-023. No record has the message.
+        return Err(ServiceError::validation(
+            "Time range bounds must not precede the epoch",
+        ));
+    }
     if lower_us > upper_us {
         return Err(ServiceError::validation(
             "Time range lower bound must be less than or equal to upper bound",
@@ -68,21 +75,34 @@ pub(crate) fn list_backups(
     })
 }
 
-/// Parses ExclusiveStartBackupArn. The backup need not exist (LIST-BACKUPS-015), but the region must match
-/// (LIST-BACKUPS-016).
+/// Parses ExclusiveStartBackupArn. The backup need not exist (LIST-BACKUPS-015), but its region, account and table
+/// must match (LIST-BACKUPS-016, -022).
 fn parse_cursor(
     input: &ListBackupsInput,
+    table: Option<&str>,
     call: &Call<'_>,
 ) -> Result<Option<BackupKey>, ServiceError> {
     let Some(arn) = input.exclusive_start_backup_arn.as_deref() else {
         return Ok(None);
     };
-    let parsed_arn = parse_backup_arn(arn, call.caller)?;
+    let invalid = |fault: &str| {
+        ServiceError::validation(format!(
+            "Invalid Request: The supplied ExclusiveStartBackupArn {fault}"
+        ))
+    };
+    let parsed_arn = parse_backup_arn(arn, call.caller).map_err(|fault| match fault {
+        BackupArnFault::Foreign => invalid("does not match the account"),
+        BackupArnFault::Part => invalid("is not a valid backup arn"),
+        BackupArnFault::Form => fault.into(),
+    })?;
     if parsed_arn.region != call.caller.region {
         return Err(ServiceError::validation(format!(
             "ExclusiveStartBackupArn {arn} does not match the region {}",
             call.caller.region
         )));
+    }
+    if table.is_some_and(|table| table != parsed_arn.key.table) {
+        return Err(invalid("does not match the table name predicate"));
     }
     Ok(Some(parsed_arn.key))
 }

@@ -112,11 +112,14 @@ pub(crate) fn query(
     }
     let selection = Selection::new(source, input.select.as_deref(), requested)?;
     let limit = page_limit(service, input.limit);
+    let is_stale = source.index.is_none() && service.is_stale(input.consistent_read);
     let store = service.storage.store_mut(store);
     if let Some(index) = source.index {
         store.catch_up_index(&index.name, call.now_us);
     }
     let range = query_range.range.clone();
+    let stale = is_stale.then(|| store.stale_copy(&range, call.now_us));
+    let store = stale.as_ref().unwrap_or(store);
     let items = items_in_range(store, source, range, cursor.as_ref(), forward)?;
     let capacity = CapacityOptions {
         table: name,

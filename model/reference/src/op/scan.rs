@@ -95,6 +95,7 @@ pub(crate) fn scan(
         segment.validate_start_key(cursor, source.schema().hash)?;
     }
     let limit = page_limit(service, input.limit);
+    let is_stale = source.index.is_none() && service.is_stale(input.consistent_read);
     let store = service.storage.store_mut(store);
     if let Some(index) = source.index {
         store.catch_up_index(&index.name, call.now_us);
@@ -102,6 +103,8 @@ pub(crate) fn scan(
     let hash_attributes = source.schema().hash;
     let is_in_segment =
         |item: &&Arc<Item>| segment.is_none_or(|segment| segment.contains(item, hash_attributes));
+    let stale = is_stale.then(|| store.stale_copy(&KeyRange::all(), call.now_us));
+    let store = stale.as_ref().unwrap_or(store);
     let items = items_in_range(store, source, KeyRange::all(), cursor.as_ref(), true)?
         .filter(is_in_segment);
     let scans_whole_table = source.index.is_none() && segment.is_none() && cursor.is_none();

@@ -83,14 +83,19 @@ pub(crate) fn start_restore(
         store: Store::new(call.now_us, service.choices.backup_read_tolerance_us()),
         tags: Tags::default(),
     };
-    let (description, active_us) = service.add_table(call, table);
+    let is_on_demand = table.definition.billing == Billing::PayPerRequest;
+    let (mut description, active_us) = service.add_table(call, table);
+    // RESTORE-041.
+    if is_on_demand && let Some(throughput) = &mut description.provisioned_throughput {
+        throughput.number_of_decreases_today = None;
+    }
     let lowers_capacity = service.choices.restore_lowers_capacity();
     let found_us = call.now_us + service.choices.restore_target_found_us(serial);
     let tenant = service.tenant(call.caller);
     tenant.restores.insert((active_us, target.to_owned()));
     let table = tenant.tables.get_mut(target).ok_or_else(internal_error)?;
     table.found_by_backups_us = found_us;
-    if lowers_capacity && table.definition.billing == Billing::Provisioned {
+    if lowers_capacity && !is_on_demand {
         table.throughput_changes.decrease(active_us);
     }
     let target = table.store;

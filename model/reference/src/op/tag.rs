@@ -9,6 +9,7 @@ use lookback_protocol::wire::tag::{
 };
 
 use super::next_token::NextTokens;
+use super::update_table::in_use_error;
 use crate::arn::Arn;
 use crate::caller::Caller;
 use crate::service::{Call, Service};
@@ -23,9 +24,13 @@ pub(crate) fn tag_resource(
     call: &Call<'_>,
     input: &TagResourceInput,
 ) -> Result<NoMembers, ServiceError> {
+    if input.tags.is_empty() {
+        // TAG-006. No record has the message.
+        return Err(ServiceError::validation("Tags must hold at least one tag"));
+    }
     let serial = service.next_serial();
     let visible_us = call.now_us + service.choices.tag_propagation_us(serial);
-    let resource_tags = tags_of(service, call, &input.resource_arn)?;
+    let resource_tags = tags_of(service, call, &input.resource_arn, Access::Change)?;
     let tags = merge_and_validate_tags(resource_tags.latest(), &input.tags)?;
     resource_tags.change(call.now_us, visible_us, tags);
     service.schedule_status_change(visible_us);
@@ -39,7 +44,7 @@ pub(crate) fn untag_resource(
 ) -> Result<NoMembers, ServiceError> {
     let serial = service.next_serial();
     let visible_us = call.now_us + service.choices.tag_propagation_us(serial);
-    let resource_tags = tags_of(service, call, &input.resource_arn)?;
+    let resource_tags = tags_of(service, call, &input.resource_arn, Access::Change)?;
     let mut tags = resource_tags.latest().clone();
     tags.retain(|key, _| !input.tag_keys.contains(key));
     resource_tags.change(call.now_us, visible_us, tags);
@@ -57,7 +62,7 @@ pub(crate) fn list_tags_of_resource(
     let start = input.next_token.as_deref();
     let start = start.and_then(|token| tokens.decode(token).ok());
     let limit = service.page_size(usize::MAX);
-    let resource_tags = tags_of(service, call, &input.resource_arn)?;
+    let resource_tags = tags_of(service, call, &input.resource_arn, Access::Read)?;
     let visible = resource_tags.visible(call.now_us);
     let mut rest = visible.range(start.unwrap_or_default()..);
     let tags = rest.by_ref().take(limit).map(|(key, value)| Tag {
@@ -71,7 +76,7 @@ pub(crate) fn list_tags_of_resource(
 }
 
 impl Service {
-    /// The visible tags of each of the caller's tables that has some, by its ARN. The tagging service lists these.
+    /// The visible tags of each of the caller's tables that has or had some, by its ARN. The tagging service lists these.
     #[doc(hidden)]
     pub fn tagged_tables(
         &mut self,
@@ -82,8 +87,8 @@ impl Service {
         self.apply_due_changes(caller);
         let tables = self.tenant(caller).tables.values();
         tables
+            .filter(|table| table.was_tagged || !table.tags.visible(now_us).is_empty())
             .map(|table| (table.arn.clone(), table.tags.visible(now_us).clone()))
-            .filter(|(_, tags)| !tags.is_empty())
             .collect()
     }
 }
@@ -130,11 +135,18 @@ fn is_tag_character(character: char) -> bool {
     character.is_alphanumeric() || character.is_whitespace() || "+-=._:/@".contains(character)
 }
 
+#[derive(Clone, Copy, PartialEq)]
+enum Access {
+    Read,
+    Change,
+}
+
 /// The tags of a table or of its stream, by ARN; backups have none (ERRORS-018).
 fn tags_of<'a>(
     service: &'a mut Service,
     call: &Call<'_>,
     resource: &str,
+    access: Access,
 ) -> Result<&'a mut Tags, ServiceError> {
     check_arn_prefix(resource)?;
     let taggable = |arn: &Arn<'_>| {
@@ -156,6 +168,14 @@ fn tags_of<'a>(
         .tenant(call.caller)
         .table_for_tagging(arn.table, call.now_us)?;
     if arn.child.is_none() {
+        // The tags of the stream can still be changed then (TAG-005).
+        if access == Access::Change && table.deletion.is_some() {
+            return Err(in_use_error(&format!(
+                "Table is being deleted: {}",
+                arn.table
+            )));
+        }
+        table.was_tagged |= access == Access::Change && !table.tags.latest().is_empty();
         Ok(&mut table.tags)
     } else if table.stream_arn().as_deref() == Some(resource) {
         Ok(&mut table.stream_tags)

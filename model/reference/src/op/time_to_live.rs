@@ -1,11 +1,12 @@
-//! UpdateTimeToLive and DescribeTimeToLive (TTL-001..004, TTL-008).
+//! UpdateTimeToLive and DescribeTimeToLive (TTL-001..004, TTL-008, TTL-009).
 
-use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::ttl::{
     DescribeTimeToLiveInput, DescribeTimeToLiveOutput, TimeToLiveDescription,
     UpdateTimeToLiveInput, UpdateTimeToLiveOutput,
 };
 
+use super::update_table::in_use_error;
 use crate::quotas::{TableOperation, check_table_quotas};
 use crate::service::{Call, Service};
 use crate::table::Status;
@@ -24,21 +25,9 @@ pub(crate) fn update_time_to_live(
     let table = service
         .tenant(call.caller)
         .table_for_settings(name, call.now_us)?;
-    match table.status(call.now_us) {
-        Status::Active | Status::Updating => {}
-        status => {
-            let state = if status == Status::Creating {
-                "created"
-            } else {
-                "deleted"
-            };
-            return Err(ServiceError::new(
-                ErrorCode::ResourceInUseException,
-                format!(
-                    "Attempt to change a resource which is still in use: Table is being {state}: {name}"
-                ),
-            ));
-        }
+    // A table that is being deleted accepts the change (TTL-009).
+    if table.status(call.now_us) == Status::Creating {
+        return Err(in_use_error(&format!("Table is being created: {name}")));
     }
     // Errors in the requested setting take precedence over the limit on how often it changes (TTL-004).
     match (&table.ttl.attribute, specification.enabled) {

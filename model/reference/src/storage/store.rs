@@ -14,6 +14,7 @@ mod gc_queue;
 mod index;
 mod invariants;
 mod lag;
+mod recent;
 mod retention;
 mod search;
 mod snapshot;
@@ -39,6 +40,7 @@ use deleted::DeletedItems;
 use expiry::Expiry;
 use gc::{Discarded, TableDeletion};
 use gc_queue::GcQueue;
+use recent::RecentWrites;
 use search::search_all;
 use statistics::Statistics;
 
@@ -57,6 +59,7 @@ pub(crate) struct Store {
     /// The superseded versions of live items that garbage collection has to examine: each key's oldest unexamined
     /// version, and every version that is kept only because it is pinned.
     gc_queue: GcQueue<Key>,
+    recent: RecentWrites,
     indexes: Vec<IndexStore>,
     /// Dropped indexes and TTL queues that are being freed.
     discarded: Vec<Discarded>,
@@ -223,6 +226,7 @@ impl Store {
             }
             (None, None) => {}
         }
+        self.recent.push(at.instant_us, key, before);
         self.sweep(at.instant_us, VERSIONS_SWEPT_PER_WRITE);
         visible_us
     }
