@@ -11,10 +11,11 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 
 /// The folders of the corpus that a run reads.
-const FOLDERS: [&str; 7] = [
+const FOLDERS: [&str; 8] = [
     "cases",
     "clauses",
     "exploration",
+    "paths",
     "profiles",
     "records",
     "targets",

@@ -160,7 +160,7 @@ fn trials_of_other_calls() -> Vec<Trial> {
             })),
             "data-backup/restores-numbers",
             "ITEM-024",
-            "live table: wrong items",
+            "live table: a valid Scan of an index is rejected with HTTP 400 ValidationException",
         ),
         (
             "bucket",

@@ -15,8 +15,8 @@ use lookback_conformance::run::{CaseRun, Verdict};
 use lookback_runner::check::SmokeProfile;
 
 use crate::smoke::{self, Goal};
-use crate::{format_verdicts, runner, trial};
-use target::{Defect, damaged_model};
+use crate::{control, format_verdicts, runner, trial};
+use target::{Defect, damaged, damaged_model};
 
 /// Each recovery mechanism as [`damaged_model`] names it, and the id prefix of cases that read its items in every way.
 const MECHANISMS: [(&str, &str); 10] = [
@@ -68,6 +68,13 @@ enum Catcher {
 impl DataMutant {
     fn name(&self) -> String {
         format!("data-{}-on-{}", self.defect_name, self.mechanism)
+    }
+
+    fn case_id<'a>(&'a self, smoke: &'a SmokeProfile) -> &'a str {
+        match &self.catcher {
+            Catcher::Smoke { .. } => smoke::case_for(smoke, &self.name()),
+            Catcher::Case(id) => id,
+        }
     }
 
     fn run(&self, case: &Case) -> CaseRun {
@@ -181,15 +188,34 @@ pub fn smoke_goals() -> impl Iterator<Item = Goal> {
 pub fn trials(cases: &'static [Case], smoke: &'static SmokeProfile) -> Vec<Trial> {
     let mut trials = drill::trials();
     trials.extend(situations::trials(cases));
+    // A defect of writes is on every table, and so is the live table's.
+    let of_paths = mutants()
+        .into_iter()
+        .filter(|it| !matches!(it.defect, Defect::Write(_)));
+    for (number, mutant) in of_paths.enumerate() {
+        let name = format!("control-{}-beside-a-wrong-live-table", mutant.name());
+        let trial = trial(name, move || {
+            let case = case_by_id(cases, mutant.case_id(smoke));
+            let live = || runner::model(&control::beside(&crate::model::unmodified()));
+            let target = || {
+                Arc::new(damaged(
+                    live(),
+                    mutant.mechanism,
+                    mutant.source_origin,
+                    mutant.defect,
+                )) as _
+            };
+            let result = runner::judge(target, &[case]).remove(0);
+            assert!(!control::blamed_paths(&result).is_empty(), "{result:#?}");
+        });
+        trials.push(trial.with_ignored_flag(number % control::SAMPLE_STRIDE != 0));
+    }
     for mutant in mutants() {
         let (name, mechanism) = (&mutant.defect_name, mutant.mechanism);
         let (origin, defect) = (mutant.source_origin, mutant.defect);
         trials.push(exploration::trial(name, mechanism, origin, defect));
         trials.push(trial(mutant.name(), move || {
-            let case_id = match &mutant.catcher {
-                Catcher::Smoke { .. } => smoke::case_for(smoke, &mutant.name()),
-                Catcher::Case(id) => id,
-            };
+            let case_id = mutant.case_id(smoke);
             let case = case_by_id(cases, case_id);
             assert!(
                 smoke::runs_on_a_real_clock(case) || mechanism.starts_with("incremental"),

@@ -92,7 +92,10 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("write-timestamps-in-milliseconds", "EXPORT-INCR-017")
             .does("WriteTimestampMicros counts milliseconds.")
             .edits_export_files(edit_data_lines(|line| {
-                let mut record: Value = serde_json::from_str(line).unwrap();
+                // A line of Ion stays as it is.
+                let Ok(mut record) = serde_json::from_str::<Value>(line) else {
+                    return vec![line.to_owned()];
+                };
                 if let Some(timestamp) = record.pointer_mut("/Metadata/WriteTimestampMicros/N") {
                     let micros: i64 = timestamp.as_str().unwrap().parse().unwrap();
                     *timestamp = (micros / 1000).to_string().into();

@@ -6,6 +6,21 @@ use crate::prelude::*;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
+        mutant("foreign-cursor-is-denied", "LIST-BACKUPS-022")
+            .does("A cursor of another account is AccessDeniedException.")
+            .on("ListBackups")
+            .on_error("does not match the account")
+            .rejects("AccessDeniedException"),
+        mutant("cursor-of-another-table-is-accepted", "LIST-BACKUPS-022")
+            .does("A cursor may name another table than TableName.")
+            .on("ListBackups")
+            .on_error("table name predicate")
+            .returns(json!({ "BackupSummaries": [] })),
+        mutant("negative-time-bound-is-accepted", "LIST-BACKUPS-023")
+            .does("A bound of the time range may precede 1970.")
+            .on("ListBackups")
+            .on_error("precede the epoch")
+            .returns(json!({ "BackupSummaries": [] })),
         mutant("list-backups-covers-one-table-only", "LIST-BACKUPS-001")
             .does("Without TableName, ListBackups lists only one table's backups.")
             .on("ListBackups")

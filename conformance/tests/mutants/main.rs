@@ -9,6 +9,7 @@
 //! - [`model`]: a mutant's access to requests, responses and the model; [`json`]: helpers to edit them;
 //! - [`content`]: mutations of backup content; [`hooks`]: mutations of HTTP responses and S3 objects;
 //! - [`data`]: defects in restored, exported and imported items, for the cases with generated data;
+//! - [`control`]: a defect of the live table is never blamed on a path, and hides none of a path;
 //! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
 //! - [`smoke`]: computes the cases of `check --profile smoke` from the mutants;
 //! - [`runner`]: runs cases on a mutant; [`report`]: reports which cases catch which mutant.
@@ -34,6 +35,7 @@
 mod backups;
 mod blame;
 mod content;
+mod control;
 mod data;
 mod dropped_settings;
 mod errors;
@@ -63,6 +65,7 @@ mod restored_settings;
 mod runner;
 mod settings;
 mod smoke;
+mod stories;
 mod survival;
 mod system_backups;
 mod tables;
@@ -83,6 +86,10 @@ use serde_json::Value;
 
 use mutant::{Layer, Mutant};
 use report::CaseScope;
+
+/// Unoptimised code spends much of its time in the allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Every mutant, group by group.
 fn mutants() -> Vec<Mutant> {
@@ -114,6 +121,7 @@ fn mutants() -> Vec<Mutant> {
         exports::mutants(),
         export_files::mutants(),
         promises::mutants(),
+        stories::mutants(),
     ]
     .concat()
 }
@@ -164,6 +172,7 @@ fn main() {
     trials.extend(quick_profile::trials(mutants, corpus));
     trials.extend(promises::trials(corpus));
     trials.extend(blame::trials());
+    trials.extend(control::trials(whole_corpus));
     trials.extend(data::trials(generated_data_cases.leak(), smoke));
     trials.extend(smoke::trials(mutants, whole_corpus, smoke, folder));
     let mutant_trial = |mutant: &'static Mutant| {
@@ -196,6 +205,7 @@ fn assert_caught(mutant: &Mutant, cases: &[Case], smoke: &SmokeProfile) {
         mutant.clause,
         format_verdicts(&runs)
     );
+    control::assert_path_stays_blamed(mutant, cases, &runs);
     smoke::assert_catches_if_data_is_wrong(smoke, mutant, cases, &runs);
 }
 

@@ -152,6 +152,15 @@ pub fn mutants() -> Vec<Mutant> {
             .on(RESTORE_FROM_BACKUP)
             .on_error("TableInUseException")
             .handles(restore_over_existing_table),
+        mutant("restore-reports-decreases", "RESTORE-041")
+            .does(
+                "The response to a restore of an on-demand table counts its decreases of capacity.",
+            )
+            .on(RESTORE_FROM_BACKUP)
+            .sets(
+                "/TableDescription/ProvisionedThroughput/NumberOfDecreasesToday",
+                0,
+            ),
         mutant("deleting-target-reports-table-in-use", "RESTORE-013")
             .does("A restore into a name that is DELETING is TableInUseException.")
             .on(RESTORE_FROM_BACKUP)

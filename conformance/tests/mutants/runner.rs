@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use lookback_conformance::case::{Case, Need};
 use lookback_conformance::cli::args::{CheckArgs, Profile};
-use lookback_conformance::run::{CaseRun, Options, Verdict, run_many};
+use lookback_conformance::run::{CaseResult, CaseRun, Options, Verdict, judge_many, run_many};
 use lookback_conformance::target::model::Model as ModelTarget;
 use lookback_conformance::target::{Identities, Target, reference};
 use lookback_reference::Settings;
@@ -85,6 +85,14 @@ pub fn run_and_interrupt(layer: &Layer, case: &Case) -> CaseRun {
     runtime().block_on(runs).unwrap().remove(0)
 }
 
+/// Runs cases, each on a new target, and returns the findings themselves.
+pub fn judge(target: impl Fn() -> Arc<dyn Target>, cases: &[&Case]) -> Vec<CaseResult> {
+    let options = options();
+    runtime()
+        .block_on(judge_many(target, cases, 1, &options, |_| {}))
+        .unwrap()
+}
+
 /// Runs one case on a target.
 pub fn run_on(target: Arc<dyn Target>, case: &Case) -> CaseRun {
     run_cases(|| Arc::clone(&target), &[case], 1, &options()).remove(0)
@@ -107,7 +115,7 @@ fn run_cases(
     runtime().block_on(runs).unwrap()
 }
 
-fn model(behaviour: &Behaviour) -> Arc<dyn Target> {
+pub fn model(behaviour: &Behaviour) -> Arc<dyn Target> {
     Arc::new(ModelTarget::with(Box::new(mutated_backend(behaviour))))
 }
 

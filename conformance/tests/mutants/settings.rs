@@ -36,6 +36,21 @@ pub fn mutants() -> Vec<Mutant> {
             .on("TagResource")
             .on_error("Number of Tags")
             .returns(Value::Null),
+        mutant("deleting-table-accepts-tags", "TAG-005")
+            .does("TagResource succeeds on a table that is DELETING.")
+            .on("TagResource")
+            .on_error("Table is being deleted")
+            .returns(Value::Null),
+        mutant("empty-list-of-tags-is-accepted", "TAG-006")
+            .does("TagResource succeeds without a tag.")
+            .on("TagResource")
+            .on_error("at least one tag")
+            .returns(Value::Null),
+        mutant("deleting-table-rejects-time-to-live", "TTL-009")
+            .does("UpdateTimeToLive is rejected for a table that is DELETING.")
+            .on("UpdateTimeToLive")
+            .while_table("TableName", "DELETING")
+            .rejects("ResourceInUseException"),
         mutant("tags-survive-re-creation", "TAG-003")
             .does("A recreated table inherits the tags of its predecessor.")
             .on("CreateTable DeleteTable")

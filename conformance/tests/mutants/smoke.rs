@@ -1,8 +1,9 @@
-//! Computes the smoke profile: the cheapest cases that together catch the data mutants of every recovery path.
+//! Computes the smoke profile: the stories, and the cheapest cases that catch the data mutants which the stories leave.
 //!
 //! The test of each mutant also checks that the profile catches it, which needs no further run. Only an ignored test checks
 //! that no cheaper cases have turned up.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -33,6 +34,8 @@ const REMEDY: &str =
 const REQUEST_COST_BYTES: usize = 4096;
 /// The promises of 35 days. A service that breaks one has lost data, although it returns no wrong item.
 const RETENTION_CLAUSES: [&str; 2] = ["PITR-CFG-015", "SYSTEM-BACKUP-006"];
+/// It gives the cell of several paths to a service that has only backups and point-in-time recovery.
+const CHAIN_WITHOUT_S3: &str = "data-chain/overlapping-restores";
 
 /// A mutant that the profile catches if any eligible case does.
 pub struct Goal {
@@ -80,11 +83,8 @@ fn is_about_data(case: &Case, clause: &str) -> bool {
 }
 
 fn shows_wrong_data(run: &CaseRun, clause: &str) -> bool {
-    run.failure.as_ref().is_some_and(|failure| {
-        let names_path = RecoveryPath::named_in(&failure.step).is_some();
-        (names_path && Tier::of_failure(failure) == Tier::Data)
-            || RETENTION_CLAUSES.contains(&clause)
-    })
+    crate::control::returns_wrong_data(&run.into())
+        || (run.failure.is_some() && RETENTION_CLAUSES.contains(&clause))
 }
 
 /// If one of a mutant's `runs` shows wrong data, asserts that the profile's case for that mutant does.
@@ -103,20 +103,37 @@ pub fn assert_catches_if_data_is_wrong(
     let ids = Vec::from_iter(runs.iter().filter(counts).map(|run| run.id.as_str()));
     if !ids.is_empty() && !matches!(mutant.layer, Layer::Http(_)) {
         let id = case_for(profile, mutant.name);
-        assert!(ids.contains(&id), "{id} no longer catches it: {REMEDY}");
+        // A story need not cite the mutant's clause, so it may not have run yet.
+        let mut stories = cases.iter().filter(|case| case.id == id && case.is_story());
+        let is_caught = ids.contains(&id) || stories.any(|story| catches(mutant, story));
+        assert!(is_caught, "{id} no longer catches it: {REMEDY}");
     }
 }
 
-fn goals(mutants: &'static [Mutant]) -> Vec<Goal> {
+fn catches(mutant: &Mutant, case: &Case) -> bool {
+    shows_wrong_data(&runner::run(&mutant.layer, &[case])[0], mutant.clause)
+}
+
+fn goals(mutants: &'static [Mutant], corpus: &'static Corpus) -> Vec<Goal> {
     let in_process = mutants
         .iter()
         .filter(|it| !matches!(it.layer, Layer::Http(_)));
-    let goals = in_process.map(|mutant| Goal {
-        name: mutant.name.to_owned(),
-        may_catch: Box::new(|case| is_about_data(case, mutant.clause)),
-        catches: Box::new(|case| {
-            shows_wrong_data(&runner::run(&mutant.layer, &[case])[0], mutant.clause)
-        }),
+    let goals = in_process.map(|mutant| {
+        // The paths of a case of the mutant's clause that shows wrong data. Their stories may take that case's place.
+        let paths = LazyCell::new(move || {
+            let cases = corpus.cases.iter();
+            let mut cases = cases.filter(|it| is_about_data(it, mutant.clause) && is_eligible(it));
+            let case = cases.find(|it| catches(mutant, it));
+            case.map(RecoveryPath::all_of).unwrap_or_default()
+        });
+        Goal {
+            name: mutant.name.to_owned(),
+            may_catch: Box::new(move |case| {
+                is_about_data(case, mutant.clause)
+                    || (case.is_story() && !paths.is_disjoint(&RecoveryPath::all_of(case)))
+            }),
+            catches: Box::new(|case| catches(mutant, case)),
+        }
     });
     goals.chain(data::smoke_goals()).collect()
 }
@@ -154,17 +171,31 @@ struct Candidate<'c> {
     is_tried: bool,
 }
 
-/// Repeatedly takes the case with the least cost for each mutant that it newly catches. Cases that run on a real clock come
-/// first, so that a mutant needs a movable clock only if there is no other way.
+/// Takes every story, and then repeatedly the case with the least cost for each mutant that it newly catches. Cases that run on a
+/// real clock come first, so that a mutant needs a movable clock only if there is no other way.
 ///
 /// A case runs on the mutants only once it would be the best choice if it caught them all, which saves most runs.
-fn compute(mutants: &'static [Mutant], corpus: &Corpus) -> SmokeProfile {
-    let goals = goals(mutants);
+fn compute(mutants: &'static [Mutant], corpus: &'static Corpus) -> SmokeProfile {
+    let goals = goals(mutants, corpus);
     let (mut caught, mut cases) = (BTreeSet::new(), BTreeMap::new());
     let eligible = corpus.cases.iter().filter(|case| is_eligible(case));
     let stages: (Vec<&Case>, Vec<&Case>) = eligible.partition(|case| runs_on_a_real_clock(case));
     for stage in <[_; 2]>::from(stages) {
-        let candidates = stage.into_iter().filter_map(|case| {
+        let (stories, others): (Vec<&Case>, Vec<&Case>) =
+            stage.into_iter().partition(|case| case.is_story());
+        for story in stories {
+            let mut names = Vec::new();
+            for (index, goal) in goals.iter().enumerate() {
+                if !caught.contains(&index) && (goal.may_catch)(story) && (goal.catches)(story) {
+                    caught.insert(index);
+                    names.push(goal.name.clone());
+                }
+            }
+            names.sort();
+            println!("{:>9} {}: {}", cost(story), story.id, names.join(", "));
+            cases.insert(story.id.clone(), names);
+        }
+        let candidates = others.into_iter().filter_map(|case| {
             let is_open =
                 |index: &usize| !caught.contains(index) && (goals[*index].may_catch)(case);
             let goals: BTreeSet<usize> = (0..goals.len()).filter(is_open).collect();
@@ -196,11 +227,12 @@ fn compute(mutants: &'static [Mutant], corpus: &Corpus) -> SmokeProfile {
             }
         }
     }
+    cases.entry(CHAIN_WITHOUT_S3.to_owned()).or_default();
     SmokeProfile { cases }
 }
 
 /// Computes the profile, and writes it into the corpus in `folder`.
-pub fn write(mutants: &'static [Mutant], corpus: &Corpus, folder: &Path) {
+pub fn write(mutants: &'static [Mutant], corpus: &'static Corpus, folder: &Path) {
     let text = serde_json::to_string_pretty(&compute(mutants, corpus)).unwrap();
     std::fs::write(folder.join(SmokeProfile::PATH), text + "\n").unwrap();
 }
@@ -215,7 +247,14 @@ pub fn trials(
         assert_eq!(&compute(mutants, corpus), profile, "{REMEDY}");
     });
     let is_well_formed = trial("smoke-has-eligible-cases-and-known-mutants", move || {
-        let goals = goals(mutants);
+        let goals = goals(mutants, corpus);
+        for story in corpus
+            .cases
+            .iter()
+            .filter(|it| it.is_story() && is_eligible(it))
+        {
+            assert!(profile.includes(story), "{}: {REMEDY}", story.id);
+        }
         for (id, names) in &profile.cases {
             let case = corpus.cases.iter().find(|case| case.id == *id);
             assert!(case.is_some_and(is_eligible), "{id}: {REMEDY}");
@@ -230,7 +269,12 @@ pub fn trials(
         trial(name, move || {
             let text = std::fs::read_to_string(path).unwrap();
             let verdicts: Expectations = serde_json::from_str(&text).unwrap();
-            let table = |corpus| paths::markdown(&[Row::of_expectations(corpus, &verdicts)]);
+            // The profile has no cases about the live table alone, whose cell follows the service's name.
+            let table = |corpus| {
+                let text = paths::markdown(&[Row::of_expectations(corpus, &verdicts)]);
+                let cells = text.lines().last().unwrap().split(" | ").skip(2);
+                Vec::from_iter(cells.map(str::to_owned))
+            };
             let mut part = corpus.clone();
             part.cases.retain(|case| profile.includes(case));
             assert_eq!(table(&part), table(corpus));

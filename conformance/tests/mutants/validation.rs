@@ -16,6 +16,14 @@ const ARN_REGION_REGEX: &str = r"(arn:aws:dynamodb:)[a-z0-9-]*:";
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
+        mutant(
+            "form-of-a-backup-arn-comes-before-its-account",
+            "VALIDATION-032",
+        )
+        .does("Another account's ARN that names no backup is ValidationException.")
+        .on("DescribeBackup")
+        .when(|_, call| !call.text("BackupArn").contains("/backup/"))
+        .rejects_with_message("ValidationException", "Invalid Backup ARN"),
         mutant("first-violation-only", "VALIDATION-001")
             .does("Of several violations only the first is reported.")
             .edits_error_message(|message| {

@@ -21,6 +21,7 @@ pub mod plain_data;
 mod programs;
 pub mod schema;
 pub mod step;
+mod stories;
 pub mod table;
 pub(crate) mod typed;
 mod walk;

@@ -14,6 +14,8 @@ use crate::target::Request;
 
 pub use crate::corpus::clause::ObservationDelay as How;
 pub use crate::expectations::KnownDifferences as Known;
+pub use crate::released::outline::StepDifference;
+pub use crate::released::pattern_differences;
 pub use crate::run::TargetLost as Lost;
 
 /// The former name of `ResumeStore`.

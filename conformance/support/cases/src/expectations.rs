@@ -4,7 +4,6 @@
 
 #[doc(hidden)]
 pub mod changes;
-mod checksum;
 #[doc(hidden)]
 pub mod known;
 mod policy;
@@ -20,10 +19,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::case::{Case, Need};
 use crate::corpus::{CorpusError, Source};
-use crate::tier::Tier;
+use crate::finding::{Findings, Tier};
+use crate::released::{CaseRun, Failure, converted};
 use crate::verdict::reason::ReasonKind;
-use crate::verdict::{CaseRun, Failure, Verdict};
-use changes::Excuses;
+use crate::verdict::{CaseResult, Verdict};
+use crate::words;
+use changes::{Change, Excuses};
 pub use known::KnownDifferences;
 pub use policy::Policy;
 pub use ran::RecordedVerdict;
@@ -174,6 +175,12 @@ impl Expectations {
     /// Records the results of a run. Existing cases that were not run keep their entry. A hand-written reason is kept while its
     /// verdict is unchanged. `prefix` starts the names of this run's resources, and is masked in generated reasons.
     pub fn update(&mut self, runs: &[CaseRun], cases: &[Case], prefix: &str, today: &str) {
+        self.record(&converted(runs), cases, prefix, today);
+    }
+
+    /// [`Self::update`] with the findings themselves.
+    #[doc(hidden)]
+    pub fn record(&mut self, runs: &[CaseResult], cases: &[Case], prefix: &str, today: &str) {
         let previous_entries = self.expectations.clone();
         self.expectations
             .retain(|id, _| id.starts_with(OWN) || cases.iter().any(|case| case.id == *id));
@@ -204,6 +211,12 @@ impl Expectations {
 
     /// Sets the expected verdict of a case, and the known differences of its failure. A pass removes the case from the file.
     pub fn list(&mut self, id: &str, expected: Expected, failure: Option<&Failure>) {
+        self.expect(id, expected, failure.map(Findings::from).as_ref());
+    }
+
+    /// [`Self::list`] with the findings themselves.
+    #[doc(hidden)]
+    pub fn expect(&mut self, id: &str, expected: Expected, failure: Option<&Findings>) {
         match failure {
             Some(failure) => self
                 .differences
@@ -221,6 +234,12 @@ impl Expectations {
 
     /// Whether the file expects this verdict of the case, and the failure has no other differences than the known ones.
     pub fn lists(&self, id: &str, verdict: Verdict, failure: Option<&Failure>) -> bool {
+        self.expects(id, verdict, failure.map(Findings::from).as_ref())
+    }
+
+    /// [`Self::lists`] with the findings themselves.
+    #[doc(hidden)]
+    pub fn expects(&self, id: &str, verdict: Verdict, failure: Option<&Findings>) -> bool {
         let listed = self
             .expectations
             .get(id)
@@ -236,9 +255,9 @@ impl Expectations {
     pub fn compare(
         &self,
         id: &str,
-        failure: &Failure,
+        failure: &Findings,
         tier: Tier,
-    ) -> Option<(Standing, Vec<String>)> {
+    ) -> Option<(Standing, Vec<Change>)> {
         let listed = self.expectations.get(id)?;
         let known = self
             .differences
@@ -252,7 +271,7 @@ impl Expectations {
     }
 
     /// Whether the run's time limit ended the case early, at a step that is known to fail (any step, if none is recorded).
-    fn timed_out_at_known_failure(&self, run: &CaseRun) -> bool {
+    fn timed_out_at_known_failure(&self, run: &CaseResult) -> bool {
         let reason = run.reason.as_deref().unwrap_or_default();
         run.is_cut_short()
             && self
@@ -261,10 +280,10 @@ impl Expectations {
                 .is_none_or(|known| known.explains_timeout(reason))
     }
 
-    fn record_expected(&mut self, run: &CaseRun, prefix: &str) {
+    fn record_expected(&mut self, run: &CaseResult, prefix: &str) {
         // A generated reason starts with `steps/`, and is replaced if the differences have changed. A hand-written one is kept.
         let are_differences_unchanged = self.differences.contains_key(&run.id)
-            && self.lists(&run.id, run.verdict, run.failure.as_ref());
+            && self.expects(&run.id, run.verdict, run.failure.as_ref());
         let is_kept = |known: &&Expected| {
             let is_outdated = run.failure.is_some()
                 && known.reason.starts_with("steps/")
@@ -284,20 +303,20 @@ impl Expectations {
             verdict: run.verdict,
             reason: stable_reason(run, prefix),
         });
-        self.list(&run.id, expected, run.failure.as_ref());
+        self.expect(&run.id, expected, run.failure.as_ref());
     }
 }
 
 /// A one-line reason that is the same in every run.
-fn stable_reason(run: &CaseRun, prefix: &str) -> String {
+fn stable_reason(run: &CaseResult, prefix: &str) -> String {
     let text = match (&run.failure, &run.reason) {
         (Some(failure), _) => {
             let first = failure
-                .differences
                 .first()
-                .map(ToString::to_string)
-                .unwrap_or_default();
-            format!("{}: {first}", failure.step)
+                .map(|it| (words::step(it), words::difference(it)));
+            first
+                .map(|(step, it)| format!("{step}: {it}"))
+                .unwrap_or_default()
         }
         (None, Some(reason)) => reason.clone(),
         (None, None) => String::new(),
@@ -305,7 +324,7 @@ fn stable_reason(run: &CaseRun, prefix: &str) -> String {
     crate::pattern::difference::shortened(&without_run_prefix(&text, prefix), 300)
 }
 
-/// Replaces the run-specific prefix of resource names: `lb-x1y2-17-music` becomes `${case}-music`.
+/// Removes the run-specific prefix of resource names: `lb-x1y2-17-music` becomes `music`.
 fn without_run_prefix(text: &str, prefix: &str) -> String {
     let mut parts = text.split(prefix);
     let mut result = parts.next().unwrap_or_default().to_owned();
@@ -313,8 +332,7 @@ fn without_run_prefix(text: &str, prefix: &str) -> String {
         let rest = part.strip_prefix('-').map_or(part, |rest| {
             rest.trim_start_matches(|digit: char| digit.is_ascii_digit())
         });
-        result.push_str("${case}");
-        result.push_str(rest);
+        result.push_str(rest.strip_prefix('-').unwrap_or(rest));
     }
     result
 }

@@ -12,14 +12,13 @@ mod pairing;
 
 use serde_json::Value;
 
+pub use crate::compat::pattern_differences as differences;
+use crate::finding::Finding;
 pub use check::{check, check_regex};
 pub use difference::Difference;
 
-/// The `expected` text of a difference about an extra JSON member: one that a `$members` or `$exactly` pattern does not list.
-pub(crate) const NO_SUCH_MEMBER: &str = "no such member";
-
-/// The differences between `pattern` and `actual`; empty if it matches. `None` is an absent value.
-pub fn differences(pattern: &Value, actual: Option<&Value>) -> Vec<Difference> {
+/// How `actual` differs from `pattern`; empty if it matches. `None` is an absent value.
+pub(crate) fn findings(pattern: &Value, actual: Option<&Value>) -> Vec<Finding> {
     let mut found = Vec::new();
     matching::compare(pattern, actual, "", &mut found);
     found
@@ -27,7 +26,7 @@ pub fn differences(pattern: &Value, actual: Option<&Value>) -> Vec<Difference> {
 
 /// Whether `actual` matches `pattern`.
 pub fn matches(pattern: &Value, actual: Option<&Value>) -> bool {
-    differences(pattern, actual).is_empty()
+    findings(pattern, actual).is_empty()
 }
 
 /// The name and the argument, if the pattern is an operator.

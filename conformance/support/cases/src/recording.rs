@@ -6,16 +6,12 @@
 
 #[cfg(feature = "embedded")]
 mod analysis;
-mod file;
-mod redact;
+mod header;
 #[cfg(feature = "embedded")]
 mod replay;
-mod tape;
-mod target;
 #[cfg(test)]
 mod tests;
 
-pub use file::{Recorder, Recording};
+pub use crate::journal::recording::{Recorder, Recording};
 #[cfg(feature = "embedded")]
 pub use replay::Replay;
-pub(crate) use tape::{Event, Tape};

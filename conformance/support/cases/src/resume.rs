@@ -13,12 +13,9 @@
 //! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions. [`invocation`] has the
 //! steps before and after the cases. A file that is rejected with an [`error`] is never modified.
 
-pub mod error;
-pub mod file;
 pub mod invocation;
-pub mod keeper;
-pub mod state;
 
+pub use crate::journal::resume::{error, file, keeper, state};
 pub use error::ResumeError;
 pub use keeper::ResumeStore;
 pub use state::{TargetIdentity, Waiting};

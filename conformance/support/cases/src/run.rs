@@ -1,92 +1,56 @@
 //! Runs cases against a target and returns verdicts.
 //!
 //! ```text
-//! many ── case ──┬── prepare    creates the case's tables
-//!                ├── suspend    saves and resumes a case that waits for days (crate::resume)
-//!                ├── step ──┬── call, pages ── send ── judge ── propagation   retries stale answers
-//!                │          ├── table, items, export ── poll
-//!                │          ├── put, objects, object ── files   the target's S3
-//!                │          ├── wait ── catch_up   the recovery window, and expired items
-//!                │          └── let, each
-//!                └── teardown   deletes the case's resources
+//! schedule ── steps ──┬── observe          sends requests, and reads controls
+//!                     ├── crate::judge     what differs from the case
+//!                     └── crate::blame     whose fault that is
 //! ```
 //!
-//! [`slots`] limits concurrency, and [`rerun`] repeats cases that others may have disturbed. A step ends its case early by
-//! returning a `Stop`. Time-outs and broken connections never fail a case, and throttles only as [`throttling`] says. For other
-//! causes of false failures, see [`attempt`], [`transient`], [`health`] and [`lacks`] (capabilities that the target does not offer).
+//! A step ends its case early by returning a `Stop`. Time-outs and broken connections never fail a case.
 
 pub mod answer;
-mod attempt;
-mod call;
-mod case;
-mod catch_up;
-mod each;
-mod export;
-mod files;
-mod generated;
-mod health;
-mod identity;
-mod instances;
-mod items;
-pub mod judge;
-mod lacks;
-mod listed;
-mod live_table;
-mod many;
-mod mismatch;
-mod omitted_indexes;
-mod pages;
-mod poll;
-mod prepare;
-mod propagation;
-mod real_time;
-mod relations;
-mod rerun;
-mod send;
-mod service_clock;
-mod session;
-mod short_page;
-mod slots;
-mod step;
-mod suspend;
-mod table;
-mod teardown;
-mod throttling;
-mod transient;
-mod values;
-mod wait;
+mod observe;
+mod schedule;
+mod steps;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-pub use crate::verdict::{CaseRun, Failure, Observed, RerunPolicy, TargetReport, Verdict};
+pub use crate::released::{CaseRun, Failure, RerunPolicy};
+#[doc(hidden)]
+pub use crate::verdict::CaseResult;
+pub use crate::verdict::{Observed, TargetReport, Verdict};
 pub use answer::Answer;
+pub use observe::lacks::UnsupportedCapabilities;
+#[doc(hidden)]
+pub use observe::transient::relies_on_transient_status;
 #[cfg(feature = "embedded")]
-pub(crate) use attempt::run_on_tape;
+pub(crate) use schedule::attempt::run_on_tape;
 #[doc(hidden)]
-pub use call::CALL_WITHIN_S;
-pub use case::run_case;
+pub use schedule::case::judge_case;
+pub use schedule::case::run_case;
 #[doc(hidden)]
-pub use export::EXPORT_WITHIN_S;
+pub use schedule::instances::{PathQuestion, run_on_instances};
 #[doc(hidden)]
-pub use instances::{PathQuestion, run_on_instances};
-pub use lacks::UnsupportedCapabilities;
-pub use many::{TargetLost, run_many};
+pub use schedule::many::judge_many;
+pub use schedule::many::{TargetLost, run_many};
 #[doc(hidden)]
-pub use table::TABLE_WITHIN_S;
+pub use steps::call::CALL_WITHIN_S;
 #[doc(hidden)]
-pub use transient::relies_on_transient_status;
+pub use steps::export::EXPORT_WITHIN_S;
+#[doc(hidden)]
+pub use steps::table::TABLE_WITHIN_S;
 
-pub use suspend::{format_timestamp, is_gone};
-pub use teardown::CreatedResources;
+pub use crate::journal::resume::CreatedResources;
+pub use steps::suspend::{format_timestamp, is_gone};
 
-use crate::aws::names;
-use crate::recording::Recorder;
-use crate::resume::ResumeStore;
+use crate::journal::Recorder;
+use crate::journal::resume::ResumeStore;
 use crate::target::retry::Backoff;
-use identity::Identity;
+use lookback_account::names;
+use observe::identity::Identity;
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]
@@ -94,9 +58,14 @@ pub use crate::compat::{Expecting, Lost, Made, instant};
 
 /// The result of a case.
 pub mod verdict {
-    pub use crate::verdict::{
-        CONTINUED_LATE, CUT_SHORT, CaseRun, Failure, NOT_SHOWN, Observed, Verdict,
-    };
+    pub use crate::released::{CaseRun, Failure};
+    pub use crate::verdict::{CONTINUED_LATE, CUT_SHORT, NOT_SHOWN, Observed, Verdict};
+}
+
+/// Checks a response against an expectation.
+pub mod judge {
+    pub use crate::judge::response::bound;
+    pub use crate::released::response_differences as differences;
 }
 
 /// How cases are run.
@@ -118,6 +87,9 @@ pub struct Options {
     pub keeper: Option<Arc<ResumeStore>>,
     /// The rerun policy. If set, cases with unexpected verdicts run a second time.
     pub expecting: Option<RerunPolicy>,
+    /// If set, this decides in place of [`RerunPolicy::expects`], and sees the findings themselves.
+    #[doc(hidden)]
+    pub policy: Option<Arc<crate::expectations::Policy>>,
 }
 
 /// State that all cases of a run share.
@@ -127,6 +99,8 @@ pub struct Shared {
     pub interrupted: AtomicBool,
     /// Set if the target never reports that backups are available, so that later cases do not wait for that.
     skips_backup_wait: AtomicBool,
+    /// Set once items have differed from a case: from then on, cases read what their live tables show.
+    reads_controls: AtomicBool,
     /// The caller's partition, region and account, once they are known.
     identity: tokio::sync::OnceCell<Identity>,
     /// By how much the target's clock is ahead of this machine's, in seconds.
@@ -135,10 +109,12 @@ pub struct Shared {
     stuck_polls: AtomicUsize,
     /// For each running case: since when it is at its current step, and what that step is.
     current_steps: Mutex<BTreeMap<String, (Instant, String)>>,
+    /// The case that is being run a second time, alone.
+    second_run: Mutex<Option<String>>,
     throttles: AtomicUsize,
-    throttled_cases: Mutex<throttling::ThrottledCases>,
-    graces: real_time::Graces,
-    expiry: catch_up::ExpirySeen,
+    throttled_cases: Mutex<observe::throttling::ThrottledCases>,
+    graces: observe::real_time::Graces,
+    expiry: steps::catch_up::ExpirySeen,
     /// The capabilities that the target is declared not to offer.
     lacks: UnsupportedCapabilities,
     recorder: Option<Arc<Recorder>>,
@@ -196,6 +172,11 @@ impl Shared {
         Some((since.elapsed(), format!("{id}, {step}")))
     }
 
+    #[doc(hidden)]
+    pub fn second_run(&self) -> Option<String> {
+        lock(&self.second_run).clone()
+    }
+
     fn current_steps(&self) -> MutexGuard<'_, BTreeMap<String, (Instant, String)>> {
         lock(&self.current_steps)
     }
@@ -218,6 +199,7 @@ impl Options {
             shared: Arc::default(),
             keeper: None,
             expecting: None,
+            policy: None,
         }
     }
 

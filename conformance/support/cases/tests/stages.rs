@@ -3,10 +3,16 @@
 
 use std::path::{Path, PathBuf};
 
-const STAGES: [&[&str]; 4] = [
-    &["bind", "case", "corpus", "pattern"],
-    &["expectations", "tier", "verdict"],
-    &["aws", "recording", "resume", "run", "target"],
+const STAGES: [&[&str]; 10] = [
+    &["finding", "verdict", "words"],
+    &["bind", "case", "corpus", "pattern", "tier"],
+    &["judge", "released"],
+    &["blame"],
+    &["expectations"],
+    &["journal", "target"],
+    &["run"],
+    &["aws"],
+    &["recording", "resume"],
     &["command_error", "compat", "lib"],
 ];
 
@@ -44,4 +50,15 @@ fn no_module_uses_a_later_stage() {
         }
     }
     assert_eq!(upward, [""; 0]);
+}
+
+#[test]
+fn only_a_run_and_its_journal_talk_to_a_service() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    for path in sources(&root) {
+        let top = path.strip_prefix(&root).unwrap().iter().next().unwrap();
+        let is_pure = stage(top.to_str().unwrap().trim_end_matches(".rs")) < stage("target");
+        let text = std::fs::read_to_string(&path).unwrap();
+        assert!(!(is_pure && text.contains(".await")), "{}", path.display());
+    }
 }

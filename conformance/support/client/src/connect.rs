@@ -16,6 +16,18 @@ use crate::{
 
 /// The number of connection attempts: the service may still be starting.
 const CONNECT_ATTEMPTS: u64 = 3;
+/// The errors by which a service says that it does not know a key, or that a signature is wrong. AccessDeniedException is none of
+/// them: a policy may deny one listing.
+const KEY_ERRORS: [&str; 8] = [
+    "ExpiredTokenException",
+    "IncompleteSignatureException",
+    "InvalidAccessKeyId",
+    "InvalidClientTokenId",
+    "InvalidSignatureException",
+    "MissingAuthenticationTokenException",
+    "SignatureDoesNotMatch",
+    "UnrecognizedClientException",
+];
 
 /// How to connect to a service, apart from its URL.
 #[derive(Clone, Debug, Default)]
@@ -46,6 +58,9 @@ pub enum ConnectError {
     /// Some other kind of server responds at this URL.
     #[error("{0} answers, but not as a DynamoDB does ({1}); correct --endpoint, also its path")]
     NotDynamoDb(String, String),
+    /// The service at this URL rejects the keys or the signature.
+    #[error("{0} rejects the keys ({1}); give --access-key, --secret-key and --region")]
+    KeysRejected(String, String),
     /// AWS does not respond in this region.
     #[error("DynamoDB in {0} does not answer ({1}); check the name of the region")]
     RegionUnreachable(String, Unreachable),
@@ -147,7 +162,8 @@ fn list_tables(caller: Caller) -> Request {
     }
 }
 
-/// Rejects servers that are not DynamoDB. Otherwise every test case would be reported as unsupported, and the run would pass.
+/// Rejects servers that are not DynamoDB, or that reject the keys. Otherwise every test case would be reported as unsupported or
+/// as failed.
 async fn check_is_dynamodb(endpoint: &Endpoint, url: &str) -> Result<(), ConnectError> {
     let mut attempts = 0;
     let answer = loop {
@@ -160,14 +176,26 @@ async fn check_is_dynamodb(endpoint: &Endpoint, url: &str) -> Result<(), Connect
             Err(error) => return Err(ConnectError::Unreachable(url.to_owned(), error)),
         }
     };
-    let Some(evidence) = not_implemented(&answer) else {
+    let Some(error) = why_untestable(&answer, url) else {
         return Ok(());
     };
-    // An emulator may lack ListTables, but without DescribeTable as well it could not run any case.
+    // An emulator may lack or deny ListTables, but without DescribeTable as well it could not run any case.
     let request = Request::of("DescribeTable", &json!({ "TableName": "lookback" }));
     match endpoint.call(&request).await.map(Answer::new) {
-        Ok(answer) if not_implemented(&answer).is_none() => Ok(()),
-        _ => Err(ConnectError::NotDynamoDb(url.to_owned(), evidence)),
+        Ok(answer) if why_untestable(&answer, url).is_none() => Ok(()),
+        _ => Err(error),
+    }
+}
+
+fn why_untestable(answer: &Answer, url: &str) -> Option<ConnectError> {
+    let rejects_keys = match answer.error() {
+        Some(error) => KEY_ERRORS.contains(&error),
+        // A gateway in front of the service.
+        None => matches!(answer.raw.status, 401 | 403),
+    };
+    match rejects_keys {
+        true => Some(ConnectError::KeysRejected(url.to_owned(), answer.outline())),
+        false => not_implemented(answer).map(|it| ConnectError::NotDynamoDb(url.to_owned(), it)),
     }
 }
 

@@ -33,13 +33,28 @@ pub fn damaged_model(
     origin: Option<&'static str>,
     defect: Defect,
 ) -> ModifiedTarget {
+    damaged(
+        Arc::new(Model::new(Settings::default())),
+        mechanism,
+        origin,
+        defect,
+    )
+}
+
+/// The same on any target.
+pub fn damaged(
+    inner: Arc<dyn Target>,
+    mechanism: &'static str,
+    origin: Option<&'static str>,
+    defect: Defect,
+) -> ModifiedTarget {
     let damage = Damage {
         mechanism,
         origin,
         defect,
         state: Mutex::default(),
     };
-    ModifiedTarget::with_hooks(Arc::new(Model::new(Settings::default())), Arc::new(damage))
+    ModifiedTarget::with_hooks(inner, Arc::new(damage))
 }
 
 struct Damage {

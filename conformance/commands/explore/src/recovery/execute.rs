@@ -4,7 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_cases::case::{Case, load};
-use lookback_cases::run::{CaseRun, Options, RerunPolicy, TargetLost, Verdict, run_case, run_many};
+use lookback_cases::finding::Blamed;
+use lookback_cases::released::outline::by_step;
+use lookback_cases::run::{
+    CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_case, judge_many,
+};
 use lookback_cases::target::model::Model;
 use lookback_cases::tier::Tier;
 use lookback_traffic::recovery::{Origin, Program, Script};
@@ -26,7 +30,7 @@ pub(super) struct Execution {
     /// The steps of the test case, each with the program step that it came from (its origin).
     pub script: Script,
     pub case: Case,
-    pub run: CaseRun,
+    pub run: CaseResult,
 }
 
 impl Explorer {
@@ -39,8 +43,8 @@ impl Explorer {
         &self,
         cases: &[Case],
         wait_s_max: u64,
-        on_finished: impl FnMut(&CaseRun),
-    ) -> Result<Vec<CaseRun>, TargetLost> {
+        on_finished: impl FnMut(&CaseResult),
+    ) -> Result<Vec<CaseResult>, TargetLost> {
         let defaults = Options::new();
         let options = Options {
             prefix: format!(
@@ -58,7 +62,7 @@ impl Explorer {
             }),
             ..defaults
         };
-        run_many(
+        judge_many(
             &*self.target,
             &Vec::from_iter(cases),
             self.settings.jobs,
@@ -82,7 +86,7 @@ impl Explorer {
                 .map_err(|error| Abort::InvalidCase(error.to_string()))
         });
         let cases = cases.collect::<Result<Vec<_>, _>>()?;
-        let on_finished = |run: &CaseRun| {
+        let on_finished = |run: &CaseResult| {
             cases
                 .iter()
                 .zip(&programs)
@@ -104,7 +108,7 @@ impl Explorer {
 
 /// Runs a case on the reference model, and returns why it does not pass; `None` if it passes.
 pub(super) async fn model_failure(case: &Case) -> Option<String> {
-    match run_case(&Model::new(Default::default()), case, 0, &Options::new()).await {
+    match judge_case(&Model::new(Default::default()), case, 0, &Options::new()).await {
         Ok(run) if run.verdict == Verdict::Pass => None,
         Ok(run) => Some(explanation(&run)),
         Err(error) => Some(error.to_string()),
@@ -112,10 +116,10 @@ pub(super) async fn model_failure(case: &Case) -> Option<String> {
 }
 
 /// Why a case did not pass.
-pub(super) fn explanation(run: &CaseRun) -> String {
+pub(super) fn explanation(run: &CaseResult) -> String {
     run.failure
         .as_ref()
-        .map(|failure| failure.summary())
+        .map(lookback_cases::words::summary)
         .or(run.reason.clone())
         .unwrap_or_default()
 }
@@ -126,12 +130,7 @@ impl Execution {
     pub fn findings(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
         let mut step_with_wrong_data = None;
-        for difference in self
-            .run
-            .failure
-            .iter()
-            .flat_map(|failure| failure.by_step())
-        {
+        for difference in self.run.failure.iter().flat_map(by_step) {
             if step_with_wrong_data.is_some_and(|step| step != difference.step) {
                 break;
             }
@@ -148,17 +147,21 @@ impl Execution {
             } else {
                 difference.tier
             };
-            if tier == Tier::Data {
+            // The paths are still judged after a defect of the live table.
+            let is_live = difference.blamed == Blamed::LiveTable;
+            if tier == Tier::Data && !is_live {
                 step_with_wrong_data = Some(difference.step);
             }
-            let step_description = if difference.step.is_some() {
+            let step_description = if is_live {
+                "live table"
+            } else if difference.step.is_some() {
                 origin.subject.as_str()
             } else {
                 "preparation"
             };
             findings.push(Finding {
                 program: Some(self.program.ending_at(origin.step)),
-                clause: origin.clause.to_owned(),
+                clause: if is_live { "ITEM-024" } else { origin.clause }.to_owned(),
                 has_wrong_items: difference.is_about_items,
                 ..Finding::new(
                     tier,
@@ -190,11 +193,7 @@ impl Execution {
     /// The origins of the steps before the first difference.
     pub fn passed_steps(&self) -> impl Iterator<Item = &Origin> {
         let passed_step_count = match &self.run.failure {
-            Some(failure) => failure
-                .by_step()
-                .first()
-                .and_then(|it| it.step)
-                .unwrap_or(0),
+            Some(failure) => by_step(failure).first().and_then(|it| it.step).unwrap_or(0),
             None if self.run.verdict == Verdict::Pass => usize::MAX,
             None => 0,
         };

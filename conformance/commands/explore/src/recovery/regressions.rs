@@ -5,7 +5,6 @@ use std::path::Path;
 
 use lookback_cases::case::{Case, load};
 use lookback_cases::run::Verdict;
-use lookback_cases::tier::Tier;
 use lookback_command::CommandError;
 
 use super::execute::explanation;
@@ -59,8 +58,7 @@ impl Explorer {
             let detail = format!("{}: {}", case.id, explanation(&run));
             match (&run.failure, run.verdict) {
                 (Some(failure), _) => {
-                    let finding =
-                        Finding::new(Tier::of_failure(failure), case.title.clone(), detail);
+                    let finding = Finding::new(failure.tier(), case.title.clone(), detail);
                     summary.add(
                         Finding {
                             clause: case.clause().to_owned(),

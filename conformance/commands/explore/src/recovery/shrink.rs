@@ -101,7 +101,7 @@ impl Explorer {
             .run_cases(&cases, self.settings.wait_s_max, |_| {})
             .await
             .ok()?;
-        let fails_alike = Tier::of_failure(runs.first()?.failure.as_ref()?) == tier;
+        let fails_alike = runs.first()?.failure.as_ref()?.tier() == tier;
         (fails_alike && model_failure(cases.first()?).await.is_none()).then(|| text.clone())
     }
 

@@ -7,7 +7,8 @@ use std::time::Duration;
 use super::clean::{CleanupReport, clean};
 use super::names::ResourceFilter;
 use crate::case::Case;
-use crate::run::{CaseRun, Options, Verdict, run_many};
+use crate::released::converted;
+use crate::run::{CaseResult, CaseRun, Options, Verdict, judge_many};
 use crate::target::Target;
 use lookback_client::RateLimitedTarget;
 use lookback_command::Signals;
@@ -38,18 +39,11 @@ pub async fn run(
     jobs: usize,
     options: &Options,
     signals: &mut Signals,
-    on_result: impl FnMut(&CaseRun),
+    mut on_result: impl FnMut(&CaseRun),
 ) -> (Vec<CaseRun>, RunEnd) {
-    run_through(
-        target.clone(),
-        target,
-        cases,
-        jobs,
-        options,
-        signals,
-        on_result,
-    )
-    .await
+    let (shared, on_result) = (target.clone(), |it: &CaseResult| on_result(&it.into()));
+    let (runs, end) = run_through(shared, target, cases, jobs, options, signals, on_result).await;
+    (converted(&runs), end)
 }
 
 /// Like [`run`], but the cases send their requests to `shared`, which wraps `target`.
@@ -61,10 +55,10 @@ pub async fn run_through(
     jobs: usize,
     options: &Options,
     signals: &mut Signals,
-    mut on_result: impl FnMut(&CaseRun),
-) -> (Vec<CaseRun>, RunEnd) {
+    mut on_result: impl FnMut(&CaseResult),
+) -> (Vec<CaseResult>, RunEnd) {
     let finished = Mutex::new(Vec::new());
-    let running = run_many(
+    let running = judge_many(
         || shared.clone(),
         cases,
         jobs,
@@ -87,7 +81,8 @@ pub async fn run_through(
     let mut runs = finished
         .into_inner()
         .unwrap_or_else(PoisonError::into_inner);
-    let finished_ids: BTreeSet<String> = runs.iter().map(|run: &CaseRun| run.id.clone()).collect();
+    let finished_ids: BTreeSet<String> =
+        runs.iter().map(|run: &CaseResult| run.id.clone()).collect();
     let missing = cases.iter().filter(|case| !finished_ids.contains(&case.id));
     runs.extend(missing.map(|case| unfinished_result(case)));
     runs.sort_by(|a, b| a.id.cmp(&b.id));
@@ -95,8 +90,8 @@ pub async fn run_through(
 }
 
 /// The indeterminate result of a case that did not finish.
-pub(crate) fn unfinished_result(case: &Case) -> CaseRun {
-    CaseRun {
+pub(crate) fn unfinished_result(case: &Case) -> CaseResult {
+    CaseResult {
         id: case.id.clone(),
         verdict: Verdict::Indeterminate,
         reason: Some("the run ended before this case did".to_owned()),

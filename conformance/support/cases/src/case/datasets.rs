@@ -6,8 +6,8 @@ use lookback_traffic::dataset::{Activity, Dataset};
 use serde_json::{Value, json};
 
 use super::generated::{self, Indexes};
-use super::programs;
 use super::walk::{Problem, deserialize_at};
+use super::{programs, stories};
 
 const DATASETS_MEMBER: &str = "datasets";
 /// The JSON member that, if false, leaves a slow dataset out of runs with `--profile quick`. It is copied into the source of
@@ -18,6 +18,11 @@ const DEFINITION: &str = "$definition";
 
 /// The cases that a file expands to, each with the suffix of its id.
 pub(super) fn expand(mut file: Value) -> Result<Vec<(String, Value)>, Problem> {
+    if let Value::Object(members) = &mut file
+        && let Some(name) = members.remove(stories::MEMBER)
+    {
+        return Ok(vec![(String::new(), stories::expand(&name, members)?)]);
+    }
     if let Value::Object(members) = &mut file
         && let Some(listed) = members.remove(programs::MEMBER)
     {

@@ -7,6 +7,7 @@ pub fn text() -> String {
     let mut schema = schemars::schema_for!(Case);
     super::datasets::add_to_schema(&mut schema);
     super::programs::add_to_schema(&mut schema);
+    super::stories::add_to_schema(&mut schema);
     // Adds the `version` member of the file format.
     lookback_files::describe(schema.ensure_object(), load::VERSION);
     let mut text = serde_json::to_string_pretty(&schema).unwrap_or_default();

@@ -1,19 +1,15 @@
 //! How a failure differs from the known one.
 
 use super::Standing;
-use super::known::{ABSENT, Entry, KnownDifferences, entries_of, mask_volatile, wrong_count};
-use crate::pattern::difference::shortened;
-use crate::tier::Tier;
-use crate::tier::finding::{self, Finding, NOT_COMPARED};
-use crate::verdict::reason::ReasonKind;
-use crate::verdict::{Failure, Verdict};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
-/// Starts the line of a known difference in the data that no longer occurs.
-pub const GONE: &str = "gone: ";
-/// Separates the line of a new difference from its counts.
-pub const COUNTS_START: &str = "; differences here: ";
-/// How much of the expected and of the actual value a line shows, in characters.
-const VALUE_CHARS_MAX: usize = 300;
+use super::known::{ABSENT, Entry, KnownDifferences, entries_of, wrong_count};
+use crate::finding::{Finding, Findings, Tier, mask_volatile};
+use crate::released::wording::{self, NOT_COMPARED};
+use crate::verdict::Verdict;
+use crate::verdict::reason::ReasonKind;
+
 /// The members of an export's or import's description that depend on how far the job is.
 const PROGRESS_MEMBERS: [&str; 12] = [
     "ExportStatus",
@@ -39,26 +35,33 @@ pub(super) enum Excuses {
     ItsResponse,
 }
 
-/// The line that reports a finding as new, without its counts.
-pub fn new_line(finding: &Finding<'_>) -> String {
-    let place = match finding.location {
-        "" => String::new(),
-        location => format!("at {location}: "),
-    };
-    let [expected, got] = [finding.expected, finding.got_without_checksums()]
-        .map(|text| shortened(text, VALUE_CHARS_MAX));
-    format!(
-        "new: {}: {place}expected {expected}, got {got}",
-        finding.step
-    )
-    .replace(['\n', '\r'], " ")
+/// One way in which a failure is not the known one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Change {
+    /// The finding at this position among all is new.
+    New {
+        position: usize,
+        counts: Option<CountsAtPlace>,
+    },
+    /// Known wrong items of this step, at this pointer, are right now.
+    Gone { step: String, pointer: String },
+}
+
+/// How many differences in the data a place had, and has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CountsAtPlace {
+    pub before: u64,
+    /// Whether `before` is rounded up.
+    pub is_rounded: bool,
+    pub now: u64,
 }
 
 impl KnownDifferences {
     /// Compares a failure with the known one, ignoring differences less severe than `tier`. Returns whether the failure is
-    /// expected, unexpected or inconclusive, and one line for each new difference and each difference in data that is gone.
+    /// expected, unexpected or inconclusive, and each new difference and each difference in data that is gone.
     #[doc(hidden)]
-    pub fn compare(&self, failure: &Failure, tier: Tier) -> (Standing, Vec<String>) {
+    pub fn compare(&self, failure: &Findings, tier: Tier) -> (Standing, Vec<Change>) {
         self.compare_by(Excuses::ItsResponse, failure, tier)
     }
 
@@ -66,17 +69,17 @@ impl KnownDifferences {
     pub(super) fn compare_by(
         &self,
         excuses: Excuses,
-        failure: &Failure,
+        failure: &Findings,
         tier: Tier,
-    ) -> (Standing, Vec<String>) {
+    ) -> (Standing, Vec<Change>) {
         let found = Self::of(failure);
-        let findings = finding::all(failure);
+        let findings = failure.counted();
         // Latency decides whether a short-lived status, such as CREATING, ends before the case can observe it.
-        let is_missed_status = |it: &Finding<'_>| {
+        let is_missed_status = |it: &Finding| {
             it.early_end_verdict().is_some()
-                && ReasonKind::parse(it.got) == ReasonKind::TransientStatusMissed
+                && ReasonKind::parse(it.why_unchecked()) == ReasonKind::TransientStatusMissed
         };
-        let early_end = findings.iter().find(|it| {
+        let early_end = findings.iter().copied().find(|it| {
             it.early_end_verdict() == Some(Verdict::Indeterminate) || is_missed_status(it)
         });
         let is_in_scope = |entry: &Entry<'_>| match entry.tier {
@@ -88,28 +91,30 @@ impl KnownDifferences {
             .filter(is_in_scope)
             .filter(|entry| !self.is_excused(excuses, entry, &findings))
             .collect();
-        let mut changes: Vec<String> = findings
-            .iter()
-            .filter_map(|finding| {
-                let texts = entries_of(finding);
-                let entry = new
-                    .iter()
-                    .find(|it| texts.iter().any(|text| it.text == text))?;
-                Some(new_line(finding) + &self.counts(entry, &findings))
-            })
-            .collect();
+        let all = failure.0.iter().enumerate();
+        let counted = all.filter(|(_, it)| !new.is_empty() && findings.contains(it));
+        let mut changes = Vec::from_iter(counted.filter_map(|(position, finding)| {
+            let texts = entries_of(finding);
+            let entry = new
+                .iter()
+                .find(|it| texts.iter().any(|text| it.text == text))?;
+            let counts = self.counts(entry, &findings);
+            Some(Change::New { position, counts })
+        }));
         if early_end.is_none() {
             // An entry that is no longer true would hide a recurrence of that data loss.
-            let gone = self.data_entries_missing_from(&found).map(|it| {
-                let line = format!("{GONE}{}: wrong items {}", it.step, it.pointer());
-                line.trim_end().to_owned()
-            });
+            let gone = self
+                .data_entries_missing_from(&found)
+                .map(|it| Change::Gone {
+                    step: it.step.to_owned(),
+                    pointer: it.pointer().to_owned(),
+                });
             changes.extend(gone);
         }
         changes.dedup();
-        let is_known = |early_end: &Finding<'_>| {
+        let is_known = |early_end: &Finding| {
             is_missed_status(early_end)
-                || self.explains_timeout(early_end.got)
+                || self.explains_timeout(early_end.why_unchecked())
                 || self.has(early_end)
         };
         let standing = match early_end {
@@ -121,9 +126,9 @@ impl KnownDifferences {
     }
 
     /// For a new difference in the data: how many there were at its place, and how many there are.
-    fn counts(&self, entry: &Entry<'_>, findings: &[Finding<'_>]) -> String {
+    fn counts(&self, entry: &Entry<'_>, findings: &[&Finding]) -> Option<CountsAtPlace> {
         if entry.tier != Some(Tier::Data) || entry.location.starts_with('(') {
-            return String::new();
+            return None;
         }
         let counts = findings.iter().flat_map(|finding| {
             let texts = entries_of(finding).into_iter();
@@ -132,24 +137,23 @@ impl KnownDifferences {
         });
         let now = counts.fold(0, u64::saturating_add);
         let (before, is_rounded) = self.count_at_place_of(entry);
-        let bound = if is_rounded { "at most " } else { "" };
-        let others = if before == now {
-            ", but other ones"
-        } else {
-            ""
-        };
-        format!("{COUNTS_START}{bound}{before} before, {now} now{others}")
+        Some(CountsAtPlace {
+            before,
+            is_rounded,
+            now,
+        })
     }
 
     /// Whether a difference in a response body, which has no entry of its own, is no change of the service. Differences in data
     /// are never excused.
-    fn is_excused(&self, excuses: Excuses, entry: &Entry<'_>, findings: &[Finding<'_>]) -> bool {
+    fn is_excused(&self, excuses: Excuses, entry: &Entry<'_>, findings: &[&Finding]) -> bool {
         let mut known = self
             .entries()
             .filter(|known| known.is_in_body() && known.has_step_of(entry));
         // A background job may end before its first response.
         let is_job_over = findings.iter().any(|it| {
-            it.expected == "\"IN_PROGRESS\"" && mask_volatile(it.step.trim()) == entry.step
+            it.wanted.is_string("IN_PROGRESS")
+                && mask_volatile(wording::step(it).trim()) == entry.step
         });
         let pointer = entry.pointer();
         let member = pointer.rsplit('/').next().unwrap_or_default();

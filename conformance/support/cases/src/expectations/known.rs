@@ -6,18 +6,16 @@
 //! `absent`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::LazyLock;
 
-use regex::Regex;
 use serde::{Deserialize, Serialize};
 
-use super::checksum::checksum;
-use crate::pattern::Difference;
-use crate::tier::Tier;
-use crate::tier::finding::{self, CHECKSUMS_START, Finding, NOT_RETURNED};
-use crate::tier::path::{RecoveryPath, without_origin};
+use crate::finding::{
+    Blamed, Finding, Findings, Got, Kind, RecoveryPath, StepKind, Tier, mask_volatile,
+};
+use crate::released::{origin_of, wording};
+use crate::verdict::Verdict;
 use crate::verdict::reason::ReasonKind;
-use crate::verdict::{Failure, Verdict};
+use crate::words::plain_names;
 
 /// The largest count of missing items that is recorded exactly. Larger counts can depend on timing, as when a table is ACTIVE
 /// while it is still being filled, and are rounded up to a power of ten.
@@ -26,27 +24,6 @@ const EXACT_COUNT_MAX: u64 = 100;
 const SKIPPED_CHECK: &str = "unjudged";
 /// Follows the location of a member that is missing.
 pub(super) const ABSENT: &str = " absent";
-
-/// Matches text that varies between runs: the name prefix, UUIDs, generated ids and times.
-static VOLATILE: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    let patterns = [
-        r"lb-[0-9a-z]+-[0-9]+",
-        r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}",
-        r"[0-9]{14}-[0-9a-f]{8}",
-        r"[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:.]+",
-        r"[0-9]{10,}(\.[0-9]+)?",
-    ];
-    Regex::new(&patterns.join("|")).ok()
-});
-
-/// A text with `#` for everything that changes from run to run.
-pub fn mask_volatile(text: &str) -> String {
-    let volatile = VOLATILE.as_ref();
-    volatile.map_or_else(
-        || text.to_owned(),
-        |it| it.replace_all(text, "#").into_owned(),
-    )
-}
 
 /// How one case is known to fail: each `TIER | STEP | LOCATION` entry with its maximum count.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,9 +52,32 @@ impl<'a> Entry<'a> {
         }
     }
 
-    /// The kind of backup, export or import that the compared items went through.
+    pub fn blamed(&self) -> Blamed {
+        origin_of(self.step).1
+    }
+
+    /// The path that is blamed.
     pub fn recovery_path(&self) -> Option<RecoveryPath> {
-        RecoveryPath::named_in(self.step)
+        match self.blamed() {
+            Blamed::Path(path) => Some(path),
+            _ => None,
+        }
+    }
+
+    /// The finding as far as the entry knows it: its step, place and blame.
+    pub fn outline(&self) -> Finding {
+        let at = self
+            .location
+            .split_inclusive(')')
+            .next()
+            .filter(|it| it.starts_with('('));
+        let difference = crate::pattern::Difference::words(at.unwrap_or(self.pointer()), "", "");
+        crate::released::finding_of(self.step, &difference)
+    }
+
+    /// Whether a read of generated items was rejected, never ended, or returned something that is no item.
+    pub fn is_failed_read(&self) -> bool {
+        self.location.starts_with("/Items/unreadable")
     }
 
     /// The location without the word that says how the value differs there.
@@ -95,7 +95,7 @@ impl<'a> Entry<'a> {
 
     /// The origin that a step names is a diagnosis, which other runs and releases may make differently.
     pub(super) fn has_step_of(&self, other: &Entry<'_>) -> bool {
-        without_origin(self.step) == without_origin(other.step)
+        origin_of(self.step).0 == origin_of(other.step).0
     }
 
     pub(super) fn has_place_of(&self, other: &Entry<'_>) -> bool {
@@ -126,11 +126,11 @@ impl<'a> Entry<'a> {
 impl KnownDifferences {
     /// The differences of a failure.
     #[doc(hidden)]
-    pub fn of(failure: &Failure) -> Self {
-        Self::of_findings(finding::all(failure))
+    pub fn of(failure: &Findings) -> Self {
+        Self::of_findings(failure.counted())
     }
 
-    fn of_findings(findings: Vec<Finding<'_>>) -> Self {
+    fn of_findings(findings: Vec<&Finding>) -> Self {
         let (mut entries, mut seen) = (BTreeMap::new(), BTreeSet::new());
         for finding in findings {
             // A case ends early if it misses a short-lived status such as CREATING. That depends on timing, so it is not
@@ -139,15 +139,14 @@ impl KnownDifferences {
                 continue;
             }
             // The same member may differ in several elements of an array. The length of a listing is not the case's to decide.
-            let is_call = finding.operation().starts_with(char::is_uppercase);
-            let is_further_element = seen.insert((finding.step, finding.pointer()))
-                && finding.pointer().starts_with('/')
-                && is_call
-                && !is_listing(finding.operation());
-            for text in entries_of(&finding) {
+            let is_call = matches!(&finding.step.kind, StepKind::Call(it) | StepKind::Pages(it) if !is_listing(it));
+            let member = finding.pointer().filter(|it| !it.is_empty());
+            let is_further_element =
+                is_call && member.is_some_and(|it| seen.insert((finding.step.name(), it)));
+            for text in entries_of(finding) {
                 let count: &mut u64 = entries.entry(text).or_default();
                 *count = match finding.tier() {
-                    Some(Tier::Data) => count.saturating_add(wrong_count(&finding)),
+                    Some(Tier::Data) => count.saturating_add(wrong_count(finding)),
                     _ => (*count + u64::from(is_further_element)).max(1),
                 };
             }
@@ -166,13 +165,14 @@ impl KnownDifferences {
         self.0.keys().map(|text| Entry::parse(text))
     }
 
-    /// The count of an entry.
+    /// The count of an entry, whoever is blamed.
     pub(super) fn count(&self, text: &str) -> Option<u64> {
         let entry = Entry::parse(text);
-        self.0.iter().find_map(|(other, count)| {
+        let counts = self.0.iter().filter_map(|(other, count)| {
             let other = Entry::parse(other);
             (other.has_place_of(&entry) && other.location == entry.location).then_some(*count)
-        })
+        });
+        counts.reduce(u64::saturating_add)
     }
 
     /// The sum of the counts at the place of an entry, and whether it is rounded up.
@@ -186,7 +186,7 @@ impl KnownDifferences {
     }
 
     /// Whether a finding has an entry.
-    pub(super) fn has(&self, finding: &Finding<'_>) -> bool {
+    pub(super) fn has(&self, finding: &Finding) -> bool {
         let texts = entries_of(finding);
         texts.iter().all(|text| self.count(text).is_some())
     }
@@ -207,29 +207,45 @@ impl KnownDifferences {
     #[doc(hidden)]
     pub fn not_covered_by<'a>(&'a self, known: &'a Self) -> impl Iterator<Item = Entry<'a>> {
         let entries = self.0.iter();
-        let new = entries.filter(|(text, count)| known.count(text) < Some(**count));
+        let new = entries.filter(|(text, _)| known.count(text) < self.count(text));
         new.map(|(text, _)| Entry::parse(text))
     }
 
-    /// Whether a failure shows wrong items that are not among the known differences.
-    pub(crate) fn misses_wrong_items_of(&self, failure: &Failure) -> bool {
-        let mut findings = finding::all(failure);
-        findings.retain(Finding::shows_wrong_items);
+    /// Whether release 0.2.0, which recorded these differences, cannot have seen a finding. It ended a case at a rejected write,
+    /// read no further in a table whose Scan was wrong, even if the live table was to blame, and took an export in any format.
+    pub(super) fn had_not_reached(&self, finding: &Finding) -> bool {
+        let known = Vec::from_iter(self.entries().map(|it| it.outline()));
+        let judged = known.iter().filter(|it| it.kind == Kind::Differs);
+        let last_judged = judged.map(|it| it.step.index).max().flatten();
+        let has_ended = known.iter().any(|it| it.kind == Kind::NotCompared);
+        let is_in_known_step = known.iter().any(|it| it.step == finding.step);
+        finding.got == Got::OtherFormat
+            || (has_ended && finding.step.index >= last_judged)
+            || (finding.blamed == Blamed::LiveTable && (is_in_known_step || !finding.is_of_scan()))
+    }
+
+    /// Whether a failure shows a loss of data that is not among the known differences: wrong items, or a restore, export or
+    /// import that was accepted and then failed.
+    pub(crate) fn misses_loss_of(&self, failure: &Findings) -> bool {
+        let (mut findings, was_accepted) = (failure.counted(), failure.error().is_none());
+        findings
+            .retain(|it| it.shows_wrong_items() || (was_accepted && it.kind == Kind::NotReturned));
         let found = Self::of_findings(findings);
         found.not_covered_by(self).next().is_some()
     }
 
     /// Whether `reason` says that the run's time limit ended a poll early, at a step that is known to fail.
     pub(crate) fn explains_timeout(&self, reason: &str) -> bool {
-        let reason = mask_volatile(reason);
-        let is_step_in_reason = |entry: Entry<'_>| reason.contains(without_origin(entry.step));
+        let reason = plain_names(&mask_volatile(reason));
+        let is_step_in_reason =
+            |entry: Entry<'_>| reason.contains(&plain_names(origin_of(entry.step).0));
         ReasonKind::parse(&reason) == ReasonKind::RunTimeLimit
             && self.entries().any(is_step_in_reason)
     }
 
     /// Replaces the entries with those of a failure. If the run's time limit ended the case at a known failure, the earlier
     /// entries are kept as well. Rounded counts, which depend on timing, never decrease.
-    pub(crate) fn update(&mut self, failure: &Failure) {
+    pub(crate) fn update(&mut self, failure: &Findings) {
         let mut found = Self::of(failure);
         for (text, count) in found
             .0
@@ -238,9 +254,10 @@ impl KnownDifferences {
         {
             *count = self.count(text).map_or(*count, |before| before.max(*count));
         }
-        if finding::all(failure)
+        if failure
+            .counted()
             .iter()
-            .any(|it| self.explains_timeout(it.got))
+            .any(|it| self.explains_timeout(it.why_unchecked()))
         {
             found.0.retain(|text, _| Entry::parse(text).tier.is_some());
             self.0.extend(found.0);
@@ -255,30 +272,32 @@ fn is_listing(operation: &str) -> bool {
 }
 
 /// The number of wrong items that a difference in the data stands for.
-pub(super) fn wrong_count(finding: &Finding<'_>) -> u64 {
-    mismatch_and_total_counts(finding).map_or(1, |(count, _)| count)
+pub(super) fn wrong_count(finding: &Finding) -> u64 {
+    match finding.kind {
+        Kind::Generated { count, .. } => count,
+        _ => 1,
+    }
 }
 
-pub(super) fn entries_of(finding: &Finding<'_>) -> Vec<String> {
-    if let Some(checksums) = finding.checksums() {
-        return checksums
-            .split(' ')
-            .map(|checksum| entry(finding, checksum))
-            .collect();
-    }
-    let tier = finding.tier();
-    let detail = match tier {
-        _ if finding.is_wrong_status_or_error() => finding.status_and_error().to_owned(),
-        Some(Tier::Data) if finding.location != NOT_RETURNED => {
-            match mismatch_and_total_counts(finding) {
-                Some((count, total)) if count == total => "all".to_owned(),
-                Some(_) => String::new(),
-                None => checksum(finding),
-            }
+pub(super) fn entries_of(finding: &Finding) -> Vec<String> {
+    let is_data = finding.tier() == Some(Tier::Data);
+    let is_in_member = finding.pointer().is_some_and(|it| !it.is_empty());
+    let detail = match &finding.kind {
+        Kind::Listed { checksums, .. } => {
+            return checksums.iter().map(|it| entry(finding, it)).collect();
         }
-        Some(_) if finding.got == "nothing" && finding.pointer().starts_with('/') => {
-            ABSENT.trim().to_owned()
+        _ if finding.is_wrong_status_or_error() => wording::outcome(finding),
+        // Only the counts are stable: the item that a finding names is just an example.
+        Kind::Generated {
+            count,
+            count_blamed_elsewhere,
+            expected_count,
+            ..
+        } if is_data && count.saturating_add(*count_blamed_elsewhere) == *expected_count => {
+            "all".to_owned()
         }
+        Kind::Differs if is_data => wording::checksum(finding),
+        Kind::Differs if is_in_member && finding.got == Got::Nothing => ABSENT.trim().to_owned(),
         _ => String::new(),
     };
     vec![entry(finding, &detail)]
@@ -286,49 +305,13 @@ pub(super) fn entries_of(finding: &Finding<'_>) -> Vec<String> {
 
 /// Formats one entry. `detail` follows the location: an error type, a checksum, `all` if every item is wrong, `absent`, or
 /// nothing.
-fn entry(finding: &Finding<'_>, detail: &str) -> String {
-    let location = format!("{} {detail}", finding.wildcard_pointer()).replace('|', "!");
+fn entry(finding: &Finding, detail: &str) -> String {
+    let location = format!("{} {detail}", wording::wildcard_place(finding)).replace('|', "!");
     mask_volatile(&format!(
         "{} | {} | {}",
         finding.tier().map_or(SKIPPED_CHECK, Tier::word),
-        finding.step.trim(),
+        wording::step(finding).trim(),
         location.trim()
-    ))
-}
-
-/// Appends to the text of `difference` the checksums of `canonical_forms`, which describe it in a wording that never changes. An
-/// expectation file then identifies the difference by those checksums, however `difference` itself is worded. They go into the
-/// text because the `triage` and `compare` commands read only the JSON report.
-pub(crate) fn with_checksums(
-    mut difference: Difference,
-    canonical_forms: &[Difference],
-) -> Difference {
-    let checksum_of = |it: &Difference| {
-        checksum(&Finding {
-            step: "",
-            location: &it.at,
-            expected: &it.expected,
-            got: &it.got,
-        })
-    };
-    let checksums: Vec<String> = canonical_forms.iter().map(checksum_of).collect();
-    difference
-        .got
-        .push_str(&format!("{CHECKSUMS_START}{}]", checksums.join(" ")));
-    difference
-}
-
-/// Parses the number of wrong items and the total from a difference in generated data, which ends like `(2 missing, 30 expected
-/// in all)`. Only these counts are stable: the item that the text names is just an example.
-fn mismatch_and_total_counts(finding: &Finding<'_>) -> Option<(u64, u64)> {
-    let (_, numbers) = finding
-        .got
-        .strip_suffix(" expected in all)")?
-        .rsplit_once('(')?;
-    let mut tokens = numbers.split(' ');
-    Some((
-        tokens.next()?.parse().ok()?,
-        tokens.next_back()?.parse().ok()?,
     ))
 }
 

@@ -3,15 +3,18 @@
 //!
 //! The decision is a `Standing`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::Standing;
+use super::changes::Change;
+use super::ran::Age;
 use super::standing::Rules;
+use super::{KnownDifferences, Standing};
+use crate::blame::strength::CaseEvidence;
 use crate::corpus::Corpus;
-use crate::tier::strength::CaseEvidence;
-use crate::tier::{Tier, finding};
-use crate::verdict::{CaseRun, RerunPolicy, Verdict};
+use crate::finding::{Finding, Got, Tier};
+use crate::released::{CaseRun, RerunPolicy};
+use crate::verdict::{CaseResult, Verdict, counting_only};
 
 /// Once this many unexpected verdicts were confirmed by a rerun, the run has failed anyway and no further case is rerun.
 const CONFIRMATIONS_MAX: usize = 10;
@@ -33,26 +36,14 @@ impl Policy {
     /// A policy that counts differences at least as severe as `tier`.
     pub fn new(corpus: &Corpus, rules: &Rules, tier: Tier) -> Self {
         let (cases, mut rules) = (corpus.cases.iter(), rules.clone());
-        let mut new_cases = BTreeSet::new();
         if let Some(file) = &mut rules.expectations {
-            let changed = Vec::from_iter(cases.clone().filter(|case| !file.has_recorded(case)));
-            let new = changed.iter().filter(|case| file.is_new(case));
-            new_cases.extend(new.map(|case| case.id.clone()));
-            // The verdict of another version of a case binds nobody.
-            for case in changed {
-                file.ran.remove(&case.id);
-            }
+            file.note_changed_cases(&corpus.cases);
         }
+        let evidence = cases.map(|case| (case.id.clone(), CaseEvidence::of(corpus, case)));
         Self {
             rules,
             tier,
-            case_evidence: cases
-                .map(|case| {
-                    let mut evidence = CaseEvidence::of(corpus, case);
-                    evidence.is_new = new_cases.contains(&case.id);
-                    (case.id.clone(), evidence)
-                })
-                .collect(),
+            case_evidence: evidence.collect(),
         }
     }
 
@@ -60,15 +51,7 @@ impl Policy {
     /// for a run whose verdicts will be written to the expectation file.
     pub fn into_rerun_policy(self, confirm_all: bool) -> RerunPolicy {
         RerunPolicy {
-            // Returns true for a result that needs no rerun.
-            expects: Arc::new(move |run| match self.standing_even_if_new(run) {
-                Standing::Expected => true,
-                // No rerun: wrong data is a failure even if a second run would pass.
-                _ if self.has_unexpected_data_loss(run) => true,
-                // A failure on weak evidence is rerun only if it is a server error, which may be transient.
-                Standing::Weak => !run.is_server_error(),
-                Standing::Unexpected | Standing::Unsettled => false,
-            }),
+            expects: Arc::new(move |run| self.needs_no_rerun(&run.into())),
             proofs: if confirm_all {
                 usize::MAX
             } else {
@@ -77,31 +60,35 @@ impl Policy {
         }
     }
 
-    /// Whether a case has returned wrong items that the expectation file does not list. Without such a file, a restore, export or
-    /// import that did not complete counts too.
-    fn has_unexpected_data_loss(&self, run: &CaseRun) -> bool {
-        let Some(failure) = &run.failure else {
-            return false;
-        };
-        if let Some(known) = self.rules.known_differences(&run.id) {
-            return known.misses_wrong_items_of(failure);
+    pub(crate) fn needs_no_rerun(&self, run: &CaseResult) -> bool {
+        match self.standing_even_if_new(run) {
+            Standing::Expected => true,
+            // Wrong data is a failure even if a second run would pass.
+            _ if self.has_unexpected_data_loss(run) => true,
+            // A failure on weak evidence is rerun only if it is a server error, which may be transient.
+            Standing::Weak => !run.is_server_error(),
+            Standing::Unexpected | Standing::Unsettled => false,
         }
-        let request_succeeded = failure.answer.iter().all(|it| it.starts_with("HTTP 200"));
-        let is_data_failure = request_succeeded && Tier::of_failure(failure) == Tier::Data;
-        failure.has_wrong_items() || (is_data_failure && self.rules.expectations.is_none())
+    }
+
+    /// Whether a case has lost data in a way that the expectation file does not list.
+    fn has_unexpected_data_loss(&self, run: &CaseResult) -> bool {
+        let none = KnownDifferences::default();
+        let known = self.rules.known_differences(&run.id).unwrap_or(&none);
+        run.failure.iter().any(|it| known.misses_loss_of(it))
     }
 
     /// The result to report: the verdict is recomputed without the differences that are less severe than the policy's `tier`.
     #[doc(hidden)]
-    pub fn restricted_to_tiers(&self, run: &CaseRun) -> CaseRun {
-        let is_counted = |it: &finding::Finding<'_>| it.tier() <= Some(self.tier);
+    pub fn restricted_to_tiers(&self, run: &CaseResult) -> CaseResult {
+        let is_counted = |it: &Finding| it.tier() <= Some(self.tier);
         match run
             .failure
             .as_ref()
-            .map(|failure| finding::verdict_counting_only(failure, is_counted))
+            .map(|failure| counting_only(failure, is_counted))
         {
             None | Some((Verdict::Fail, _)) => run.clone(),
-            Some((verdict, reason)) => CaseRun {
+            Some((verdict, reason)) => CaseResult {
                 verdict,
                 reason,
                 failure: None,
@@ -112,21 +99,62 @@ impl Policy {
 
     /// Whether a result is expected, unexpected, a failure on weak evidence, or inconclusive.
     pub fn standing(&self, run: &CaseRun) -> Standing {
-        match self.is_excused_as_new(run) {
-            true => Standing::Expected,
-            false => self.standing_even_if_new(run),
+        self.standing_of(&run.into())
+    }
+
+    /// [`Self::standing`] with the findings themselves.
+    #[doc(hidden)]
+    pub fn standing_of(&self, run: &CaseResult) -> Standing {
+        let standing = self.standing_even_if_new(run);
+        let file = self.rules.expectations.as_ref();
+        match file.map_or(Age::Current, |it| it.age_of(&run.id)) {
+            _ if self.rules.strict || standing == Standing::Expected => standing,
+            Age::Current => standing,
+            Age::NoEntry => Standing::Expected,
+            _ if run.verdict == Verdict::Pass => Standing::Expected,
+            Age::EarlierRelease if self.was_beyond_earlier_release(run) => Standing::Expected,
+            age => self.beside_earlier_failure(run, age).unwrap_or(standing),
         }
     }
 
-    /// Whether a result differs from the expectation file, but does not count because its case is newer than that file.
+    /// Whether a case that an earlier release has passed fails only for what that release did not look at.
+    fn was_beyond_earlier_release(&self, run: &CaseResult) -> bool {
+        let is_beyond = |it: &Finding| it.got == Got::OtherFormat;
+        self.rules.expected_verdict(&run.id).is_none()
+            && (run.failure.as_ref()).is_some_and(|it| it.0.iter().all(is_beyond))
+    }
+
+    /// Against the failure that an earlier release has recorded, only a step down is unexpected.
+    fn beside_earlier_failure(&self, run: &CaseResult, age: Age) -> Option<Standing> {
+        let (Standing::Unexpected, changes) = self.rules.compare_failure(run, self.tier)? else {
+            return None;
+        };
+        let (findings, known) = (
+            run.failure.as_ref()?,
+            self.rules.known_differences(&run.id)?,
+        );
+        let mut new = changes.iter().filter_map(|change| match change {
+            Change::New { position, .. } => findings.0.get(*position),
+            Change::Gone { .. } => None,
+        });
+        match age {
+            Age::EarlierRelease => new
+                .all(|it| known.had_not_reached(it))
+                .then_some(Standing::Expected),
+            _ if new.any(|it| it.tier() == Some(Tier::Data)) => Some(Standing::Unsettled),
+            _ => Some(Standing::Expected),
+        }
+    }
+
+    /// Whether a result differs from the expectation file, but does not count because the file is older than its case or this
+    /// release.
     #[doc(hidden)]
-    pub fn is_excused_as_new(&self, run: &CaseRun) -> bool {
-        !self.rules.strict
-            && self.case_evidence.get(&run.id).is_some_and(|it| it.is_new)
+    pub fn is_excused_as_new(&self, run: &CaseResult) -> bool {
+        self.standing_of(run) == Standing::Expected
             && self.standing_even_if_new(run) != Standing::Expected
     }
 
-    fn standing_even_if_new(&self, run: &CaseRun) -> Standing {
+    fn standing_even_if_new(&self, run: &CaseResult) -> Standing {
         let case_evidence = self.case_evidence.get(&run.id);
         let is_weak = case_evidence.is_some_and(|it| it.strength(run.failure.as_ref()).is_weak());
         if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {

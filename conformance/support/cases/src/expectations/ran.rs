@@ -5,22 +5,44 @@ use serde_json::Value;
 
 use super::{Expectations, OWN};
 use crate::case::Case;
-use crate::verdict::{CaseRun, Verdict};
+use crate::verdict::{CaseResult, Verdict};
 
 /// The members of a case file that do not decide which responses it accepts.
 const REMARKS: [&str; 6] = ["$schema", "title", "why", "note", "clauses", "records"];
 
-/// The verdict of a case at an update, and the version of the case that got it. A file holds it as `pass 1a2b3c4d`.
+/// The way of running cases. It grows when an unchanged case can find more in an unchanged service. Release 0.2.0 had the first.
+const REVISION: u32 = 2;
+/// Takes the place of a revision during a run, if the case has had another text.
+const EARLIER_TEXT: u32 = 0;
+
+/// How far the entry of a case can be compared with its result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Age {
+    Current,
+    /// An earlier release ran the same case, and may not have come as far in it.
+    EarlierRelease,
+    /// The case had another text. It demands no more than it did, but its differences may have other names.
+    EarlierText,
+    /// The file does not know the case.
+    NoEntry,
+}
+
+/// The verdict of a case at an update, and the version of the case that got it. A file holds it as `pass 1a2b3c4d r2`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct RecordedVerdict {
     verdict: Verdict,
     case_checksum: u32,
+    revision: u32,
 }
 
 impl From<RecordedVerdict> for String {
     fn from(it: RecordedVerdict) -> Self {
-        format!("{} {:08x}", it.verdict.word(), it.case_checksum)
+        let text = format!("{} {:08x}", it.verdict.word(), it.case_checksum);
+        match it.revision {
+            1 => text,
+            revision => format!("{text} r{revision}"),
+        }
     }
 }
 
@@ -28,10 +50,12 @@ impl TryFrom<String> for RecordedVerdict {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        let parsed = text.split_once(' ').and_then(|(word, checksum)| {
+        let parsed = text.split_once(' ').and_then(|(word, rest)| {
+            let (checksum, revision) = rest.split_once(" r").unwrap_or((rest, "1"));
             Some(Self {
                 verdict: Verdict::ALL.into_iter().find(|it| it.word() == word)?,
                 case_checksum: u32::from_str_radix(checksum, 16).ok()?,
+                revision: revision.parse().ok()?,
             })
         });
         parsed.ok_or_else(|| {
@@ -73,13 +97,37 @@ impl Expectations {
         recorded.is_some_and(|it| it.case_checksum == case_checksum(case))
     }
 
-    /// Whether the catalogue has gained or changed this case since the file was written. The user's own cases are never new, and
-    /// a file that does not say what ran cannot tell.
-    pub(super) fn is_new(&self, case: &Case) -> bool {
-        !self.ran.is_empty()
-            && !case.id.starts_with(OWN)
-            && !self.not_run.contains(&case.id)
-            && !self.has_recorded(case)
+    /// Marks the entries of the cases whose text has changed, for one run. A user may have changed a case of their own in any
+    /// way, so its verdict binds nobody.
+    pub(super) fn note_changed_cases(&mut self, cases: &[Case]) {
+        for case in cases {
+            if self.has_recorded(case) {
+                continue;
+            }
+            if case.id.starts_with(OWN) {
+                self.ran.remove(&case.id);
+            } else if let Some(recorded) = self.ran.get_mut(&case.id) {
+                recorded.revision = EARLIER_TEXT;
+            }
+        }
+    }
+
+    /// The user's own cases are always current, and a file that does not say what ran cannot tell.
+    pub(super) fn age_of(&self, id: &str) -> Age {
+        match self.ran.get(id).map(|it| it.revision) {
+            _ if self.ran.is_empty() || id.starts_with(OWN) => Age::Current,
+            None if self.not_run.contains(id) => Age::Current,
+            None => Age::NoEntry,
+            Some(EARLIER_TEXT) => Age::EarlierText,
+            Some(revision) if revision < REVISION => Age::EarlierRelease,
+            Some(_) => Age::Current,
+        }
+    }
+
+    /// Whether an earlier release has recorded one of these cases.
+    #[doc(hidden)]
+    pub fn is_of_earlier_release<'i>(&self, mut ids: impl Iterator<Item = &'i str>) -> bool {
+        ids.any(|id| self.ran.get(id).is_some_and(|it| it.revision < REVISION))
     }
 
     /// Whether the file shows that a case which it does not list was not measured.
@@ -102,11 +150,12 @@ impl Expectations {
     }
 
     /// Records that a case ran. `is_conclusive`: its entry now states the result of this run.
-    pub(super) fn note_run(&mut self, case: &Case, run: &CaseRun, is_conclusive: bool) {
+    pub(super) fn note_run(&mut self, case: &Case, run: &CaseResult, is_conclusive: bool) {
         if is_conclusive {
             let recorded = RecordedVerdict {
                 verdict: run.verdict,
                 case_checksum: case_checksum(case),
+                revision: REVISION,
             };
             self.ran.insert(case.id.clone(), recorded);
             self.not_run.remove(&case.id);

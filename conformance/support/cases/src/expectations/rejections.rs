@@ -4,10 +4,10 @@ use std::borrow::Cow;
 
 use super::Expectations;
 use crate::case::{Case, Step};
-use crate::tier::finding::{self, Finding};
+use crate::finding::Finding;
 use crate::tier::path::flattened;
 use crate::verdict::reason::{REJECTS_VALID_TOO, ReasonKind};
-use crate::verdict::{CaseRun, Verdict};
+use crate::verdict::{CaseResult, Verdict};
 
 impl Expectations {
     /// The runs, in which a listed case is *not shown* instead of passed if it expects an error that the same operation has newly
@@ -15,9 +15,9 @@ impl Expectations {
     #[doc(hidden)]
     pub fn without_doubtful_passes<'r>(
         &self,
-        runs: &'r [CaseRun],
+        runs: &'r [CaseResult],
         cases: &[Case],
-    ) -> Cow<'r, [CaseRun]> {
+    ) -> Cow<'r, [CaseResult]> {
         let mut checked = Cow::Borrowed(runs);
         for (index, run) in runs.iter().enumerate() {
             if run.verdict == Verdict::Pass
@@ -30,7 +30,7 @@ impl Expectations {
         checked
     }
 
-    fn doubt(&self, id: &str, runs: &[CaseRun], cases: &[Case]) -> Option<String> {
+    fn doubt(&self, id: &str, runs: &[CaseResult], cases: &[Case]) -> Option<String> {
         let listed = self.expectations.get(id)?;
         // Once an update has accepted the wrong rejection, the doubt lasts as long as that does.
         let was_doubted = ReasonKind::parse(&listed.reason) == ReasonKind::RejectsValidToo;
@@ -39,18 +39,18 @@ impl Expectations {
         }
         let case = cases.iter().find(|case| case.id == id)?;
         runs.iter().find_map(|other| {
-            let is_new = |it: &Finding<'_>| {
+            let is_new = |it: &Finding| {
                 let known = self.differences.get(&other.id);
                 !known.is_some_and(|known| known.has(it))
             };
-            let mut findings = finding::all(other.failure.as_ref()?).into_iter();
+            let mut findings = other.failure.as_ref()?.counted().into_iter();
             let rejection = findings.find(|it| {
                 it.is_wrong_rejection() && expects_error_of(case, it) && (was_doubted || is_new(it))
             })?;
             Some(format!(
                 "{REJECTS_VALID_TOO}{} returns {} in {}",
-                rejection.operation(),
-                rejection.status_and_error(),
+                rejection.step.operation(),
+                crate::words::outcome(rejection.got.reply()?),
                 other.id
             ))
         })
@@ -58,12 +58,12 @@ impl Expectations {
 }
 
 /// Whether a case expects the error of this finding from its operation.
-fn expects_error_of(case: &Case, rejection: &Finding<'_>) -> bool {
-    let error = rejection.status_and_error().rsplit(' ').next();
+fn expects_error_of(case: &Case, rejection: &Finding) -> bool {
+    let error = rejection.got.reply().and_then(|it| it.error.as_deref());
     flattened(&case.steps).into_iter().any(|step| {
         let Step::Call(call) = step else { return false };
         let mut expectations = call.expect.iter().chain(&call.until);
-        call.call == rejection.operation()
+        call.call == rejection.step.operation()
             && expectations.any(|it| error.is_some_and(|error| it.allows_error(error)))
     })
 }

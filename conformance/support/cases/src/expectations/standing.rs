@@ -4,9 +4,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Expectations;
-use crate::tier::Tier;
+use crate::finding::Tier;
+use crate::released::CaseRun;
 use crate::verdict::reason::ReasonKind;
-use crate::verdict::{CaseRun, Verdict};
+use crate::verdict::{CaseResult, Verdict};
 
 /// How a verdict compares with the expected one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -37,11 +38,16 @@ pub struct Rules {
 impl Rules {
     /// Compares a result with the expected one. `is_weak`: the case is based on weak evidence.
     pub fn standing(&self, run: &CaseRun, is_weak: bool) -> Standing {
-        self.standing_up_to_tier(Tier::Wording, run, is_weak)
+        self.standing_up_to_tier(Tier::Wording, &run.into(), is_weak)
     }
 
     /// Like [`Self::standing`], but ignores differences that are less severe than `tier`.
-    pub(crate) fn standing_up_to_tier(&self, tier: Tier, run: &CaseRun, is_weak: bool) -> Standing {
+    pub(crate) fn standing_up_to_tier(
+        &self,
+        tier: Tier,
+        run: &CaseResult,
+        is_weak: bool,
+    ) -> Standing {
         let file = self.expectations.as_ref();
         let recorded_verdict = file.and_then(|file| file.recorded_verdict(&run.id));
         // Weak evidence is a reason not to demand a behaviour, but none to overlook that it has changed.
@@ -102,7 +108,11 @@ impl Rules {
 
     /// Compares the failure of a run with the known one; `None` without either.
     #[doc(hidden)]
-    pub fn compare_failure(&self, run: &CaseRun, tier: Tier) -> Option<(Standing, Vec<String>)> {
+    pub fn compare_failure(
+        &self,
+        run: &CaseResult,
+        tier: Tier,
+    ) -> Option<(Standing, Vec<super::changes::Change>)> {
         let file = self.expectations.as_ref()?;
         file.compare(&run.id, run.failure.as_ref()?, tier)
     }

@@ -6,7 +6,8 @@ use super::standing::Rules;
 use super::{Expectations, Expected, Standing};
 use crate::case::load;
 use crate::pattern::Difference;
-use crate::verdict::{CaseRun, Failure, Verdict};
+use crate::released::{CaseRun, Failure};
+use crate::verdict::Verdict;
 
 fn run(id: &str, verdict: Verdict) -> CaseRun {
     let differences = vec![Difference::words("/Name", "\"a\"", "\"lb-r1-17-music\"")];
@@ -163,7 +164,7 @@ fn a_generated_reason_masks_the_run_specific_name_prefix() {
     );
     assert_eq!(
         file.expectations["a/b"].reason,
-        "steps/0 DescribeTable: at /Name: expected \"a\", got \"${case}-music\""
+        "steps/0 DescribeTable: at /Name: expected \"a\", got \"music\""
     );
 }
 

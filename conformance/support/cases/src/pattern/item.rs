@@ -9,7 +9,7 @@ use super::difference::shown;
 
 /// The canonical form of an attribute value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Canonical {
+pub(crate) enum Canonical {
     Text(String),
     Number(Number),
     Bytes(Vec<u8>),
@@ -74,6 +74,19 @@ pub fn has(expected: &Value, item: &Value) -> bool {
             .iter()
             .all(|(name, value)| item.get(name).is_some_and(|other| equal(value, other)))
     })
+}
+
+/// A form in which equal items are the same.
+pub(crate) fn canonical_item(item: &Value) -> Canonical {
+    match item.as_object() {
+        Some(members) => Canonical::Map(
+            members
+                .iter()
+                .map(|(name, it)| (name.clone(), canonical(it)))
+                .collect(),
+        ),
+        None => Canonical::Other(item.to_string()),
+    }
 }
 
 fn canonical(value: &Value) -> Canonical {

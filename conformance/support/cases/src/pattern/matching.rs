@@ -2,21 +2,20 @@
 
 use serde_json::Value;
 
-use super::difference::{Difference, shown};
 use super::{operator, operators};
+use crate::finding::{Finding, Got, Shown, Wanted};
 
 /// Appends the differences between `pattern` and `actual`, which is at the pointer `at`, to `found`.
-pub(super) fn compare(
-    pattern: &Value,
-    actual: Option<&Value>,
-    at: &str,
-    found: &mut Vec<Difference>,
-) {
+pub(super) fn compare(pattern: &Value, actual: Option<&Value>, at: &str, found: &mut Vec<Finding>) {
     if let Some((name, argument)) = operator(pattern) {
         return operators::compare(name, argument, actual, at, found);
     }
     let Some(value) = actual else {
-        found.push(Difference::new(at, shown(pattern), None));
+        found.push(Finding::at(
+            at,
+            Wanted::Pattern(Shown::of(pattern)),
+            Got::Nothing,
+        ));
         return;
     };
     match (pattern, value) {
@@ -27,11 +26,12 @@ pub(super) fn compare(
         }
         (Value::Array(expected), Value::Array(values)) => {
             if expected.len() != values.len() {
-                found.push(Difference::words(
-                    at,
-                    format!("{} elements: {}", expected.len(), shown(pattern)),
-                    format!("{}: {}", values.len(), shown(value)),
-                ));
+                let got = Shown {
+                    length: Some(values.len()),
+                    ..Shown::of(value)
+                };
+                let wanted = Wanted::Elements(expected.len(), Shown::of(pattern));
+                found.push(Finding::at(at, wanted, Got::Value(got)));
                 return;
             }
             for (index, (pattern, value)) in expected.iter().zip(values).enumerate() {
@@ -39,7 +39,11 @@ pub(super) fn compare(
             }
         }
         _ if scalars_equal(pattern, value) => {}
-        _ => found.push(Difference::new(at, shown(pattern), actual)),
+        _ => found.push(Finding::at(
+            at,
+            Wanted::Pattern(Shown::of(pattern)),
+            Got::of(actual),
+        )),
     }
 }
 

@@ -3,10 +3,9 @@
 use regex::Regex;
 use serde_json::{Map, Value};
 
-use super::NO_SUCH_MEMBER;
-use super::difference::{Difference, shown};
 use super::matching::{child_pointer, compare as compare_pattern};
 use super::{item, matches, pairing};
+use crate::finding::{Finding, Got, Shown, Wanted};
 
 /// The names of the operators, except `$item`.
 pub(super) const NAMES: [&str; 15] = [
@@ -33,29 +32,23 @@ pub(super) fn compare(
     argument: &Value,
     actual: Option<&Value>,
     at: &str,
-    found: &mut Vec<Difference>,
+    found: &mut Vec<Finding>,
 ) {
+    let unmet = |got| {
+        Finding::at(
+            at,
+            Wanted::Operator(name.to_owned(), Shown::of(argument)),
+            got,
+        )
+    };
     // These three can also match an absent value.
     match name {
         "$not" if !matches(argument, actual) => return,
-        "$not" => {
-            let expected = if *argument == serde_json::json!({ "$any": true }) {
-                "nothing".to_owned()
-            } else {
-                format!("anything but {}", shown(argument))
-            };
-            return found.push(Difference::new(at, expected, actual));
+        "$not" if *argument == serde_json::json!({ "$any": true }) => {
+            return found.push(Finding::at(at, Wanted::Absent, Got::of(actual)));
         }
-        "$one_of" => {
-            if !elements(argument).any(|pattern| matches(pattern, actual)) {
-                found.push(Difference::new(
-                    at,
-                    format!("one of {}", shown(argument)),
-                    actual,
-                ));
-            }
-            return;
-        }
+        "$one_of" if elements(argument).any(|pattern| matches(pattern, actual)) => return,
+        "$not" | "$one_of" => return found.push(unmet(Got::of(actual))),
         "$all" => {
             for pattern in elements(argument) {
                 compare_pattern(pattern, actual, at, found);
@@ -65,7 +58,7 @@ pub(super) fn compare(
         _ => {}
     }
     let Some(value) = actual else {
-        found.push(Difference::new(at, describe(name, argument), None));
+        found.push(unmet(Got::Nothing));
         return;
     };
     let holds = match name {
@@ -93,48 +86,15 @@ pub(super) fn compare(
         "$contains" => return pairing::contains(argument, value, at, found),
         "$item" => match item::differs(argument, value) {
             None => true,
-            Some(why) => {
-                return found.push(Difference::words(
-                    at,
-                    format!("the item {}", shown(argument)),
-                    why,
-                ));
-            }
+            Some(why) => return found.push(unmet(Got::Phrase(why))),
         },
         _ => false,
     };
     if !holds {
-        let mut difference = Difference::new(at, describe(name, argument), actual);
-        // A truncated value does not show its length. It is no part of the checksum of a known failure.
-        let is_truncated = difference.got.ends_with(" characters)");
-        if let Some(length) = length(value).filter(|_| name == "$length" && is_truncated) {
-            difference
-                .got
-                .insert_str(0, &format!("a length of {length}: "));
-        }
-        found.push(difference);
-    }
-}
-
-/// Says in words what an operator expects, for the message of a difference.
-fn describe(name: &str, argument: &Value) -> String {
-    match name {
-        "$any" => "something".to_owned(),
-        "$type" => format!("a value of type {}", argument.as_str().unwrap_or_default()),
-        "$regex" => format!("a text with /{}/", argument.as_str().unwrap_or_default()),
-        "$members" => format!("exactly the members {}", shown(argument)),
-        "$lacks" => format!("an array with no {}", shown(argument)),
-        "$length" => format!("a length of {argument}"),
-        "$at_least" => format!("at least {argument}"),
-        "$at_most" => format!("at most {argument}"),
-        "$near" => match argument.as_array().map(Vec::as_slice) {
-            Some([expected_number, tolerance]) => {
-                format!("{expected_number}, give or take {tolerance}")
-            }
-            _ => shown(argument),
-        },
-        "$exactly" => format!("exactly {}", shown(argument)),
-        _ => format!("{name} {}", shown(argument)),
+        let mut got = Shown::of(value);
+        // A truncated value does not show its length.
+        got.length = length(value).filter(|_| name == "$length" && got.value().is_none());
+        found.push(unmet(Got::Value(got)));
     }
 }
 
@@ -167,13 +127,10 @@ fn regex_holds(argument: &Value, value: &Value) -> bool {
         .is_some_and(|(regex, text)| regex.is_match(text))
 }
 
-fn compare_exactly(argument: &Value, value: &Value, at: &str, found: &mut Vec<Difference>) {
+fn compare_exactly(argument: &Value, value: &Value, at: &str, found: &mut Vec<Finding>) {
     let (Some(expected), Some(members)) = (argument.as_object(), value.as_object()) else {
-        return found.push(Difference::new(
-            at,
-            format!("exactly {}", shown(argument)),
-            Some(value),
-        ));
+        let wanted = Wanted::Operator("$exactly".to_owned(), Shown::of(argument));
+        return found.push(Finding::at(at, wanted, Got::of(Some(value))));
     };
     for (name, pattern) in expected {
         compare_pattern(pattern, members.get(name), &child_pointer(at, name), found);
@@ -184,10 +141,10 @@ fn compare_exactly(argument: &Value, value: &Value, at: &str, found: &mut Vec<Di
         .map(|(n, v)| (n.clone(), v.clone()))
         .collect();
     for (name, value) in &surplus {
-        found.push(Difference::new(
+        found.push(Finding::at(
             &child_pointer(at, name),
-            NO_SUCH_MEMBER,
-            Some(value),
+            Wanted::NoSuchMember,
+            Got::of(Some(value)),
         ));
     }
 }

@@ -2,23 +2,23 @@
 
 use serde_json::Value;
 
-use super::difference::{Difference, shown};
 use super::matches;
 use super::operators::elements;
+use crate::finding::{Finding, Got, Shown, Wanted};
 
 /// `$unordered`: requires one element for each pattern, in any order, and no other elements.
-pub(super) fn unordered(argument: &Value, value: &Value, at: &str, found: &mut Vec<Difference>) {
+pub(super) fn unordered(argument: &Value, value: &Value, at: &str, found: &mut Vec<Finding>) {
     let Some(values) = value.as_array() else {
-        return found.push(Difference::new(at, "an array", Some(value)));
+        return found.push(Finding::at(at, Wanted::Array, Got::of(Some(value))));
     };
     let patterns: Vec<&Value> = elements(argument).collect();
     let pairs = maximum_matching(&patterns, values);
     for (pattern, element_index) in patterns.iter().zip(&pairs) {
         if element_index.is_none() {
-            found.push(Difference::words(
+            found.push(Finding::at(
                 at,
-                format!("an element {}", shown(pattern)),
-                shown(value),
+                Wanted::Element(Shown::of(pattern)),
+                Got::of(Some(value)),
             ));
         }
     }
@@ -27,26 +27,26 @@ pub(super) fn unordered(argument: &Value, value: &Value, at: &str, found: &mut V
         .enumerate()
         .filter(|(index, _)| !pairs.contains(&Some(*index)))
     {
-        found.push(Difference::new(
+        found.push(Finding::at(
             &format!("{at}/{index}"),
-            "no further element",
-            Some(value),
+            Wanted::NoFurtherElement,
+            Got::of(Some(value)),
         ));
     }
 }
 
 /// `$contains`: requires an element for each pattern; two patterns may share one.
-pub(super) fn contains(argument: &Value, value: &Value, at: &str, found: &mut Vec<Difference>) {
+pub(super) fn contains(argument: &Value, value: &Value, at: &str, found: &mut Vec<Finding>) {
     let Some(values) = value.as_array() else {
-        return found.push(Difference::new(at, "an array", Some(value)));
+        return found.push(Finding::at(at, Wanted::Array, Got::of(Some(value))));
     };
     for pattern in elements(argument)
         .filter(|pattern| !values.iter().any(|value| matches(pattern, Some(value))))
     {
-        found.push(Difference::words(
+        found.push(Finding::at(
             at,
-            format!("an element {}", shown(pattern)),
-            shown(value),
+            Wanted::Element(Shown::of(pattern)),
+            Got::of(Some(value)),
         ));
     }
 }

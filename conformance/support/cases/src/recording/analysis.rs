@@ -11,9 +11,9 @@ use lookback_reference::{Choices, Settings};
 use regex::Regex;
 use serde_json::Value;
 
-use super::tape::{Event, Received, Sent, Tape, last_attempt_events};
 use crate::case::Case;
-use crate::run::{CaseRun, Options, Verdict, run_on_tape};
+use crate::journal::tape::{Event, Received, Sent, Tape, last_attempt_events};
+use crate::run::{CaseResult, Options, Verdict, run_on_tape};
 use crate::target::model::Model;
 
 const DISPLAYED_CHARS_MAX: usize = 240;
@@ -54,9 +54,9 @@ pub(super) struct CaseAnalysis {
 
 impl CaseAnalysis {
     /// Analyses the result and the recorded events of a case, and runs the case on the reference model for comparison.
-    pub async fn of(case: &Case, run: &CaseRun, recorded: &[Event]) -> Self {
+    pub async fn of(case: &Case, run: &CaseResult, recorded: &[Event]) -> Self {
         let mut analysis = Self {
-            failure: run.failure.as_ref().map(|it| it.summary()),
+            failure: run.failure.as_ref().map(crate::words::summary),
             ..Self::default()
         };
         let reason = run.reason.as_deref().unwrap_or_default();

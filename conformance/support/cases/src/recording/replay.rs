@@ -7,12 +7,14 @@ use std::time::Duration;
 use lookback_command::CommandError;
 
 use super::analysis::{self, CaseAnalysis};
-use super::file::{Entry, Header, Recording};
-use super::tape::Tape;
-use super::target::{Offline, TapedTarget};
 use crate::aws::guard::unfinished_result;
 use crate::case::Case;
-use crate::run::{CaseRun, Options, Shared, UnsupportedCapabilities, Verdict, run_on_tape};
+use crate::journal::recording::{Entry, Header, Recording};
+use crate::journal::tape::Tape;
+use crate::journal::taped_target::{Offline, TapedTarget};
+use crate::run::{
+    CaseResult, CaseRun, Options, Shared, UnsupportedCapabilities, Verdict, run_on_tape,
+};
 use crate::target::{Description, Identities};
 use crate::verdict::TargetReport;
 
@@ -28,6 +30,8 @@ pub struct Replay {
     pub prefix: String,
     /// The verdicts, sorted by id.
     pub runs: Vec<CaseRun>,
+    #[doc(hidden)]
+    pub results: Vec<CaseResult>,
     /// The number of cases without a verdict because the recording lacks some or all of their responses, or marks them as
     /// invalid.
     pub unrecorded: usize,
@@ -56,7 +60,7 @@ impl Recording {
             let (run, is_recorded) = match self.header.replay_case(case, &entry).await {
                 Ok(run) => (run, true),
                 Err(why) => (
-                    CaseRun {
+                    CaseResult {
                         reason: Some(why),
                         ..unfinished_result(case)
                     },
@@ -71,7 +75,7 @@ impl Recording {
                 )
                 .is_none()
             {
-                on_result(&run);
+                on_result(&(&run).into());
             }
             results.insert(entry.case, (run, entry.verdict, is_recorded));
         }
@@ -124,7 +128,8 @@ impl Recording {
                 .values()
                 .filter(|(.., is_recorded)| !is_recorded)
                 .count(),
-            runs: results.into_values().map(|(run, ..)| run).collect(),
+            runs: results.values().map(|(run, ..)| run.into()).collect(),
+            results: results.into_values().map(|(run, ..)| run).collect(),
             changed,
             is_aws,
             prefix,
@@ -135,7 +140,7 @@ impl Recording {
 impl Header {
     /// Runs one case against its recorded responses, with the settings of the recorded run. The error says why the recording
     /// cannot give the case a verdict.
-    async fn replay_case(&self, case: &Case, entry: &Entry) -> Result<CaseRun, String> {
+    async fn replay_case(&self, case: &Case, entry: &Entry) -> Result<CaseResult, String> {
         // The service was found to be broken after this case ran, so the recorded responses prove nothing.
         if let Some(why) = &entry.invalid_reason {
             return Err(why.clone());

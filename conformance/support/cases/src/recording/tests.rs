@@ -2,9 +2,10 @@ use std::sync::Arc;
 
 use serde_json::json;
 
-use super::redact::Redactor;
 use super::*;
 use crate::case::{Case, load};
+use crate::journal::Event;
+use crate::journal::redact::Redactor;
 use crate::run::{Options, Shared, Verdict, run_many};
 use crate::target::Target;
 use crate::target::model::Model;

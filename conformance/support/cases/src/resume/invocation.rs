@@ -7,10 +7,11 @@ use lookback_command::{CommandError, counted};
 
 use crate::case::Case;
 use crate::corpus::Corpus;
-use crate::resume::file::StateFile;
-use crate::resume::state::{Stage, State};
+use crate::journal::resume::file::StateFile;
+use crate::journal::resume::state::{Stage, State};
+use crate::released::converted;
 use crate::resume::{ResumeStore, Waiting};
-use crate::run::{CaseRun, Options, format_timestamp, is_gone};
+use crate::run::{CaseResult, CaseRun, Options, format_timestamp, is_gone};
 use crate::target::Target;
 
 /// Reads a state file for `lookback sweep`, which deletes leftover resources. The returned [`StateFile`] holds the lock.
@@ -144,12 +145,22 @@ fn suspended_cases(state: &State) -> Vec<(String, Waiting)> {
 
 /// Adds the verdicts of earlier invocations to those of this one, sorted by id.
 pub fn with_earlier_verdicts(store: &ResumeStore, runs: Vec<CaseRun>) -> Vec<CaseRun> {
+    converted(&with_earlier_results(store, converted(&runs)))
+}
+
+/// [`with_earlier_verdicts`] with the findings themselves.
+#[doc(hidden)]
+pub fn with_earlier_results(store: &ResumeStore, mut runs: Vec<CaseResult>) -> Vec<CaseResult> {
     let current_ids: BTreeSet<String> = runs.iter().map(|run| run.id.clone()).collect();
-    let mut all_runs = runs;
-    let before = store.verdicts().into_iter();
-    all_runs.extend(before.filter(|run| !current_ids.contains(&run.id)));
-    all_runs.sort_by(|a, b| a.id.cmp(&b.id));
-    all_runs
+    let before = store.verdicts();
+    runs.extend(
+        before
+            .iter()
+            .filter(|run| !current_ids.contains(&run.id))
+            .map(CaseResult::from),
+    );
+    runs.sort_by(|a, b| a.id.cmp(&b.id));
+    runs
 }
 
 /// Marks the run as reported, and returns a message about the next step.

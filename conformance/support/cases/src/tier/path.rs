@@ -1,4 +1,4 @@
-//! Recovery paths: the mechanisms through which a service returns stored data.
+//! Which recovery paths the steps of a case take.
 
 use std::collections::BTreeSet;
 
@@ -8,27 +8,7 @@ use serde_json::Value;
 use crate::bind::mentions;
 pub use crate::case::step::flattened;
 use crate::case::{Case, Step};
-
-/// Ends the label of a step, in place of [`RecoveryPath::suffix`], if its wrong items are not the fault of that path.
-pub const SAME_ON_LIVE_TABLE: &str = " (a live table shows the same difference)";
-
-/// A step's label without the suffix that says where its items came from.
-pub fn without_origin(step: &str) -> &str {
-    let suffix = RecoveryPath::named_in(step).map(RecoveryPath::suffix);
-    let suffix = suffix.as_deref().unwrap_or(SAME_ON_LIVE_TABLE);
-    step.strip_suffix(suffix).unwrap_or(step)
-}
-
-/// A mechanism through which stored data comes back: a kind of backup, export or import.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum RecoveryPath {
-    Backup,
-    SystemBackup,
-    PointInTime,
-    Export,
-    Incremental,
-    Import,
-}
+pub use crate::finding::RecoveryPath;
 
 /// Whether a case belongs to a `data-*` group of cases, which send edge-case data through a recovery path.
 pub fn is_data_case_id(id: &str) -> bool {
@@ -53,50 +33,6 @@ fn uses_listed_system_backup(case: &Case, input: &Value) -> bool {
 }
 
 impl RecoveryPath {
-    pub const ALL: [Self; 6] = [
-        Self::Backup,
-        Self::SystemBackup,
-        Self::PointInTime,
-        Self::Export,
-        Self::Incremental,
-        Self::Import,
-    ];
-
-    pub fn display_name(self) -> &'static str {
-        match self {
-            Self::Backup => "backup",
-            Self::SystemBackup => "SYSTEM backup",
-            Self::PointInTime => "point in time",
-            Self::Export => "full export",
-            Self::Incremental => "incremental export",
-            Self::Import => "import",
-        }
-    }
-
-    /// The group of cases (the first part of their ids) that sends edge-case data through this path.
-    pub fn group(self) -> &'static str {
-        match self {
-            Self::Backup => "data-backup",
-            Self::SystemBackup => "data-system-backup",
-            Self::PointInTime => "data-pitr",
-            Self::Export => "data-export",
-            Self::Incremental => "data-incremental",
-            Self::Import => "data-import",
-        }
-    }
-
-    /// The id of the clause which guarantees that this path returns the right items.
-    pub fn guarantee_clause(self) -> &'static str {
-        match self {
-            Self::Backup => "CONSISTENCY-001",
-            Self::SystemBackup => "SYSTEM-BACKUP-007",
-            Self::PointInTime => "PITR-RESTORE-011",
-            Self::Export => "EXPORT-FULL-010",
-            Self::Incremental => "EXPORT-INCR-011",
-            Self::Import => "IMPORT-016",
-        }
-    }
-
     /// The kind of restore, export or import that a step starts; `None` for other steps, and if the step expects an error.
     pub fn started_by(case: &Case, step: &Step) -> Option<Self> {
         let Step::Call(call) = step else { return None };
@@ -179,49 +115,5 @@ impl RecoveryPath {
             None if prepared.is_some() => None,
             None => Self::last_started(case, index),
         }
-    }
-
-    /// If `copy` was restored from a table that was itself restored or imported, before the top-level step `index`: that table
-    /// and its path. Both tables are named as the case writes them.
-    pub(crate) fn source_of_copy<'c>(
-        case: &'c Case,
-        index: usize,
-        copy: &str,
-    ) -> Option<(&'c str, Self)> {
-        let earlier = flattened(case.steps.get(..=index)?);
-        let calls = || {
-            earlier.iter().rev().filter_map(|step| match *step {
-                Step::Call(call) => Some((*step, call)),
-                _ => None,
-            })
-        };
-        let maker_of = |table: &str| {
-            calls().find(|(_, call)| {
-                let made = created_table_pointer(&call.call).and_then(|at| call.input.pointer(at));
-                made.is_some_and(|made| made == table)
-            })
-        };
-        let (_, restore) = maker_of(copy)?;
-        let source = restore.input.get("SourceTableName").or_else(|| {
-            let (_, backup) = calls().find(|(_, call)| {
-                call.call == "CreateBackup"
-                    && call.bind.keys().any(|name| mentions(&restore.input, name))
-            })?;
-            backup.input.get("TableName")
-        });
-        let source = source?.as_str().filter(|source| *source != copy)?;
-        Some((source, Self::started_by(case, maker_of(source)?.0)?))
-    }
-
-    /// The suffix for the label of a step that compares items from this path.
-    pub fn suffix(self) -> String {
-        format!(" ({})", self.display_name())
-    }
-
-    /// The path whose [`Self::suffix`] ends this step label.
-    pub fn named_in(step: &str) -> Option<Self> {
-        Self::ALL
-            .into_iter()
-            .find(|path| step.ends_with(&path.suffix()))
     }
 }

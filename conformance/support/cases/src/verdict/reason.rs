@@ -5,13 +5,13 @@
 
 use lookback_client::Unreachable;
 
-/// The start of a [reason](super::CaseRun::reason) when the run's time limit ended a poll before the case's own limit.
+/// The start of a [reason](super::CaseResult::reason) when the run's time limit ended a poll before the case's own limit.
 pub const CUT_SHORT: &str = "not settled in time";
 
-/// The start of a [reason](super::CaseRun::reason) when the target never reached the state that the case tests.
+/// The start of a [reason](super::CaseResult::reason) when the target never reached the state that the case tests.
 pub const NOT_SHOWN: &str = "not shown: ";
 
-/// The start of a [reason](super::CaseRun::reason) when a suspended case was resumed too late for its failure to count.
+/// The start of a [reason](super::CaseResult::reason) when a suspended case was resumed too late for its failure to count.
 pub const CONTINUED_LATE: &str = "continued too late";
 
 /// The start of a reason when a transient status ended before the request that tests it got its response.

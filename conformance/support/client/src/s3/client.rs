@@ -200,10 +200,10 @@ impl S3Client {
             let page = self
                 .send("GET", &url, &format!("bucket {bucket}"), None)
                 .await?;
-            let page = ListObjectsV2::parse_response(&String::from_utf8_lossy(&page.bytes))
-                .map_err(|error| {
-                    S3Error::Refused(format!("a listing that cannot be read: {error}"))
-                })?;
+            let page = ListObjectsV2::parse_response(&with_namespace(&String::from_utf8_lossy(
+                &page.bytes,
+            )))
+            .map_err(|error| S3Error::Refused(format!("a listing that cannot be read: {error}")))?;
             objects.extend(page.contents.into_iter().map(|object| ListedObject {
                 key: object.key,
                 size: object.size.unwrap_or_default(),
@@ -406,4 +406,10 @@ fn bucket_names(listing: &str) -> Result<Vec<String>, S3Error> {
     let names = listing.split("<Name>").skip(1);
     let names = names.filter_map(|rest| Some(rest.split_once("</Name>")?.0.to_owned()));
     Ok(names.collect())
+}
+
+/// The parser demands S3's namespace, which some emulators leave out and the SDKs do not look at.
+fn with_namespace(listing: &str) -> String {
+    let root = r#"<ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/">"#;
+    listing.replacen("<ListBucketResult>", root, 1)
 }

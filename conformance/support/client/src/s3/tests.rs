@@ -29,9 +29,10 @@ async fn list_in_every_way(tokens: &[&str]) -> Vec<Result<usize, String>> {
             .map(|objects| objects.len())
             .map_err(|error| error.to_string())
     }
+    // Some emulators leave out the namespace.
     let page = |token| {
         format!(
-            "<ListBucketResult xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"><Contents><Key>k{token}</Key><Size>1</Size>\
+            "<ListBucketResult><Contents><Key>k{token}</Key><Size>1</Size>\
          <LastModified>2026-01-01T00:00:00Z</LastModified></Contents>\
          <NextContinuationToken>{token}</NextContinuationToken></ListBucketResult>"
         )

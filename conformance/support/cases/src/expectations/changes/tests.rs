@@ -1,8 +1,9 @@
 use super::*;
 use crate::pattern::Difference;
+use crate::released::Failure;
 
 /// A failure with differences that are written as `LOCATION=GOT`.
-fn failure(step: &str, differences: &[&str]) -> Failure {
+fn failure(step: &str, differences: &[&str]) -> Findings {
     let difference = |text: &&str| {
         let (at, got) = text.split_once('=').unwrap();
         let expected = match at.ends_with("Status") {
@@ -11,19 +12,19 @@ fn failure(step: &str, differences: &[&str]) -> Failure {
         };
         Difference::words(at, expected, got)
     };
-    Failure {
+    Findings::from(&Failure {
         step: step.to_owned(),
         differences: differences.iter().map(difference).collect(),
         request: None,
         answer: None,
-    }
+    })
 }
 
 #[test]
 fn a_known_failure_matches_whatever_origin_its_step_names() {
     let with_origin = |origin| failure(&format!("steps/1 items of c{origin}"), &["=x"]);
     let known = KnownDifferences::of(&with_origin(" (backup)"));
-    for origin in ["", " (import)", crate::tier::path::SAME_ON_LIVE_TABLE] {
+    for origin in ["", " (import)", " (a live table shows the same difference)"] {
         let compared = known.compare(&with_origin(origin), Tier::Wording);
         assert_eq!(compared, (Standing::Expected, Vec::new()), "{origin}");
     }
@@ -96,26 +97,35 @@ fn a_known_difference_excuses_only_what_varies_with_it() {
 }
 
 #[test]
-fn a_change_is_told_in_words_and_counts_without_checksums() {
+fn a_change_counts_the_differences_at_its_place() {
     let changes = |known: &str, found: &str| {
         let step = "steps/4 items of t";
         let known = KnownDifferences::of(&failure(step, &[known]));
         known.compare(&failure(step, &[found]), Tier::Data).1
+    };
+    let new = |before, now| Change::New {
+        position: 0,
+        counts: Some(CountsAtPlace {
+            before,
+            is_rounded: false,
+            now,
+        }),
     };
     assert_eq!(
         changes(
             "/Items/missing=a (3 missing, 9 expected in all)",
             "/Items/missing=a (5 missing, 9 expected in all)"
         ),
-        [
-            "new: steps/4 items of t: at /Items/missing: expected 1, got a (5 missing, 9 expected in all); differences here: 3 before, 5 now"
-        ]
+        [new(3, 5)]
     );
     assert_eq!(
         changes("=a [id 0000000a]", "=b [id 0000000b 0000000c]"),
         [
-            "new: steps/4 items of t: expected 1, got b; differences here: 1 before, 2 now",
-            "gone: steps/4 items of t: wrong items"
+            new(1, 2),
+            Change::Gone {
+                step: "steps/4 items of t".to_owned(),
+                pointer: String::new()
+            }
         ]
     );
 }

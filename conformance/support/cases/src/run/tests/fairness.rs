@@ -112,7 +112,8 @@ async fn false_failures_and_leftovers(
     let run = run_case(&network, case, 1, options).await.unwrap();
     let mut problems = run.leftovers.clone();
     // The case never reached the state that it tests. That is acceptable only if a transient status ended too soon.
-    let is_wrongly_skipped = run.is_not_shown() && !run.missed_transient_status();
+    let is_wrongly_skipped =
+        run.is_not_shown() && !crate::run::CaseResult::from(&run).missed_transient_status();
     if is_wrongly_skipped || matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate) {
         problems.extend(run.reason.or(run.failure.map(|failure| failure.summary())));
     }

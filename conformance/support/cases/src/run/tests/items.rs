@@ -3,9 +3,19 @@
 use super::*;
 use crate::bind::records;
 use crate::expectations::KnownDifferences;
+use crate::judge::listed::{ListedItems, compare_records};
+use crate::judge::wrong::Compared;
 use crate::pattern::Difference;
+use crate::released::wording::difference;
 use crate::run::Failure;
-use crate::run::listed::{ListedItems, record_differences};
+
+fn differences(compared: Compared) -> Vec<Difference> {
+    compared.findings(&[]).iter().map(difference).collect()
+}
+
+fn record_differences(expected: &Value, found: Option<&Value>) -> Vec<Difference> {
+    differences(compare_records(expected, found))
+}
 
 fn item(key: &str, number: &str) -> Value {
     json!({ "id": { "S": key }, "n": { "N": number } })
@@ -16,7 +26,7 @@ fn item(key: &str, number: &str) -> Value {
 fn compare(lists: Value, items: &[Value]) -> Vec<Difference> {
     let [are, contain, lack] = ["are", "contain", "lack"].map(|name| lists[name].clone());
     let case = case(r#", "tables": {"t": {"hash": "id:S"}}"#, LIST_TABLES_STEPS);
-    ListedItems { are, contain, lack }.differences(&case, items)
+    differences(ListedItems { are, contain, lack }.compare(&case, items))
 }
 
 /// The text of each difference, without the trailing `[id ...]` checksum that identifies it in the list of known failures.
@@ -28,12 +38,12 @@ fn texts(differences: &[Difference]) -> Vec<String> {
 
 /// The entries that an expectation file (the list of known failures) would store for these differences.
 fn known_differences(differences: Vec<Difference>) -> KnownDifferences {
-    KnownDifferences::of(&Failure {
+    KnownDifferences::of(&Into::into(&Failure {
         step: "steps/1 export e".to_owned(),
         differences,
         request: None,
         answer: None,
-    })
+    }))
 }
 
 #[test]

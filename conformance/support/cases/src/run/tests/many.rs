@@ -6,8 +6,8 @@ use std::sync::Arc;
 use futures::poll;
 
 use super::*;
-use crate::run::slots::Slots;
-use crate::run::suspend::{TableState, table_state};
+use crate::run::schedule::slots::Slots;
+use crate::run::steps::suspend::{TableState, table_state};
 use crate::run::{RerunPolicy, run_many};
 use crate::target::Caller;
 

@@ -8,7 +8,13 @@ async fn an_observe_only_step_records_its_answer_and_binds_missing_values_to_nul
                     {"call": "ListTables", "in": {"ExclusiveStartTableName": "${x}"}, "observe": true}]"#;
     let scripted = ScriptedTarget::new([error(400, "ValidationException")]);
     let run = run_steps(&scripted, steps).await;
-    assert_eq!((run.is_faulty_case(), run.observed.len()), (true, 2));
+    assert_eq!(
+        (
+            crate::run::CaseResult::from(&run).is_faulty_case(),
+            run.observed.len()
+        ),
+        (true, 2)
+    );
     let body: Value = serde_json::from_slice(&scripted.requests.lock().unwrap()[1].body).unwrap();
     assert_eq!(body, json!({ "ExclusiveStartTableName": null }));
 }

@@ -1,0 +1,139 @@
+//! What a live table has shown, and which wrong items of a path that explains.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::timeline::Filter;
+use crate::finding::{Got, Mismatch};
+use crate::judge::wrong::{Found, Wrong, fails_alike};
+use crate::pattern::item::{Canonical, canonical_item, items_equal};
+
+/// The items that a Scan of a live table has returned, or how it failed.
+#[derive(Debug)]
+pub struct Control(pub Result<Vec<Value>, Got>);
+
+impl Control {
+    pub fn items(&self) -> &[Value] {
+        self.0.as_deref().unwrap_or_default()
+    }
+
+    /// The number of items that only the control has, or only `expected`.
+    pub fn distance(&self, expected: &[Value]) -> usize {
+        let mut counts = multiset(self.items());
+        let lacking = expected.iter();
+        let lacking = lacking.filter(|it| counts.remove(&canonical_item(it)).is_none());
+        lacking.count() + counts.len()
+    }
+
+    /// For each wrong item of a copy or a full export, whether the live table showed the same.
+    pub fn explains(&self, wrongs: &[&Wrong], filter: Filter) -> Vec<bool> {
+        let (counts, mut by_key) = (multiset(self.items()), ByKey::of(self));
+        let count = |item| counts.get(&canonical_item(item)).copied().unwrap_or(0);
+        let explains = wrongs
+            .iter()
+            .map(|wrong| match (&self.0, &wrong.found, wrong.mismatch) {
+                (Err(got), Found::Failure, _) => fails_alike(got, &wrong.got),
+                (Err(_), ..) => false,
+                _ if filter.rules_out(wrong) => false,
+                (_, Found::Nothing, _) => by_key.get(&wrong.key).is_none(),
+                (_, Found::Items(items), Mismatch::Repeated) => {
+                    items.iter().all(|it| count(it) > 1)
+                }
+                (_, Found::Items(items), _) => items.iter().all(|it| count(it) > 0),
+                _ => false,
+            });
+        explains.collect()
+    }
+
+    /// For each wrong record of an incremental export, whether it tells how the live table changed from `before` to `self`.
+    pub fn explains_records(
+        &self,
+        before: &Self,
+        wrongs: &[&Wrong],
+        has_old_images: bool,
+        filter: Filter,
+    ) -> Vec<bool> {
+        let is_read = self.0.is_ok() && before.0.is_ok();
+        let (mut before, mut after) = (ByKey::of(before), ByKey::of(self));
+        let explains = wrongs.iter().map(|wrong| {
+            let (before, after) = (before.get(&wrong.key), after.get(&wrong.key));
+            match &wrong.found {
+                _ if !is_read
+                    || filter.rules_out(wrong)
+                    || wrong.mismatch == Mismatch::Repeated =>
+                {
+                    false
+                }
+                Found::Nothing => are_equal(before, after),
+                Found::Record { .. }
+                    if wrong.mismatch == Mismatch::Extra && are_equal(before, after) =>
+                {
+                    false
+                }
+                Found::Record { old, new } => {
+                    are_equal(new.as_ref(), after)
+                        && are_equal(old.as_ref(), before.filter(|_| has_old_images))
+                }
+                _ => false,
+            }
+        });
+        explains.collect()
+    }
+}
+
+impl Filter {
+    /// Whether an export may be wrong just by holding what the live table showed.
+    fn rules_out(self, wrong: &Wrong) -> bool {
+        match self {
+            Self::Nothing => false,
+            Self::Items => wrong.mismatch == Mismatch::Extra,
+            Self::Attributes => wrong.found != Found::Nothing,
+        }
+    }
+}
+
+fn are_equal(one: Option<&Value>, other: Option<&Value>) -> bool {
+    match (one, other) {
+        (Some(one), Some(other)) => items_equal(one, other),
+        _ => one.is_none() && other.is_none(),
+    }
+}
+
+fn multiset(items: &[Value]) -> BTreeMap<Canonical, usize> {
+    let mut counts = BTreeMap::new();
+    for item in items {
+        *counts.entry(canonical_item(item)).or_default() += 1;
+    }
+    counts
+}
+
+/// Finds items by some of their attributes.
+struct ByKey<'c> {
+    items: &'c [Value],
+    /// An index for each list of attribute names that was asked for.
+    indexes: BTreeMap<Vec<String>, BTreeMap<Canonical, &'c Value>>,
+}
+
+impl<'c> ByKey<'c> {
+    fn of(control: &'c Control) -> Self {
+        Self {
+            items: control.items(),
+            indexes: BTreeMap::new(),
+        }
+    }
+
+    fn get(&mut self, key: &Value) -> Option<&'c Value> {
+        let names = Vec::from_iter(key.as_object()?.keys().cloned());
+        let index = self.indexes.entry(names).or_insert_with_key(|names| {
+            let keyed = self.items.iter().map(|item| {
+                let key = names
+                    .iter()
+                    .filter_map(|it| Some((it, item.get(it)?.clone())));
+                (canonical_item(&key.collect()), item)
+            });
+            keyed.collect()
+        });
+        index.get(&canonical_item(key)).copied()
+    }
+}

@@ -1,0 +1,223 @@
+//! Determines how strong the evidence for a failure is.
+//!
+//! A case is reported under the first clause that it cites. If that clause is only inferred, a failure counts as
+//! weak evidence. But wrong items also violate the documented guarantee of their backup, export or import, and the strength of
+//! that guarantee then applies instead.
+
+use crate::case::Case;
+use crate::corpus::{Corpus, Strength};
+use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepKind, Tier, Wanted};
+use crate::tier::path::is_data_case_id;
+
+/// The clause by which reads return what was written.
+const LIVE_READS_CLAUSE: &str = "ITEM-024";
+
+/// The clause by which every request gets a response.
+const RESPONSE_CLAUSE: &str = "WIRE-002";
+
+/// The clauses that the failures of one case can rest on, and how well each is supported.
+#[derive(Clone, Debug)]
+pub struct CaseEvidence {
+    /// How well the case's own expectations are supported.
+    pub case_strength: Strength,
+    /// The best supported clause that the case cites, with its id.
+    strongest_cited: Option<(Strength, String)>,
+    /// All clauses that the case cites.
+    cited: Vec<(Strength, String)>,
+    /// For each kind of backup, export or import, how well its guarantee of right items is supported.
+    guarantees: Vec<(RecoveryPath, Strength)>,
+    /// How well [`LIVE_READS_CLAUSE`] is supported.
+    live_reads: Option<Strength>,
+    /// How well [`RESPONSE_CLAUSE`] is supported.
+    response: Option<Strength>,
+}
+
+impl CaseEvidence {
+    pub fn of(corpus: &Corpus, case: &Case) -> Self {
+        let case_strength = corpus.strength(case);
+        let strength = |id: &str| corpus.clauses.get(id).map(|clause| clause.strength);
+        // Where sources disagree on which items are right, a path's guarantee applies only if the case cites it.
+        let is_disputed = case_strength == Strength::Ambiguous && strength(case.clause()).is_some();
+        let applies = |path: &RecoveryPath| {
+            !is_disputed || case.clauses.iter().any(|id| id == path.guarantee_clause())
+        };
+        let strongest_cited = case
+            .clauses
+            .iter()
+            .filter_map(|id| Some((strength(id)?, id.clone())));
+        let paths = RecoveryPath::ALL.into_iter().filter(applies);
+        Self {
+            case_strength,
+            live_reads: strength(LIVE_READS_CLAUSE).filter(|_| !is_disputed),
+            response: strength(RESPONSE_CLAUSE),
+            cited: strongest_cited.clone().collect(),
+            strongest_cited: strongest_cited.min().filter(|_| !is_disputed),
+            guarantees: paths
+                .filter_map(|path| Some((path, strength(path.guarantee_clause())?)))
+                .collect(),
+        }
+    }
+
+    /// Finds a well supported clause that wrong data violates, and returns its strength and id. Returns `None` if there is
+    /// none, or if the case's own expectations are already well supported.
+    ///
+    /// The guarantee of `path` applies only if `were_items_returned`: it says which items are right, not which requests must be
+    /// accepted.
+    pub fn stronger_clause_for_wrong_data(
+        &self,
+        path: Option<RecoveryPath>,
+        were_items_returned: bool,
+    ) -> Option<(Strength, &str)> {
+        let guarantee = self
+            .guarantees
+            .iter()
+            .find(|(it, _)| were_items_returned && Some(*it) == path);
+        let guarantee = guarantee.map(|(path, strength)| (*strength, path.guarantee_clause()));
+        let strongest_cited = self
+            .strongest_cited
+            .as_ref()
+            .map(|(strength, id)| (*strength, id.as_str()));
+        let mut clauses = guarantee.into_iter().chain(strongest_cited);
+        clauses.find(|(strength, _)| self.case_strength.is_weak() && !strength.is_weak())
+    }
+
+    /// Like [`Self::stronger_clause_for_wrong_data`], for the first data difference of a failure that has such a clause.
+    /// A difference that a live table shows too violates the clause of live reads, and a crash that of responses.
+    pub fn stronger_clause_for_failure(
+        &self,
+        failure: Option<&Findings>,
+    ) -> Option<(Strength, &str)> {
+        if matches!(failure?.first()?.step.kind, StepKind::Crash(_)) {
+            return self.response.map(|it| (it, RESPONSE_CLAUSE));
+        }
+        let mut data = failure?.counted();
+        data.retain(|it| it.tier() == Some(Tier::Data));
+        // A path's own fault decides, even beside one of the live table.
+        if data.iter().any(|it| it.recovery_path().is_some()) {
+            data.retain(|it| it.blamed != Blamed::LiveTable);
+        }
+        data.into_iter().find_map(|it| {
+            if it.blamed == Blamed::LiveTable {
+                return self.live_reads.map(|it| (it, LIVE_READS_CLAUSE));
+            }
+            // Which indexes a copy has is for the case's own evidence to say.
+            let lacks_index =
+                it.step.kind == StepKind::Items { reads_index: true } && !it.shows_wrong_items();
+            self.stronger_clause_for_wrong_data(
+                it.recovery_path(),
+                it.kind != Kind::NotReturned && !lacks_index,
+            )
+        })
+    }
+
+    /// The clause of what went wrong, in a case that cites other promises first: the one that the difference names, that of a
+    /// generated write or of live reads, or the guarantee of one of several recovery paths.
+    pub fn clause_of_failed_step<'c>(
+        &self,
+        case: &'c Case,
+        failure: &'c Findings,
+    ) -> Option<&'c str> {
+        let paths = RecoveryPath::all_of(case);
+        let findings = failure.counted();
+        let judged = findings.into_iter().filter(|it| it.tier().is_some());
+        let first = judged
+            .min_by_key(|it| (it.tier(), it.recovery_path().is_none()))
+            .filter(|_| !self.case_strength.is_weak())?;
+        if first.tier() != Some(Tier::Data) {
+            return first
+                .clause
+                .as_deref()
+                .or_else(|| clause_of_preparing_write(case, first));
+        }
+        let Some(path) = first.recovery_path() else {
+            return is_data_case_id(&case.id).then_some(LIVE_READS_CLAUSE);
+        };
+        // A clause of that path that the case cites is more exact than the path's general guarantee.
+        let groups: &[&str] = match path {
+            RecoveryPath::Backup => &["BACKUP-", "RESTORE", "CONSISTENCY-001"],
+            RecoveryPath::SystemBackup => &["SYSTEM-BACKUP-"],
+            RecoveryPath::PointInTime => &["PITR-"],
+            RecoveryPath::Export => &["EXPORT-FULL-", "EXPORT-FORMAT-"],
+            RecoveryPath::Incremental => &["EXPORT-INCR-"],
+            RecoveryPath::Import => &["IMPORT-"],
+        };
+        let mut cited = case.clauses.iter().map(String::as_str);
+        let cited = cited.find(|id| groups.iter().any(|group| id.starts_with(group)));
+        (paths.len() > 1).then(|| cited.unwrap_or(path.guarantee_clause()))
+    }
+
+    /// How well the clause that this failure violates is supported.
+    pub fn strength(&self, failure: Option<&Findings>) -> Strength {
+        // The records of a case are evidence for its steps. A relation, which is of no one step, has only that of its own clause.
+        let of_finding = |finding: &Finding| {
+            let clause = finding
+                .clause
+                .as_ref()
+                .filter(|_| finding.step.index.is_none());
+            let cited = self.cited.iter().find(|it| Some(&it.1) == clause);
+            cited.map_or(self.case_strength, |it| it.0.max(self.case_strength))
+        };
+        let findings = failure.map(Findings::counted).unwrap_or_default();
+        let stronger = self.stronger_clause_for_failure(failure).map(|it| it.0);
+        let own = findings.into_iter().map(of_finding).min();
+        stronger.or(own).unwrap_or(self.case_strength)
+    }
+}
+
+/// The clause of a write that got the wrong response, if it only prepares what its case is about.
+fn clause_of_preparing_write(case: &Case, finding: &Finding) -> Option<&'static str> {
+    let is_generated = finding.step.kind == StepKind::GeneratedWrites;
+    if !(is_generated || (is_data_case_id(&case.id) && finding.is_wrong_rejection())) {
+        return None;
+    }
+    match finding.operation() {
+        _ if matches!(finding.wanted, Wanted::FailedCondition(_)) => Some("ITEM-014"),
+        "PutItem" => Some("ITEM-003"),
+        "DeleteItem" => Some("ITEM-012"),
+        "UpdateItem" => Some("ITEM-015"),
+        "BatchWriteItem" => Some("ITEM-016"),
+        "TransactWriteItems" => Some("ITEM-018"),
+        _ => None,
+    }
+    // Several clauses make a write invalid, and the difference does not say which.
+    .filter(|_| !finding.wanted.is_error_of_malformed_request())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::corpus::Source;
+
+    #[test]
+    fn wrong_items_are_strong_evidence_even_if_the_case_cites_an_unknown_clause() {
+        let text = r#"{"title": "t", "clauses": ["OURS-1"], "steps": [{"call": "ListTables"}]}"#;
+        let case = crate::case::load::parse("own/a", "a.json", text).unwrap();
+        let case_evidence = CaseEvidence::of(&Corpus::load(&Source::BuiltIn).unwrap(), &case);
+        assert_eq!(
+            case_evidence
+                .stronger_clause_for_wrong_data(Some(RecoveryPath::Backup), true)
+                .unwrap()
+                .1,
+            "CONSISTENCY-001"
+        );
+    }
+
+    #[test]
+    fn a_broken_relation_is_no_stronger_than_its_clause() {
+        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let mut cases = corpus.cases.iter();
+        let case = cases.find(|it| it.id == "import/imports-are-listed");
+        let evidence = CaseEvidence::of(&corpus, case.unwrap());
+        let strength_at = |step: &str| {
+            let difference = serde_json::json!({"at": "/ImportSummaryList/0/TableArn", "expected": "a value (IMPORT-043)", "got": "nothing"});
+            let failure = serde_json::json!({"step": step, "differences": [difference]});
+            let failure: crate::released::Failure = serde_json::from_value(failure).unwrap();
+            evidence.strength(Some(&Findings::from(&failure)))
+        };
+        assert_eq!(
+            strength_at("steps/any ListImports"),
+            Strength::DocumentedAndObserved
+        );
+        assert_eq!(strength_at("steps/6 ListImports"), Strength::VerifiedByAws);
+    }
+}

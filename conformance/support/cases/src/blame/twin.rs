@@ -1,0 +1,179 @@
+//! A *twin* is a new live table that gets the writes of another, up to one of its states.
+//!
+//! It is the control where no live table has shown that state: for an import, for a copy that was written to, for a way of
+//! reading that was not tried in time, and for a state that had ended before the service first differed from a case.
+
+use std::sync::Arc;
+
+use lookback_client::Request;
+use lookback_protocol::wire::AnswerItem;
+use serde_json::{Value, json};
+
+use super::control::Control;
+use super::timeline::{Items, State, Timeline};
+
+/// The lists of indexes in a table's definition, and the members of a restore that replace them.
+const INDEX_LISTS: [(&str, &str); 2] = [
+    ("GlobalSecondaryIndexes", "GlobalSecondaryIndexOverride"),
+    ("LocalSecondaryIndexes", "LocalSecondaryIndexOverride"),
+];
+
+/// How to fill a twin.
+#[derive(Debug, Default)]
+pub struct Recipe {
+    /// What is put first.
+    pub items: Vec<Value>,
+    /// The writes after that, already addressed to the twin.
+    pub writes: Vec<Request>,
+}
+
+impl Items {
+    pub fn to_vec(&self) -> Vec<Value> {
+        match self {
+            Self::Listed(items) => items.clone(),
+            Self::Generated(dataset) => {
+                let contents = dataset.contents();
+                let items = contents.items();
+                items
+                    .map(|(_, it)| json!(AnswerItem::from(it.clone())))
+                    .collect()
+            }
+        }
+    }
+}
+
+impl Timeline {
+    /// How to give the table `twin` this state. `None` if the items that an imported table began with are not known.
+    pub fn recipe(&self, state: State, twin: &str) -> Option<Recipe> {
+        let table = self.table(state)?;
+        // No write repeats the deletion of expired items, so the twin starts from the last state that was read.
+        let earlier = Self::back_from(state).filter(|_| table.expires_items);
+        let mut read = earlier.filter_map(|it| Some((it, self.control(it)?)));
+        let is_read = |(_, it): &(State, Arc<Control>)| it.0.is_ok();
+        let (mut recipe, written_count) = match (read.find(is_read), &table.source) {
+            (Some((read, control)), _) => {
+                (Recipe::of(control.items().to_vec()), self.write_count(read))
+            }
+            (None, None) => (Recipe::default(), 0),
+            (None, Some(source)) => match source.states.last() {
+                Some(state) => (self.recipe(*state, twin)?, 0),
+                None => (Recipe::of(table.imported.as_ref()?.to_vec()), 0),
+            },
+        };
+        let writes = table.writes.get(written_count..self.write_count(state))?;
+        for (write, was_accepted) in writes {
+            let mut others = self.tables.iter().filter(|it| it.name != table.name);
+            let is_shared = others.any(|it| names_table(write, &it.name));
+            // Another table may be the reason for a rejection.
+            if *was_accepted || !is_shared {
+                recipe
+                    .writes
+                    .extend(addressed_to(write, &table.name, twin, is_shared));
+            }
+        }
+        Some(recipe)
+    }
+}
+
+impl Recipe {
+    pub fn of(items: Vec<Value>) -> Self {
+        Self {
+            items,
+            writes: Vec::new(),
+        }
+    }
+}
+
+/// Whether a request has this table name in it: alone, in an ARN or in a statement.
+pub fn names_table(request: &Request, name: &str) -> bool {
+    str::from_utf8(&request.body).is_ok_and(|body| text_names(body, name))
+}
+
+fn text_names(json: &str, name: &str) -> bool {
+    let mut rests = json.split(name).skip(1);
+    rests.any(|rest| rest.starts_with('"') || rest.starts_with("\\\""))
+}
+
+/// JSON with another table name. A statement has the name in escaped quotes.
+pub fn renamed(json: &Value, name: &str, new_name: &str) -> Value {
+    let text = ["\"", "\\\""]
+        .into_iter()
+        .fold(json.to_string(), |text, quote| {
+            text.replace(&format!("{name}{quote}"), &format!("{new_name}{quote}"))
+        });
+    text.parse().unwrap_or_default()
+}
+
+/// The part of a write that goes to the table `name`, as a write to `twin`.
+fn addressed_to(write: &Request, name: &str, twin: &str, is_shared: bool) -> Option<Request> {
+    let mut body: Value = serde_json::from_slice(&write.body).ok()?;
+    let is_own = |it: &Value| text_names(&it.to_string(), name);
+    for (member, value) in body.as_object_mut()? {
+        match (member.as_str(), value) {
+            ("RequestItems", Value::Object(tables)) => tables.retain(|it, _| is_own(&json!(it))),
+            (_, Value::Array(actions)) if is_shared => actions.retain(is_own),
+            // A token belongs to the whole account.
+            ("ClientRequestToken", Value::String(token)) => {
+                let [own, table] = [token.as_bytes(), twin.as_bytes()].map(crc32fast::hash);
+                *token = format!("{own:08x}-{table:08x}");
+            }
+            _ => {}
+        }
+    }
+    Some(Request::of(&write.operation, &renamed(&body, name, twin)))
+}
+
+/// The keys and indexes of a definition, with on-demand billing and the overrides of a `restore` request.
+pub fn definition_of(table: &Value, restore: Option<&Value>) -> Option<Value> {
+    let key_schema = table.get("KeySchema")?;
+    let mut keys = elements(key_schema).to_vec();
+    let mut members = vec![
+        ("KeySchema", key_schema.clone()),
+        ("BillingMode", json!("PAY_PER_REQUEST")),
+    ];
+    for (member, override_member) in INDEX_LISTS {
+        let indexes = restore
+            .and_then(|it| it.get(override_member))
+            .or(table.get(member));
+        let indexes = Vec::from_iter(indexes.into_iter().flat_map(elements).map(|index| {
+            keys.extend_from_slice(index.get("KeySchema").map_or(&[], elements));
+            let kept = ["IndexName", "KeySchema", "Projection"].into_iter();
+            Value::from_iter(kept.filter_map(|it| Some((it, index.get(it)?.clone()))))
+        }));
+        if !indexes.is_empty() {
+            members.push((member, indexes.into()));
+        }
+    }
+    // DynamoDB rejects an attribute that no key uses, or that is defined twice.
+    let mut attributes: Vec<Value> = Vec::new();
+    for attribute in elements(table.get("AttributeDefinitions")?) {
+        let has_name = |it: &Value| it.get("AttributeName") == attribute.get("AttributeName");
+        if keys.iter().any(has_name) && !attributes.iter().any(has_name) {
+            attributes.push(attribute.clone());
+        }
+    }
+    members.push(("AttributeDefinitions", attributes.into()));
+    Some(members.into_iter().collect())
+}
+
+/// A definition after the request UpdateTable.
+pub(super) fn with_index_updates(mut definition: Value, update: &Value) -> Option<Value> {
+    let list = |of: &Value, member| of.get(member).map_or(&[][..], elements).to_vec();
+    let mut indexes = list(&definition, "GlobalSecondaryIndexes");
+    for change in list(update, "GlobalSecondaryIndexUpdates") {
+        indexes.retain(|it| it.get("IndexName") != change.pointer("/Delete/IndexName"));
+        indexes.extend(change.get("Create").cloned());
+    }
+    let attributes = [&definition, update].map(|it| list(it, "AttributeDefinitions"));
+    let members = definition.as_object_mut()?;
+    members.insert(
+        "AttributeDefinitions".to_owned(),
+        attributes.concat().into(),
+    );
+    members.insert("GlobalSecondaryIndexes".to_owned(), indexes.into());
+    definition_of(&definition, None)
+}
+
+fn elements(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}

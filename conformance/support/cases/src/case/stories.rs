@@ -1,0 +1,86 @@
+//! Expands a case file with a `story` member: its tables and steps are generated (docs/generated-data.md).
+
+use lookback_formats::Format;
+use lookback_protocol::export::ExportRecord;
+use lookback_protocol::wire::AnswerItem;
+use lookback_traffic::story;
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+
+use super::walk::Problem;
+
+pub(super) const MEMBER: &str = "story";
+
+/// The case of a file. `file` has the other members.
+pub(super) fn expand(name: &Value, file: &Map<String, Value>) -> Result<Value, Problem> {
+    let generated_members = [
+        "steps", "tables", "buckets", "needs", "datasets", "programs",
+    ];
+    if let Some(member) = generated_members.iter().find(|it| file.contains_key(**it)) {
+        let message = format!("a file with `story` has no `{member}`");
+        let help = "remove one of the two";
+        return Err(Problem::new(format!("/{member}"), message, help));
+    }
+    let members = name
+        .as_str()
+        .and_then(|it| story::case_members(it, ion_line));
+    let mut case = members.ok_or_else(|| {
+        let help = format!(
+            "the stories are {}",
+            Vec::from_iter(story::names()).join(", ")
+        );
+        Problem::new("/story", format!("there is no story {name}"), help)
+    })?;
+    case.extend(file.clone());
+    Ok(case.into())
+}
+
+impl super::Case {
+    /// Whether it is one of the catalogue's stories.
+    #[doc(hidden)]
+    pub fn is_story(&self) -> bool {
+        self.id.starts_with("data-") && self.id.contains("/story")
+    }
+}
+
+fn ion_line(item: &Value) -> String {
+    let AnswerItem(item) = AnswerItem::deserialize(item).unwrap_or_default();
+    let mut line = Vec::new();
+    Format::Ion.write_record(&ExportRecord::Item(item), &mut line);
+    String::from_utf8_lossy(line.trim_ascii_end()).into_owned()
+}
+
+/// Adds the `story` member to the JSON Schema of a case, as a further alternative to `steps`.
+pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
+    let member = json!({
+        "description": "Generated tables and steps, in which every key stands for how and when it was written, and what it holds.",
+        "enum": Vec::from_iter(story::names()),
+    });
+    if let Some(Value::Object(properties)) = schema.get_mut("properties") {
+        properties.insert(MEMBER.to_owned(), member);
+    }
+    if let Some(Value::Array(alternatives)) = schema.get_mut("oneOf") {
+        alternatives.push(json!({ "required": [MEMBER] }));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::case::load::parse_all;
+
+    #[test]
+    fn errors_name_their_line() {
+        for (members, message) in [
+            (r#""story": "tape""#, "no story \"tape\""),
+            (r#""story": 1"#, "no story 1"),
+            (r#""story": "backup-short", "steps": []"#, "no `steps`"),
+        ] {
+            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{members}}}");
+            let error = parse_all("g/n", "n.json", &text).unwrap_err().to_string();
+            assert!(
+                error.starts_with("n.json:2:") && error.contains(message),
+                "{error}"
+            );
+        }
+    }
+}

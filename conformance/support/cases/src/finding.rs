@@ -1,0 +1,355 @@
+//! What a case has found, as data.
+//!
+//! The terminal, the page and the JSON report show a [`Finding`] through [`crate::words`]. Expectations identify it by its fields.
+
+mod checksum;
+mod path;
+mod sides;
+mod step;
+mod tier;
+mod verdict;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+pub use checksum::{checksum, mask_volatile};
+pub use path::RecoveryPath;
+pub use sides::{Got, Reply, Shown, Wanted};
+pub use step::{StepId, StepKind};
+pub use tier::Tier;
+pub(crate) use tier::{EXPORT_MEMBERS, ITEM_MEMBERS, json_mentions_any, reads_items};
+pub use verdict::Verdict;
+
+/// One difference from what a case expects, or one check that could not be made.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Finding {
+    pub step: StepId,
+    pub place: Place,
+    /// Of several allowed responses (`any_of`), the one that came closest. The outermost list is first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub variants: Vec<Variant>,
+    pub kind: Kind,
+    pub wanted: Wanted,
+    pub got: Got,
+    /// The clause that this breaks, whatever its case is about.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clause: Option<String>,
+    pub blamed: Blamed,
+    /// What the wrong items of its comparison have in common. Only the first of their findings has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub insight: Option<Insight>,
+    /// The operation and body of the request. Only the first finding of a step has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request: Option<String>,
+    /// The status and body of the response to that request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub response: Option<String>,
+    /// The last lines that a started service has printed during the case. Only the first finding of a case has them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub printed: Vec<String>,
+}
+
+/// Where in a response a difference is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Place {
+    /// A JSON pointer into the body, which is empty for the whole.
+    Member(String),
+    Status,
+    Error,
+    Message,
+    /// The bytes of the body.
+    Body,
+    Header(String),
+    /// How often the service lets the operation be called.
+    Rate,
+    /// The generated items that a read has returned.
+    Read(Read),
+}
+
+/// One way of reading a table or one of its indexes. The files of an export count as a Scan.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Read {
+    pub by: ReadBy,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub index: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum ReadBy {
+    #[default]
+    Scan,
+    ParallelScan,
+    Query,
+    GetItem,
+    BatchGetItem,
+}
+
+/// One of the responses that `any_of` allows, counted from 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Variant {
+    pub number: usize,
+    pub of: usize,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Kind {
+    /// A value or an outcome is not the wanted one.
+    Differs,
+    /// Generated items are wrong. `wanted` and `got` are about the one with the smallest key.
+    Generated {
+        mismatch: Mismatch,
+        count: u64,
+        /// How many are wrong in the same way, but are another's fault.
+        count_blamed_elsewhere: u64,
+        expected_count: u64,
+    },
+    /// One item or record is wrong, of those that a step lists.
+    Listed {
+        /// The totals of the comparison. Reports of earlier releases have them in `got`.
+        counts: Option<Counts>,
+        /// What identifies it in expectations.
+        checksums: Vec<String>,
+    },
+    /// A valid restore, export or import was rejected or never completed.
+    NotReturned,
+    /// Items were not compared for another reason.
+    NotCompared,
+    /// The case went on past a difference, and then ended with this verdict.
+    EarlyEnd(Verdict),
+}
+
+/// How a returned item differs from the expected ones.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "lowercase")]
+pub enum Mismatch {
+    Missing,
+    Extra,
+    Changed,
+    Repeated,
+    /// An item or export record is malformed, or the read itself returned an error or never ended.
+    Unreadable,
+    /// A Query returned items out of sort-key order.
+    Misordered,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Counts {
+    pub missing: usize,
+    pub extra: usize,
+    pub changed: usize,
+    pub read: usize,
+}
+
+/// Why many items are wrong at once.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Insight {
+    /// The export has neither a data file nor an empty file manifest.
+    NoDataFile,
+    /// The first data file or line of the export that cannot be read, and why.
+    UnreadableFile(String),
+    /// The export has no file manifest, so that the files of other exports were read too.
+    NoManifest,
+    /// The import that should have filled the table has ended as FAILED, with this code and message.
+    FailedImport(String),
+    /// What the keys of a story say, and each write of one wrong key: when it was made, and its call.
+    Story {
+        sentence: String,
+        writes: Vec<String>,
+    },
+}
+
+/// Whose fault a finding is.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum Blamed {
+    /// The operation of the step.
+    #[default]
+    Step,
+    Path(RecoveryPath),
+    /// The items came back by a path, which has only passed on what the live table showed.
+    LiveTable,
+}
+
+impl Finding {
+    /// A difference that has no step yet.
+    pub fn new(place: Place, wanted: Wanted, got: Got) -> Self {
+        Self {
+            step: StepId::default(),
+            place,
+            variants: Vec::new(),
+            kind: Kind::Differs,
+            wanted,
+            got,
+            clause: None,
+            blamed: Blamed::Step,
+            insight: None,
+            request: None,
+            response: None,
+            printed: Vec::new(),
+        }
+    }
+
+    /// A difference at a JSON pointer.
+    pub fn at(pointer: &str, wanted: Wanted, got: Got) -> Self {
+        Self::new(Place::Member(pointer.to_owned()), wanted, got)
+    }
+
+    /// A check that was not made, or items that did not come back, and why.
+    pub fn unchecked(step: StepId, kind: Kind, why: String) -> Self {
+        Self {
+            step,
+            kind,
+            ..Self::at("", Wanted::Items, Got::Words(why))
+        }
+    }
+
+    /// The JSON pointer into the body, if the difference is there.
+    pub fn pointer(&self) -> Option<&str> {
+        match (&self.place, &self.kind) {
+            (Place::Member(pointer), Kind::Differs | Kind::Listed { .. }) => Some(pointer),
+            _ => None,
+        }
+    }
+
+    /// The pointer with `*` for array indices, which depend on the order of a listing.
+    pub fn wildcard_pointer(&self) -> Option<String> {
+        let parts = self.pointer()?.split('/');
+        let parts = parts.map(|part| part.parse::<usize>().map_or(part, |_| "*"));
+        Some(Vec::from_iter(parts).join("/"))
+    }
+
+    /// Whether two findings are at the same place of a response, apart from array indices.
+    pub fn has_place_of(&self, other: &Self) -> bool {
+        match self.wildcard_pointer() {
+            Some(pointer) => Some(pointer) == other.wildcard_pointer(),
+            None => self.place == other.place && other.pointer().is_none(),
+        }
+    }
+
+    /// The operation that went wrong. A step with generated writes calls several.
+    pub fn operation(&self) -> &str {
+        match (&self.step.kind, self.wanted.operation()) {
+            (StepKind::GeneratedWrites, Some(operation)) => operation,
+            _ => self.step.operation(),
+        }
+    }
+
+    /// The path that is blamed.
+    pub fn recovery_path(&self) -> Option<RecoveryPath> {
+        match self.blamed {
+            Blamed::Path(path) => Some(path),
+            _ => None,
+        }
+    }
+
+    /// Whether the service returned wrong items, and not an error or no copy at all.
+    pub fn shows_wrong_items(&self) -> bool {
+        let is_in_items = self.pointer().is_some() || matches!(self.place, Place::Read(_));
+        self.tier() == Some(Tier::Data) && is_in_items && !self.got.is_error()
+    }
+
+    /// Whether it is anything but a second way of reading generated items.
+    pub fn is_of_scan(&self) -> bool {
+        !matches!(&self.place, Place::Read(read) if *read != Read::default())
+    }
+
+    /// Whether one request of the case has led to it.
+    pub fn is_of_call(&self) -> bool {
+        use StepKind::{Call, Crash, GeneratedWrites, Pages, Preparation};
+        matches!(
+            self.step.kind,
+            Call(_) | Pages(_) | GeneratedWrites | Preparation | Crash(_)
+        )
+    }
+
+    pub fn is_wrong_status_or_error(&self) -> bool {
+        matches!(self.place, Place::Status | Place::Error)
+    }
+
+    /// Whether a valid request was rejected.
+    pub fn is_wrong_rejection(&self) -> bool {
+        self.is_wrong_status_or_error()
+            && matches!(self.wanted, Wanted::HttpStatus(200) | Wanted::Success(_))
+    }
+
+    /// Whether a request was accepted that has to be rejected.
+    pub fn is_wrong_acceptance(&self) -> bool {
+        self.is_wrong_status_or_error()
+            && self.wanted != Wanted::NoSecondEffect
+            && matches!(&self.got, Got::Reply(reply) if reply.status == 200 && reply.error.is_none())
+    }
+
+    pub fn early_end_verdict(&self) -> Option<Verdict> {
+        match self.kind {
+            Kind::EarlyEnd(verdict) => Some(verdict),
+            _ => None,
+        }
+    }
+
+    /// Why a check was not made.
+    pub fn why_unchecked(&self) -> &str {
+        match (&self.wanted, &self.got) {
+            (Wanted::Items, Got::Words(why)) => why,
+            _ => "",
+        }
+    }
+}
+
+/// All that a failing case has found. The findings of its most severe step come first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(transparent)]
+pub struct Findings(pub Vec<Finding>);
+
+impl Findings {
+    /// The findings that count. If a request got the wrong status or error type, differences in its body do not.
+    pub fn counted(&self) -> Vec<&Finding> {
+        let wrong_statuses = self.0.iter().filter(|it| it.is_wrong_status_or_error());
+        let steps = Vec::from_iter(wrong_statuses.map(|it| &it.step));
+        let counts = |it: &&Finding| it.pointer().is_none() || !steps.contains(&&it.step);
+        self.0.iter().filter(counts).collect()
+    }
+
+    /// The most severe tier.
+    pub fn tier(&self) -> Tier {
+        let tiers = self.counted().into_iter().filter_map(Finding::tier);
+        tiers.min().unwrap_or(Tier::Behaviour)
+    }
+
+    pub fn has_wrong_items(&self) -> bool {
+        self.counted().into_iter().any(Finding::shows_wrong_items)
+    }
+
+    /// The finding that leads the report.
+    pub fn first(&self) -> Option<&Finding> {
+        self.0.first()
+    }
+
+    /// The error that the leading step got, if any.
+    pub fn error(&self) -> Option<&Reply> {
+        let step = &self.first()?.step;
+        let of_step = self.0.iter().take_while(|it| it.step == *step);
+        of_step
+            .filter_map(|it| it.got.reply())
+            .find(|it| it.status != 200)
+    }
+
+    /// Moves all findings to another step.
+    #[must_use]
+    pub fn in_step(mut self, step: &StepId) -> Self {
+        self.0.iter_mut().for_each(|it| it.step = step.clone());
+        self
+    }
+
+    /// If the case went on past a difference and then ended with neither pass nor fail: that verdict and its reason.
+    pub fn ending(&self) -> Option<(Verdict, &str)> {
+        let mut findings = self.0.iter();
+        findings.find_map(|it| Some((it.early_end_verdict()?, it.why_unchecked())))
+    }
+}

@@ -1,0 +1,74 @@
+//! The step of a case that a finding belongs to.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct StepId {
+    /// Its place in the case file, such as `steps/2` or `steps/0/do[n=2]/1`. Empty while the case is prepared.
+    pub position: String,
+    /// The index of the top-level step, if it is one certain step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub index: Option<usize>,
+    /// What it does, with the names of the case file, such as `items of ${case}-copy`.
+    pub label: String,
+    pub kind: StepKind,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum StepKind {
+    #[default]
+    Preparation,
+    /// A call of this operation.
+    Call(String),
+    /// All pages of this operation.
+    Pages(String),
+    GeneratedWrites,
+    Items {
+        reads_index: bool,
+    },
+    Export,
+    Table,
+    /// A request of this operation has broken the service.
+    Crash(String),
+    /// Any other step, by its name in case files.
+    Other(String),
+}
+
+impl StepId {
+    /// A call that is not tied to one step, because timing decides where it shows. `position` says so.
+    pub fn of_any_call(position: &str, operation: &str) -> Self {
+        Self {
+            position: position.to_owned(),
+            index: None,
+            label: operation.to_owned(),
+            kind: StepKind::Call(operation.to_owned()),
+        }
+    }
+
+    /// The operation of the step, or else its name in case files.
+    pub fn operation(&self) -> &str {
+        match &self.kind {
+            StepKind::Call(name)
+            | StepKind::Pages(name)
+            | StepKind::Crash(name)
+            | StepKind::Other(name) => name,
+            StepKind::Preparation => "preparation",
+            StepKind::GeneratedWrites => "$write",
+            StepKind::Items { .. } => "items",
+            StepKind::Export => "export",
+            StepKind::Table => "table",
+        }
+    }
+
+    /// Whether it is one of the steps that the case file lists.
+    pub fn is_listed(&self) -> bool {
+        !matches!(self.kind, StepKind::Preparation | StepKind::Crash(_))
+    }
+
+    /// The position and the label, as expectations and recordings name a step.
+    pub fn name(&self) -> String {
+        format!("{} {}", self.position, self.label)
+    }
+}

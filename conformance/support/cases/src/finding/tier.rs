@@ -1,0 +1,120 @@
+//! Whether a finding concerns data, behaviour or wording.
+
+use std::str::FromStr;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Finding, Kind, Place, ReadBy, StepKind, Wanted};
+
+/// The operations that return items.
+const ITEM_READS: [&str; 5] = [
+    "GetItem",
+    "BatchGetItem",
+    "TransactGetItems",
+    "Query",
+    "Scan",
+];
+/// The members of those operations' responses that hold or count the items.
+pub(crate) const ITEM_MEMBERS: [&str; 4] = ["Item", "Items", "Responses", "Count"];
+/// The members that hold the items in the JSON document that an `export` step builds from the exported files.
+pub(crate) const EXPORT_MEMBERS: [&str; 3] = ["Items", "items", "records"];
+
+/// What an expectation compares, the most important first.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Tier {
+    /// Items and their survival.
+    Data,
+    /// Accepted or rejected, error type, statuses, settings.
+    Behaviour,
+    /// Message text and unknown members.
+    #[default]
+    Wording,
+}
+
+impl Tier {
+    #[doc(hidden)]
+    pub const ALL: [Self; 3] = [Self::Data, Self::Behaviour, Self::Wording];
+
+    /// The tier's name in reports and on the command line.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Data => "data",
+            Self::Behaviour => "behaviour",
+            Self::Wording => "wording",
+        }
+    }
+}
+
+impl FromStr for Tier {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let text = text.replace("behavior", "behaviour");
+        let tier = Self::ALL.into_iter().find(|tier| tier.word() == text);
+        tier.ok_or_else(|| "give one of data, behaviour, wording".to_owned())
+    }
+}
+
+impl Finding {
+    /// `None` for a check that could not be made.
+    pub fn tier(&self) -> Option<Tier> {
+        let pointer = self.pointer().unwrap_or_default();
+        let is_message =
+            self.place == Place::Message || pointer.to_lowercase().ends_with("message");
+        // The members of UnprocessedItems and UnprocessedKeys are table names.
+        let is_unknown_member =
+            self.wanted == Wanted::NoSuchMember && !pointer.contains("/Unprocessed");
+        match self.kind {
+            Kind::NotReturned => Some(Tier::Data),
+            Kind::NotCompared | Kind::EarlyEnd(_) => None,
+            _ if self.is_about_items() => Some(Tier::Data),
+            _ if is_message || is_unknown_member => Some(Tier::Wording),
+            _ => Some(Tier::Behaviour),
+        }
+    }
+
+    fn is_about_items(&self) -> bool {
+        let pointer = match (&self.place, &self.step.kind) {
+            // A Query or a parallel Scan is sent only after a plain Scan has returned the items, so its rejection loses no data.
+            (Place::Read(read), _) => {
+                let is_second_look = matches!(read.by, ReadBy::Query | ReadBy::ParallelScan);
+                return !(is_second_look && matches!(self.wanted, Wanted::Success(_)));
+            }
+            (_, StepKind::Items { .. }) => return true,
+            (Place::Member(pointer), _) => pointer,
+            _ => return false,
+        };
+        let top_level_member = pointer.split('/').nth(1).unwrap_or_default();
+        match &self.step.kind {
+            StepKind::Export => {
+                let is_time = pointer.ends_with("/at_s") || pointer.ends_with("/at_us");
+                pointer.is_empty() || (EXPORT_MEMBERS.contains(&top_level_member) && !is_time)
+            }
+            StepKind::Pages(operation) => reads_items(operation),
+            StepKind::Call(operation) if reads_items(operation) => match &self.wanted {
+                Wanted::Pattern(it) | Wanted::Operator(_, it) if pointer.is_empty() => {
+                    json_mentions_any(&it.json, &ITEM_MEMBERS)
+                }
+                _ => ITEM_MEMBERS.contains(&top_level_member),
+            },
+            _ => false,
+        }
+    }
+}
+
+pub(crate) fn reads_items(operation: &str) -> bool {
+    ITEM_READS.contains(&operation)
+}
+
+/// Whether a JSON text has one of these members as a name or at the start of a pointer.
+pub(crate) fn json_mentions_any(json: &str, members: &[&str]) -> bool {
+    json.split('"').any(|text| {
+        let top_level_member = text.trim_start_matches('/').split('/').next();
+        top_level_member.is_some_and(|name| members.contains(&name))
+    })
+}

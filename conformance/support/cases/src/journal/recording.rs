@@ -1,0 +1,257 @@
+//! The file of a recording: JSON Lines with a header and one line for each run of a case, optionally compressed.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+use flate2::Compression;
+use flate2::bufread::MultiGzDecoder;
+use flate2::write::GzEncoder;
+use lookback_command::CommandError;
+use serde::{Deserialize, Serialize};
+
+use super::redact::Redactor;
+use super::tape::{Event, Tape};
+use crate::case::{Case, Need};
+use crate::finding::Verdict;
+use crate::verdict::CaseResult;
+
+pub(crate) const VERSION: u32 = 1;
+const HEADER_MIB_MAX: u64 = 16;
+const LINE_MIB_MAX: u64 = 1024;
+
+/// The first line of a recording: what was tested, and the run's settings that affect verdicts.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Header {
+    #[serde(default)]
+    pub version: u32,
+    /// The version of the program that made the recording.
+    pub lookback: String,
+    /// When the run started, as an RFC 3339 timestamp.
+    pub started: String,
+    pub target: String,
+    /// Whether the requests went to AWS's own endpoints. A URL is not kept, because it may be private.
+    pub is_aws: bool,
+    pub region: String,
+    /// The prefix of the run's resource names.
+    pub prefix: String,
+    /// The made-up account number that cases use for a second account.
+    pub other_account: String,
+    /// Whether the target's clock could be advanced instead of waiting.
+    pub movable_clock: bool,
+    /// Whether the target was reached over HTTP, rather than in process.
+    pub http: bool,
+    /// Whether buckets were folders of one real bucket (`--bucket`); `None` if the target had no S3.
+    pub shared_bucket: Option<bool>,
+    /// The prerequisites of cases, such as a second account, that the target did not meet.
+    pub unmet_needs: BTreeSet<Need>,
+    /// The capabilities that the target was declared not to offer.
+    pub lacks: Vec<String>,
+    /// The longest real wait that the run allowed a case, in seconds.
+    pub wait_s_max: f64,
+    /// The time limit of a poll, if it differed from `wait_s_max`.
+    pub poll_s_max: Option<f64>,
+    /// The cases that the run selected.
+    pub cases: BTreeSet<String>,
+}
+
+/// One run of a case. A later entry for the same case replaces an earlier one.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Entry {
+    pub case: String,
+    pub verdict: Verdict,
+    /// Set if the target was found broken afterwards, which invalidates these responses. Holds the reason.
+    #[serde(rename = "void", default, skip_serializing_if = "Option::is_none")]
+    pub invalid_reason: Option<String>,
+    pub events: Vec<Event>,
+}
+
+/// Appends each finished case to a file, so that a killed run keeps the earlier ones.
+#[derive(Debug)]
+pub struct Recorder {
+    path: PathBuf,
+    output: Mutex<(File, Redactor)>,
+    error: OnceLock<String>,
+}
+
+/// Encodes one JSON line. For a `.gz` file the line is a complete gzip member, so that the file is valid after each append.
+fn encode_line(path: &Path, value: &impl Serialize) -> io::Result<Vec<u8>> {
+    let mut line = serde_json::to_vec(value)?;
+    line.push(b'\n');
+    if path.extension().is_none_or(|it| it != "gz") {
+        return Ok(line);
+    }
+    let mut gzip_member = GzEncoder::new(Vec::new(), Compression::fast());
+    gzip_member.write_all(&line)?;
+    gzip_member.finish()
+}
+
+impl Recorder {
+    pub(crate) fn with_header(
+        path: &Path,
+        header: Header,
+        caller_arn: &str,
+    ) -> Result<Arc<Self>, CommandError> {
+        let file =
+            encode_line(path, &header).and_then(|line| lookback_command::replace(path, &line));
+        let file = file.map_err(|error| {
+            CommandError(format!(
+                "cannot write {}: {error}; give another file",
+                path.display()
+            ))
+        })?;
+        Ok(Arc::new(Self {
+            path: path.to_owned(),
+            output: Mutex::new((file, Redactor::new(caller_arn, &header.other_account))),
+            error: OnceLock::new(),
+        }))
+    }
+
+    /// Redacts and writes the events of a case. `is_target_broken` means that the target was found to be broken after the case
+    /// ran, so the recorded responses prove nothing.
+    pub(crate) async fn append(
+        self: &Arc<Self>,
+        case: &Case,
+        run: &CaseResult,
+        is_target_broken: bool,
+        tape: Tape,
+    ) {
+        let mut entry = Entry {
+            case: case.id.clone(),
+            verdict: run.verdict,
+            invalid_reason: run.reason.clone().filter(|_| is_target_broken),
+            events: tape.into_events(),
+        };
+        let (recorder, case_text) = (self.clone(), case.source.to_string());
+        // All cases run in one async task, so redacting and writing a large log there would delay the other cases.
+        let written = tokio::task::spawn_blocking(move || {
+            let (file, redactor) = &mut *recorder
+                .output
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
+            redactor.redact_events(&mut entry.events, &case_text);
+            entry.invalid_reason = entry
+                .invalid_reason
+                .map(|why| redactor.redact_message(&why, &case_text));
+            file.write_all(&encode_line(&recorder.path, &entry)?)
+        });
+        if let Err(error) = written.await.unwrap_or_else(|error| Err(error.into()))
+            && self.error.set(error.to_string()).is_ok()
+        {
+            tracing::warn!("cannot write {}: {error}", self.path.display());
+        }
+    }
+
+    /// Describes the first write error, if there was one.
+    pub fn problem(&self) -> Option<String> {
+        self.error.get().map(|error| {
+            format!(
+                "the recording {} is incomplete: {error}",
+                self.path.display()
+            )
+        })
+    }
+}
+
+/// A recording that is read one case at a time.
+pub struct Recording {
+    pub(crate) header: Header,
+    lines: Lines,
+}
+
+/// Reads the lines of a plain or gzip-compressed file, and counts them for error messages.
+struct Lines {
+    path: PathBuf,
+    reader: Box<dyn BufRead + Send>,
+    line_number: usize,
+}
+
+impl Lines {
+    fn open(path: &Path) -> io::Result<Self> {
+        let mut file = BufReader::new(File::open(path)?);
+        // 0x1f 0x8b is the magic number of gzip.
+        let reader: Box<dyn BufRead + Send> = if file.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
+            Box::new(BufReader::new(MultiGzDecoder::new(file)))
+        } else {
+            Box::new(file)
+        };
+        Ok(Self {
+            path: path.to_owned(),
+            reader,
+            line_number: 0,
+        })
+    }
+
+    /// The next line that is not blank; empty at the end.
+    fn next(&mut self, mib_max: u64) -> Result<Vec<u8>, CommandError> {
+        loop {
+            self.line_number += 1;
+            let mut line = Vec::new();
+            match self
+                .reader
+                .by_ref()
+                .take(mib_max << 20)
+                .read_until(b'\n', &mut line)
+            {
+                Ok(length) if length as u64 == mib_max << 20 => {
+                    return Err(self.error(format!("the line exceeds the limit of {mib_max} MiB")));
+                }
+                Ok(1..) if line.trim_ascii().is_empty() => {}
+                Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => {
+                    return Err(self.error(error));
+                }
+                _ => return Ok(line),
+            }
+        }
+    }
+
+    fn error(&self, why: impl ToString) -> CommandError {
+        let why = lookback_client::shortened(
+            &why.to_string().replace(" at line 1 column", " at column"),
+            300,
+        );
+        CommandError(format!(
+            "{}:{}: {why}; give a file that check --record wrote",
+            self.path.display(),
+            self.line_number
+        ))
+    }
+}
+
+impl Recording {
+    /// Opens a recording and reads its header.
+    ///
+    /// # Errors
+    /// The file is unreadable, is no recording, or has a later version.
+    pub fn open(path: &Path) -> Result<Self, CommandError> {
+        let mut lines = Lines::open(path)
+            .map_err(|error| CommandError(format!("cannot read {}: {error}", path.display())))?;
+        let line = lines.next(HEADER_MIB_MAX)?;
+        let text = lookback_files::text(line).map_err(|error| lines.error(error))?;
+        let header: Header =
+            lookback_files::read(&text, VERSION).map_err(|error| lines.error(error))?;
+        if header.wait_s_max.min(header.poll_s_max.unwrap_or(0.0)) < 0.0 {
+            return Err(lines.error("a time limit is negative"));
+        }
+        Ok(Self { header, lines })
+    }
+
+    /// The ids of the cases that the recorded run selected.
+    pub fn case_ids(&self) -> &BTreeSet<String> {
+        &self.header.cases
+    }
+
+    pub(crate) fn next_entry(&mut self) -> Result<Option<Entry>, CommandError> {
+        let line = self.lines.next(LINE_MIB_MAX)?;
+        match serde_json::from_slice(&line) {
+            Ok(entry) => Ok(Some(entry)),
+            // The end of the file, or the line that a killed run was writing.
+            Err(error) if error.is_eof() && !line.ends_with(b"\n") => Ok(None),
+            Err(error) => Err(self.lines.error(error)),
+        }
+    }
+}

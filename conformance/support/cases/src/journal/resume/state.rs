@@ -1,0 +1,167 @@
+//! The content of the state file of `--resume`.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::CreatedResources;
+use crate::bind::Bindings;
+use crate::case::Case;
+use crate::released::CaseRun;
+use crate::target::Caller;
+use crate::verdict::Observed;
+
+// Former names, kept for compatibility.
+#[allow(deprecated)]
+pub use crate::compat::{Stands, resume::About};
+
+/// The progress of a run.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct State {
+    /// The service under test.
+    pub about: TargetIdentity,
+    /// The resource name prefix of each invocation: `lb-r<run id>`.
+    pub runs: Vec<String>,
+    /// Whether every case has a verdict, and the results were reported.
+    pub finished: bool,
+    /// The progress of each case, by id.
+    pub cases: BTreeMap<String, Entry>,
+}
+
+/// Identifies the target of a run. Only the same target can resume it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TargetIdentity {
+    /// The value of `--target`, or else the kind of connection.
+    pub target: String,
+    /// `--endpoint`; empty if the AWS SDK resolves the endpoint.
+    pub endpoint: String,
+    /// `--region`.
+    pub region: String,
+    /// The access key, which emulators read as the account. Empty with `--aws`, where table ARNs identify the account.
+    pub access_key: String,
+}
+
+impl TargetIdentity {
+    /// The name and value of each field.
+    pub fn members(&self) -> [(&'static str, &str); 4] {
+        [
+            ("target", &self.target),
+            ("endpoint", &self.endpoint),
+            ("region", &self.region),
+            ("access_key", &self.access_key),
+        ]
+    }
+}
+
+/// The saved progress of one case.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Entry {
+    /// The [`hash`] of the case when it started.
+    pub hash: String,
+    /// The prefix of the case's resource names (`${case}`); empty before the case starts.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub prefix: String,
+    /// The resources that the case may have created and has not deleted.
+    #[serde(default, skip_serializing_if = "CreatedResources::is_empty")]
+    pub made: CreatedResources,
+    /// How far the case has got.
+    pub stage: Stage,
+}
+
+/// The progress of a case.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Stage {
+    /// No mutating request was sent.
+    #[default]
+    Open,
+    /// The case is running, or was when the program ended.
+    Begun,
+    /// The case is suspended.
+    Waiting(Waiting),
+    /// The case has finished with this result.
+    Judged(CaseRun),
+}
+
+/// The saved state of a suspended case.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Waiting {
+    /// The suspended step, as indices into the case's nested steps. A loop (`each`) adds its iteration and the index in its body.
+    pub path: Vec<usize>,
+    /// The label of the suspended step, for messages.
+    pub step: String,
+    /// The time of suspension. All times here are seconds since the Unix epoch on the service's clock.
+    pub since_s: f64,
+    /// The end of the wait, or the earliest time to poll again.
+    pub due_s: f64,
+    /// The deadline for resuming. If the case is resumed after it, a failure may be caused by the delay and does not count.
+    pub until_s: f64,
+    /// The most by which an earlier resumption of this case missed its deadline, in seconds.
+    pub late_s: f64,
+    /// How long a poll has lasted already, in seconds.
+    pub polled_s: f64,
+    /// The variables of the case.
+    pub bindings: Bindings,
+    /// The responses recorded so far.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub observed: Vec<Observed>,
+    /// The tables that existed at suspension, and must still exist at resumption.
+    pub stands: Vec<ExistingTable>,
+}
+
+/// A table that existed when its case was suspended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExistingTable {
+    /// The account and region that own the table.
+    pub caller: Caller,
+    /// The table name.
+    pub table: String,
+    /// Its ARN, which identifies region and account.
+    pub arn: String,
+}
+
+/// The descriptive members of a case, which may be edited during a run.
+const DESCRIPTIVE_MEMBERS: [&str; 5] = ["$schema", "title", "clauses", "records", "why"];
+
+/// A checksum of the executable parts of a case, in eight hexadecimal digits.
+pub fn hash(case: &Case) -> String {
+    let mut executed = case.source.clone();
+    if let Value::Object(members) = &mut executed {
+        members.retain(|name, _| !DESCRIPTIVE_MEMBERS.contains(&name.as_str()));
+    }
+    checksum(&executed)
+}
+
+/// Whether a case matches a saved checksum. Version 1 of the format hashed the whole case.
+pub fn is_unchanged(case: &Case, saved: &str) -> bool {
+    hash(case) == saved || checksum(&case.source) == saved
+}
+
+fn checksum(value: &Value) -> String {
+    // A case that was suspended with bare names goes on with them.
+    let text = crate::bind::without_unique_names(&value.to_string());
+    format!("{:08x}", crc32fast::hash(text.as_bytes()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::case::load::parse;
+
+    fn case(title: &str, call: &str) -> Case {
+        let text = format!(
+            r#"{{"title": "{title}", "clauses": ["WIRE-001"], "steps": [{{"call": "{call}"}}]}}"#
+        );
+        parse("g/n", "n.json", &text).unwrap()
+    }
+
+    #[test]
+    fn the_case_hash_ignores_descriptions_but_not_steps() {
+        let saved = hash(&case("one", "ListTables"));
+        assert!(is_unchanged(&case("another", "ListTables"), &saved));
+        assert!(!is_unchanged(&case("one", "ListBackups"), &saved));
+        let version_1_hash = checksum(&case("one", "ListTables").source);
+        assert!(is_unchanged(&case("one", "ListTables"), &version_1_hash));
+    }
+}

@@ -1,0 +1,17 @@
+//! Compares what a service has returned with what a case expects. Nothing here does I/O.
+//!
+//! - [`response`]: a response against an expectation;
+//! - [`listed`]: items and records against the lists of a step;
+//! - [`generated`] and [`export`]: a read and an export against a dataset, with the [`allowed_versions`] of recent writes;
+//! - [`export_content`]: the lines of an export's data files;
+//! - [`wrong`]: the result of comparing items, which keeps each wrong one so that it can be blamed;
+//! - [`insight`]: what those have in common.
+
+pub mod allowed_versions;
+pub mod export;
+pub mod export_content;
+pub mod generated;
+pub mod insight;
+pub mod listed;
+pub mod response;
+pub mod wrong;

@@ -1,0 +1,148 @@
+//! Compares an export with a generated dataset line by line, without keeping the lines in memory.
+
+use std::collections::BTreeSet;
+
+use lookback_formats::Format;
+use lookback_protocol::export::ExportRecord;
+use lookback_traffic::dataset::{Contents, Key, Schema};
+
+use super::allowed_versions::AllowedVersions;
+use super::generated::{Tally, item_json, item_name, mismatch};
+use super::wrong::{Compared, Found, Wrong};
+use crate::finding::{Got, Mismatch, Read, Wanted};
+use crate::pattern::difference::shortened;
+
+/// Compares one export with the dataset, line by line.
+pub struct ExportCheck {
+    schema: Schema,
+    /// The expected items; for an incremental export, those at the end of its period.
+    contents: Contents,
+    /// Present for an incremental export.
+    period: Option<ExportPeriod>,
+    allowed_versions: AllowedVersions,
+    exported_keys: BTreeSet<Key>,
+    tally: Tally,
+}
+
+/// The time span that an incremental export covers.
+pub struct ExportPeriod {
+    /// The table's items at the start of the period.
+    pub before: Contents,
+    /// The keys with an acknowledged write in the period.
+    pub written: BTreeSet<Key>,
+    pub has_old_images: bool,
+}
+
+impl ExportCheck {
+    pub fn new(
+        schema: Schema,
+        contents: Contents,
+        period: Option<ExportPeriod>,
+        allowed_versions: AllowedVersions,
+    ) -> Self {
+        Self {
+            schema,
+            contents,
+            period,
+            allowed_versions,
+            exported_keys: BTreeSet::new(),
+            tally: Tally::default(),
+        }
+    }
+
+    /// Compares one line of a data file.
+    pub fn add(&mut self, format: Format, line: &str) -> Result<(), String> {
+        let line = line.trim_ascii();
+        if line.is_empty() {
+            return Ok(());
+        }
+        let record = format.read_record(line.as_bytes())?;
+        let (keys, old, new) = match (&record, &self.period) {
+            (ExportRecord::Item(item), None) => (&**item, None, Some(&**item)),
+            (ExportRecord::Change(change), Some(_)) => (
+                &change.keys,
+                change.old_image.as_deref(),
+                change.new_image.as_deref(),
+            ),
+            _ => return Err("the record belongs to the other type of export".to_owned()),
+        };
+        let key = self.schema.key(keys).ok_or("the record has no key")?;
+        let name = || item_name(&self.schema, &key);
+        self.allowed_versions
+            .accept_if_legal(&mut self.contents, &key, new);
+        let after = self.contents.get(&key);
+        let wrongs = match &self.period {
+            _ if self.exported_keys.contains(&key) => {
+                let words = (format!("{} once", name()), Got::words("it again"));
+                vec![Some((Mismatch::Repeated, words))]
+            }
+            None => vec![mismatch(after, new, name)],
+            // No record is allowed for a key that was not written in the period, or that is absent both before and after it
+            // (EXPORT-INCR-015). A write that changed nothing may have a record (EXPORT-INCR-018).
+            Some(period)
+                if !period.written.contains(&key)
+                    || after.or(period.before.get(&key)).is_none() =>
+            {
+                let got = Got::Words(format!("a record of {}", name()));
+                vec![Some((Mismatch::Extra, ("no record".to_owned(), got)))]
+            }
+            Some(period) => {
+                let before = period.before.get(&key).filter(|_| period.has_old_images);
+                let key_item = self.schema.key_item(&key);
+                vec![
+                    mismatch(Some(&key_item), Some(keys), || {
+                        format!("the Keys of {}", name())
+                    }),
+                    mismatch(before, old, || format!("the OldImage of {}", name())),
+                    mismatch(after, new, || format!("the NewImage of {}", name())),
+                ]
+            }
+        };
+        for (mismatch, words) in wrongs.into_iter().flatten() {
+            let (old, new) = (old.map(item_json), new.map(item_json));
+            let found = match self.period {
+                None => Found::Items(new.into_iter().collect()),
+                Some(_) => Found::Record { old, new },
+            };
+            self.tally.add(&self.schema, &key, mismatch, found, words);
+        }
+        self.exported_keys.insert(key);
+        Ok(())
+    }
+
+    /// `unreadable` describes the lines and files that could not be parsed.
+    pub fn finish<'a>(mut self, unreadable: impl Iterator<Item = &'a str>) -> Compared {
+        self.allowed_versions
+            .accept_legal_absences(&mut self.contents);
+        for why in unreadable {
+            let (wanted, got) = (
+                Wanted::words("valid records"),
+                Got::Words(shortened(why, 400)),
+            );
+            self.tally
+                .add_keyless(Wrong::of_read(Mismatch::Unreadable, wanted, got));
+        }
+        let before = |key| {
+            self.period
+                .as_ref()
+                .and_then(|period| period.before.get(key))
+        };
+        let mut total = 0;
+        for (key, _) in self
+            .contents
+            .written_since(0)
+            .filter(|(key, after)| before(*key) != *after)
+        {
+            total += 1;
+            if !self.exported_keys.contains(key) {
+                let words = (
+                    format!("a record of {}", item_name(&self.schema, key)),
+                    Got::Nothing,
+                );
+                self.tally
+                    .add(&self.schema, key, Mismatch::Missing, Found::Nothing, words);
+            }
+        }
+        self.tally.finish(Read::default(), total)
+    }
+}

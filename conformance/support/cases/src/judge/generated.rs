@@ -1,0 +1,329 @@
+//! Compares a stream of items with the expected ones, key by key.
+
+use std::collections::BTreeMap;
+
+use lookback_client::Request;
+use lookback_protocol::value::{AttributeValue, Item, differing_names};
+use lookback_protocol::wire::AnswerItem;
+use lookback_traffic::dataset::{Key, Schema};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::wrong::{Compared, Found, Wrong};
+use crate::finding::{Got, Mismatch, Place, Read, Wanted};
+use crate::pattern::difference::shortened;
+
+/// The longest key, name or value that a difference shows, in characters.
+const DISPLAYED_CHARS_MAX: usize = 120;
+
+/// The wrong items of one read, each with its key.
+#[derive(Default)]
+pub struct Tally(Vec<(Option<Key>, Wrong)>);
+
+impl Tally {
+    pub fn add(
+        &mut self,
+        schema: &Schema,
+        key: &Key,
+        mismatch: Mismatch,
+        found: Found,
+        (wanted, got): (String, Got),
+    ) {
+        let wrong = Wrong {
+            key: key_json(schema, key),
+            found,
+            ..Wrong::of_read(mismatch, Wanted::Words(wanted), got)
+        };
+        self.0.push((Some(key.clone()), wrong));
+    }
+
+    /// Adds what is wrong with no key in particular.
+    pub fn add_keyless(&mut self, wrong: Wrong) {
+        self.0.push((None, wrong));
+    }
+
+    pub fn finish(mut self, read: Read, expected_count: usize) -> Compared {
+        self.0.sort_by(|(one, _), (other, _)| one.cmp(other));
+        Compared {
+            place: Place::Read(read),
+            expected_count,
+            read_count: 0,
+            wrongs: self.0.into_iter().map(|(_, wrong)| wrong).collect(),
+            requests: Vec::new(),
+        }
+    }
+}
+
+/// How two items differ, if they do, and the words for both sides. `label` names the item.
+pub fn mismatch(
+    expected: Option<&Item>,
+    found: Option<&Item>,
+    label: impl FnOnce() -> String,
+) -> Option<(Mismatch, (String, Got))> {
+    match (expected, found) {
+        (Some(_), None) => Some((Mismatch::Missing, (label(), Got::Nothing))),
+        (None, Some(_)) => Some((Mismatch::Extra, ("nothing".to_owned(), Got::Words(label())))),
+        (Some(expected), Some(found)) if expected != found => {
+            let (path, expected, found) = first_change(expected, found);
+            let wanted = format!("{expected} in the attribute {path} of {}", label());
+            Some((Mismatch::Changed, (wanted, Got::Words(found))))
+        }
+        _ => None,
+    }
+}
+
+pub fn item_json(item: &Item) -> Value {
+    json!(AnswerItem::from(item.clone()))
+}
+
+/// Compares one read of a table or an index with the expected items.
+pub struct Comparison<'a> {
+    schema: &'a Schema,
+    /// Each expected item, and whether the read has returned it.
+    expected: BTreeMap<&'a Key, (&'a Item, bool)>,
+    is_aborted: bool,
+    /// The requests of the read, each with the keys that it looks up.
+    requests: Vec<(Request, Vec<&'a Key>)>,
+    pub tally: Tally,
+    /// If set, items are collected here instead of being compared.
+    pub collected: Option<Vec<(Key, AnswerItem)>>,
+}
+
+impl<'a> Comparison<'a> {
+    pub fn new(
+        schema: &'a Schema,
+        expected: impl IntoIterator<Item = (&'a Key, &'a Item)>,
+    ) -> Self {
+        let expected = expected
+            .into_iter()
+            .map(|(key, item)| (key, (item, false)))
+            .collect();
+        Self {
+            schema,
+            expected,
+            is_aborted: false,
+            requests: Vec::new(),
+            tally: Tally::default(),
+            collected: None,
+        }
+    }
+
+    /// The number of expected items.
+    pub fn total(&self) -> usize {
+        self.expected.len()
+    }
+
+    /// Compares one returned item, and returns it parsed if it is well-formed.
+    pub fn add(&mut self, found: &Value) -> Option<AnswerItem> {
+        let parsed = AnswerItem::deserialize(found).map_err(|error| error.to_string());
+        let keyed = parsed.and_then(|item| Ok((self.schema.key(&item).ok_or("no key")?, item)));
+        let (key, item) = match keyed {
+            Ok(keyed) => keyed,
+            Err(why) => {
+                let got = Got::Words(format!("{}: {why}", format_brief(found)));
+                self.tally.add_keyless(Wrong {
+                    found: Found::Items(vec![found.clone()]),
+                    ..Wrong::of_read(Mismatch::Unreadable, Wanted::words("a valid item"), got)
+                });
+                return None;
+            }
+        };
+        if let Some(collected) = &mut self.collected {
+            collected.push((key, item.clone()));
+            return Some(item);
+        }
+        let item_label = || item_name(self.schema, &key);
+        let wrong = match self.expected.get_mut(&key) {
+            Some((_, true)) => {
+                let words = (format!("{} once", item_label()), Got::words("it again"));
+                Some((Mismatch::Repeated, words))
+            }
+            Some((expected, was_returned)) => {
+                *was_returned = true;
+                mismatch(Some(expected), Some(&item), item_label)
+            }
+            None => mismatch(None, Some(&item), item_label),
+        };
+        if let Some((mismatch, words)) = wrong {
+            let found = Found::Items(vec![found.clone()]);
+            self.tally.add(self.schema, &key, mismatch, found, words);
+        }
+        Some(item)
+    }
+
+    pub fn note_request(&mut self, request: Request, keys: impl IntoIterator<Item = &'a Key>) {
+        self.requests.push((request, keys.into_iter().collect()));
+    }
+
+    /// Notes that the read ended with an error. The items that it did not reach are not known to be missing.
+    pub fn abort(&mut self, wanted: Wanted, got: Got) {
+        self.tally
+            .add_keyless(Wrong::of_read(Mismatch::Unreadable, wanted, got));
+        self.is_aborted = true;
+    }
+
+    /// Counts the items that were never returned.
+    pub fn finish(mut self, read: Read) -> Compared {
+        let unreturned = self
+            .expected
+            .iter()
+            .filter(|(_, (_, was_returned))| !was_returned);
+        for (key, _) in unreturned.filter(|_| !self.is_aborted) {
+            let words = (item_name(self.schema, key), Got::Nothing);
+            self.tally
+                .add(self.schema, key, Mismatch::Missing, Found::Nothing, words);
+        }
+        let mut compared = self.tally.finish(read, self.expected.len());
+        if !compared.wrongs.is_empty() {
+            let keys = |keys: Vec<&Key>| keys.iter().map(|it| key_json(self.schema, it)).collect();
+            let requests = self.requests.into_iter();
+            compared.requests = requests.map(|(request, of)| (request, keys(of))).collect();
+        }
+        compared
+    }
+}
+
+pub fn key_json(schema: &Schema, key: &Key) -> Value {
+    json!(AnswerItem::from(schema.key_item(key)))
+}
+
+/// Names an item by its key, for messages.
+pub fn item_name(schema: &Schema, key: &Key) -> String {
+    format!("the item {}", format_brief(&key_json(schema, key)))
+}
+
+/// A value on one line. Escapes distinguish texts that look the same, such as two Unicode normal forms.
+pub fn format_brief(value: &Value) -> String {
+    escape_non_ascii(&shortened(&value.to_string(), DISPLAYED_CHARS_MAX))
+}
+
+/// JSON text with every character beyond ASCII as an escape.
+pub fn escape_non_ascii(json: &str) -> String {
+    let mut escaped = String::with_capacity(json.len());
+    for unit in json.encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(byte) if byte < 0x7f => escaped.push(char::from(byte)),
+            _ => escaped.push_str(&format!("\\u{unit:04x}")),
+        }
+    }
+    escaped
+}
+
+/// The path of the first attribute that differs, and its expected and actual values.
+pub fn first_change(expected: &Item, found: &Item) -> (String, String, String) {
+    let Some(name) = differing_names(expected, found).next() else {
+        return Default::default();
+    };
+    let (subpath, expected, found) = value_change(expected.get(name), found.get(name));
+    (
+        format!("{}{subpath}", format_brief(&json!(name))),
+        expected,
+        found,
+    )
+}
+
+fn value_change(
+    expected: Option<&AttributeValue>,
+    found: Option<&AttributeValue>,
+) -> (String, String, String) {
+    match (expected, found) {
+        (Some(AttributeValue::M(expected)), Some(AttributeValue::M(found))) => {
+            let (subpath, expected, found) = first_change(expected, found);
+            (format!(".{subpath}"), expected, found)
+        }
+        (Some(AttributeValue::L(expected)), Some(AttributeValue::L(found))) => {
+            let index = expected
+                .iter()
+                .zip(found)
+                .take_while(|(left, right)| left == right)
+                .count();
+            let (subpath, expected, found) = value_change(expected.get(index), found.get(index));
+            (format!("[{index}]{subpath}"), expected, found)
+        }
+        _ => {
+            let [expected, found] =
+                [(expected, "nothing"), (found, "no such attribute")].map(|(value, absent)| {
+                    value.map_or_else(|| absent.to_owned(), |it| json!(it).to_string())
+                });
+            let common_prefix_chars = expected
+                .chars()
+                .zip(found.chars())
+                .take_while(|(left, right)| left == right)
+                .count();
+            // Long values are shown from shortly before their first difference.
+            let skipped = if common_prefix_chars > DISPLAYED_CHARS_MAX / 2 {
+                common_prefix_chars - 20
+            } else {
+                0
+            };
+            let [expected, found] = [expected, found].map(|text| {
+                let rest = escape_non_ascii(&shortened(
+                    &text.chars().skip(skipped).collect::<String>(),
+                    DISPLAYED_CHARS_MAX,
+                ));
+                if skipped == 0 {
+                    rest
+                } else {
+                    format!("({skipped} characters)...{rest}")
+                }
+            });
+            (String::new(), expected, found)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn difference_messages(expected: &[Value], found: &[Value]) -> Vec<String> {
+        let schema = crate::case::generated::dataset(&json!({ "kind": "documents" }))
+            .unwrap()
+            .schema();
+        let items = expected
+            .iter()
+            .map(|item| AnswerItem::deserialize(item).unwrap());
+        let items: Vec<_> = items
+            .map(|item| (schema.key(&item).unwrap(), item))
+            .collect();
+        let mut comparison =
+            Comparison::new(&schema, items.iter().map(|(key, item)| (key, &**item)));
+        for item in found {
+            comparison.add(item);
+        }
+        let findings = comparison.finish(Read::default()).findings(&[]);
+        findings.iter().map(crate::words::difference).collect()
+    }
+
+    fn item(key: &str, value: Value) -> Value {
+        json!({ "pk": { "S": key }, "v": { "M": { "l": { "L": [value] } } } })
+    }
+
+    #[test]
+    fn a_difference_names_key_attribute_and_count() {
+        let text = |key, text: &str| item(key, json!({ "S": text }));
+        let expected = [text("a", "é"), text("b", ""), text("c", "")];
+        assert_eq!(
+            difference_messages(&expected, &[text("a", "e\u{301}"), text("d", "")]),
+            [
+                r#"expected the item {"pk":{"S":"b"}}, got no such item (2 missing; 3 expected)"#,
+                r#"expected nothing, got the item {"pk":{"S":"d"}} (1 extra; 3 expected)"#,
+                r#"expected {"S":"\u00e9"} in the attribute "v"."l"[0] of the item {"pk":{"S":"a"}}, got {"S":"e\u0301"} (1 changed; 3 expected)"#,
+            ]
+        );
+    }
+
+    #[test]
+    fn formatting_and_order_are_ignored_but_duplicates_are_not() {
+        let set = |list: &[&str]| item("a", json!({ "NS": list }));
+        let expected = [set(&["1", "200"])];
+        assert!(difference_messages(&expected, &[set(&["2E+2", "1.0"])]).is_empty());
+        assert!(
+            difference_messages(&expected, &[set(&["1", "200"]), set(&["1", "200"])])[0]
+                .contains("1 repeated")
+        );
+        assert!(
+            difference_messages(&expected, &[set(&["1", "1", "200"])])[1].contains("1 unreadable")
+        );
+    }
+}

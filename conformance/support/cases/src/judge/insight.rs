@@ -1,0 +1,94 @@
+//! Says why many items are wrong at once, so that a report can name the first thing that went wrong.
+
+use lookback_client::shortened;
+use lookback_traffic::story::{WrongKeys, explain};
+use serde_json::Value;
+
+use super::wrong::Compared;
+use crate::finding::{Blamed, Insight, Mismatch};
+
+/// The longest call or reason that an insight keeps, in characters.
+const KEPT_CHARS_MAX: usize = 400;
+/// How many writes of a key are kept: the last ones.
+const WRITES_MAX: usize = 4;
+
+/// What is wrong with the files of an export, given the document that its step judges.
+pub fn of_files(export: &Value) -> Option<Insight> {
+    let text_at = |pointer: &str| export.pointer(pointer).and_then(Value::as_str);
+    let has_data_files = export.pointer("/data/0").is_some();
+    let manifest = text_at("/files_text");
+    match text_at("/wrong/lines/0") {
+        Some(why) => Some(Insight::UnreadableFile(shortened(why, KEPT_CHARS_MAX))),
+        // Only an empty file manifest shows that an export without data files is complete.
+        None if !has_data_files && manifest.is_none_or(|it| !it.trim().is_empty()) => {
+            Some(Insight::NoDataFile)
+        }
+        None => None,
+    }
+}
+
+/// Whether an export without a file manifest has returned items that may be another's.
+pub fn of_neighbours(export: &Value, compared: &Compared) -> Option<Insight> {
+    let has_manifest = export.get("files_text").is_some_and(Value::is_string);
+    let folder = export
+        .get("folder")
+        .and_then(Value::as_str)
+        .unwrap_or_default();
+    let mut files = export
+        .get("data")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten();
+    let has_foreign_file = files.any(|it| {
+        it.get("key")
+            .and_then(Value::as_str)
+            .is_some_and(|it| !it.starts_with(folder))
+    });
+    let has_surplus = compared
+        .wrongs
+        .iter()
+        .any(|it| it.mismatch != Mismatch::Missing);
+    (!has_manifest && has_foreign_file && has_surplus).then_some(Insight::NoManifest)
+}
+
+/// What the keys of a story say about the wrong items that lead the report. `note` and `list` are those of the step.
+pub fn of_story(
+    note: Option<&str>,
+    list: Option<&[Value]>,
+    compared: &Compared,
+    blames: &[Blamed],
+) -> Option<Insight> {
+    let leading = blames.iter().min();
+    let keys = |mismatch| {
+        let wrongs = compared.wrongs.iter().zip(blames);
+        let wrongs =
+            wrongs.filter(|(it, blamed)| it.mismatch == mismatch && Some(*blamed) == leading);
+        Vec::from_iter(wrongs.map(|(it, _)| it.key.clone()))
+    };
+    let [missing, changed, extra] =
+        &[Mismatch::Missing, Mismatch::Changed, Mismatch::Extra].map(keys);
+    let explanation = explain(
+        note?,
+        list?,
+        WrongKeys {
+            missing,
+            changed,
+            extra,
+        },
+    )?;
+    let last = explanation.calls.iter().rev().take(WRITES_MAX).rev();
+    let writes = last.map(|(when, step)| {
+        let (call, input) = (
+            step.get("call").and_then(Value::as_str),
+            step.get("in").unwrap_or(step),
+        );
+        shortened(
+            &format!("{when}: {} {input}", call.unwrap_or_default()),
+            KEPT_CHARS_MAX,
+        )
+    });
+    Some(Insight::Story {
+        sentence: explanation.sentence,
+        writes: writes.collect(),
+    })
+}

@@ -1,0 +1,293 @@
+//! Compares items and export records with those that a step lists explicitly. Each difference names the key and the attribute.
+
+use lookback_protocol::wire::AnswerItem;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use super::generated::{first_change, format_brief};
+use super::wrong::{Compared, Found, Wrong};
+use crate::bind::records;
+use crate::case::Case;
+use crate::finding::{Got, Mismatch, Place, Wanted, checksum};
+use crate::pattern::difference::shown;
+use crate::pattern::{Difference, item};
+
+/// The lists of an `items` or `export` step after substitution. `are` is the exact set of items; `contain` and `lack` are partial
+/// items that must and must not occur. A list that the step omits is null.
+pub struct ListedItems {
+    pub are: Value,
+    pub contain: Value,
+    pub lack: Value,
+}
+
+/// An item or record without an equal counterpart.
+struct Unmatched {
+    key: Value,
+    value: Value,
+    /// A fixed description of the mismatch, which is never shown. Files of known failures identify the mismatch by the checksum
+    /// of this text, so it must not change.
+    canonical_form: Difference,
+}
+
+/// Describes the first thing that differs between two items or records, of which the label names the expected one.
+type DescribeChange = fn(&Value, &Value, &str) -> (String, String);
+
+fn identity(canonical_form: &Difference) -> String {
+    checksum(
+        &canonical_form.at,
+        &canonical_form.expected,
+        &canonical_form.got,
+    )
+}
+
+impl ListedItems {
+    /// The items that have to be there, if the step lists any.
+    pub fn expected(&self) -> Option<&Vec<Value>> {
+        self.are.as_array().or(self.contain.as_array())
+    }
+
+    pub fn compare(&self, case: &Case, items: &[Value]) -> Compared {
+        let schemas = key_schemas(case);
+        let key = |item: &Value| key_of(&schemas, item);
+        let all_items = std::cell::LazyCell::new(|| match items.len() {
+            0 => "no items".to_owned(),
+            count => format!("{count} items: {}", shown(&Value::from(items))),
+        });
+        let mut wrongs = Vec::new();
+        if let Some(exact_items) = self.are.as_array() {
+            let (missing, extra) =
+                item::unmatched(exact_items.clone(), items.to_vec(), item::items_equal);
+            let missing = missing.into_iter().map(|value| Unmatched {
+                key: key(&value),
+                canonical_form: Difference::words(
+                    "",
+                    format!("the item {}", shown(&value)),
+                    &*all_items,
+                ),
+                value,
+            });
+            let extra = extra.into_iter().map(|value| Unmatched {
+                key: key(&value),
+                canonical_form: Difference::new("", "no further item", Some(&value)),
+                value,
+            });
+            let found = |it| Found::Items(vec![it]);
+            wrongs = pair_by_key("item", missing, extra.collect(), item_change, found);
+        }
+        for partial_item in self.contain.as_array().into_iter().flatten() {
+            if items.iter().any(|it| item::has(partial_item, it)) {
+                continue;
+            }
+            let expected = format!("an item with {}", shown(partial_item));
+            let checksums = vec![checksum("", &expected, &all_items)];
+            let partial_key = key(partial_item);
+            let found = items
+                .iter()
+                .find(|it| item::items_equal(&partial_key, &key(it)));
+            let (mismatch, found, wanted, got) = match found {
+                Some(found) => {
+                    let part = project(found, |name| partial_item.get(name).is_some());
+                    let label = format!("the item {}", format_brief(&partial_key));
+                    let (wanted, got) = item_change(partial_item, &part, &label);
+                    (
+                        Mismatch::Changed,
+                        Found::Items(vec![found.clone()]),
+                        wanted,
+                        Got::Words(got),
+                    )
+                }
+                None => (Mismatch::Missing, Found::Nothing, expected, Got::Nothing),
+            };
+            wrongs.push(Wrong {
+                mismatch,
+                key: partial_key,
+                found,
+                wanted: Wanted::Words(wanted),
+                got,
+                checksums,
+            });
+        }
+        for partial_item in self.lack.as_array().into_iter().flatten() {
+            let found = Vec::from_iter(
+                items
+                    .iter()
+                    .filter(|it| item::has(partial_item, it))
+                    .cloned(),
+            );
+            if let Some(first) = found.first() {
+                let expected = format!("no item with {}", shown(partial_item));
+                wrongs.push(Wrong {
+                    mismatch: Mismatch::Extra,
+                    key: key(first),
+                    checksums: vec![checksum("", &expected, &shown(first))],
+                    wanted: Wanted::Words(expected),
+                    got: Got::Words(format!("the item {}", format_brief(&key(first)))),
+                    found: Found::Items(found),
+                });
+            }
+        }
+        compared("", wrongs, self.expected().map_or(0, Vec::len), items.len())
+    }
+}
+
+/// The result of a Scan that failed.
+pub fn unread(wanted: Wanted, got: Got) -> Compared {
+    compared(
+        "",
+        vec![Wrong::of_read(Mismatch::Unreadable, wanted, got)],
+        0,
+        0,
+    )
+}
+
+fn compared(
+    pointer: &str,
+    wrongs: Vec<Wrong>,
+    expected_count: usize,
+    read_count: usize,
+) -> Compared {
+    Compared {
+        place: Place::Member(pointer.to_owned()),
+        expected_count,
+        read_count,
+        wrongs,
+        requests: Vec::new(),
+    }
+}
+
+/// Compares the records of an incremental export with the list `changes`.
+pub fn compare_records(expected: &Value, found: Option<&Value>) -> Compared {
+    let keyed = |canonical_form, value: Value| Unmatched {
+        key: value.get("keys").cloned().unwrap_or_default(),
+        value,
+        canonical_form,
+    };
+    let (missing, extra) = records::unmatched(expected, found);
+    let missing = missing
+        .into_iter()
+        .map(|it| keyed(records::missing_record(&it, found), it));
+    let extra = extra
+        .into_iter()
+        .map(|it| keyed(records::extra_record(&it), it));
+    let images = |record: Value| Found::Record {
+        old: record.get("old").cloned(),
+        new: record.get("new").cloned(),
+    };
+    let wrongs = pair_by_key("record", missing, extra.collect(), record_change, images);
+    let count = |list: Option<&Value>| list.and_then(Value::as_array).map_or(0, Vec::len);
+    compared("/records", wrongs, count(Some(expected)), count(found))
+}
+
+/// Reports a missing and an extra element with the same key as one changed element.
+fn pair_by_key(
+    noun: &str,
+    missing: impl Iterator<Item = Unmatched>,
+    mut extra: Vec<Unmatched>,
+    describe_change: DescribeChange,
+    as_found: fn(Value) -> Found,
+) -> Vec<Wrong> {
+    let mut wrongs = Vec::new();
+    for expected in missing {
+        let label = format!("the {noun} {}", format_brief(&expected.key));
+        let position = extra
+            .iter()
+            .position(|it| item::items_equal(&expected.key, &it.key));
+        wrongs.push(match position.map(|index| extra.remove(index)) {
+            Some(found) => {
+                let (wanted, got) = describe_change(&expected.value, &found.value, &label);
+                Wrong {
+                    mismatch: Mismatch::Changed,
+                    key: expected.key,
+                    found: as_found(found.value),
+                    wanted: Wanted::Words(wanted),
+                    got: Got::Words(got),
+                    checksums: [&expected.canonical_form, &found.canonical_form]
+                        .map(identity)
+                        .into(),
+                }
+            }
+            None => Wrong {
+                mismatch: Mismatch::Missing,
+                key: expected.key,
+                found: Found::Nothing,
+                wanted: Wanted::Words(label),
+                got: Got::Nothing,
+                checksums: vec![identity(&expected.canonical_form)],
+            },
+        });
+    }
+    wrongs.extend(extra.into_iter().map(|found| Wrong {
+        mismatch: Mismatch::Extra,
+        wanted: Wanted::Words(format!("no further {noun}")),
+        got: Got::Words(format!("the {noun} {}", format_brief(&found.key))),
+        checksums: vec![identity(&found.canonical_form)],
+        key: found.key,
+        found: as_found(found.value),
+    }));
+    wrongs
+}
+
+/// Describes the first attribute that differs: its expected and its actual value.
+fn item_change(expected: &Value, found: &Value, item_label: &str) -> (String, String) {
+    match [expected, found].map(AnswerItem::deserialize) {
+        [Ok(expected), Ok(found)] if *expected != *found => {
+            let (path, expected, found) = first_change(&expected, &found);
+            (
+                format!("{expected} in the attribute {path} of {item_label}"),
+                found,
+            )
+        }
+        // One of them is not valid DynamoDB JSON.
+        _ => (
+            format!("{} as {item_label}", shown(expected)),
+            item::differs(expected, found).unwrap_or_default(),
+        ),
+    }
+}
+
+/// Describes the first image that differs: its expected and its actual value.
+fn record_change(expected: &Value, found: &Value, item_label: &str) -> (String, String) {
+    let change = |member: &str, image: &str| {
+        let item_label = format!("the {image} of {item_label}");
+        match (expected.get(member), found.get(member)) {
+            (Some(expected), Some(found)) if !item::items_equal(expected, found) => {
+                Some(item_change(expected, found, &item_label))
+            }
+            (Some(_), None) => Some((item_label, "nothing".to_owned())),
+            (None, Some(_)) => Some(("nothing".to_owned(), item_label)),
+            _ => None,
+        }
+    };
+    change("new", "NewImage")
+        .or_else(|| change("old", "OldImage"))
+        .unwrap_or_default()
+}
+
+/// The names of the key attributes of each table that a case defines. They come from the case and not from the service,
+/// because an exported table may have been deleted.
+fn key_schemas(case: &Case) -> Vec<Vec<String>> {
+    let names = |definition: &Value| -> Option<Vec<String>> {
+        let elements = definition.get("KeySchema")?.as_array()?.iter();
+        elements
+            .map(|it| Some(it.get("AttributeName")?.as_str()?.to_owned()))
+            .collect()
+    };
+    case.table_definitions().iter().filter_map(names).collect()
+}
+
+/// The key of an item under the longest schema that fits it, or the whole item if none does.
+fn key_of(schemas: &[Vec<String>], item: &Value) -> Value {
+    let fitting = schemas
+        .iter()
+        .filter(|names| !names.is_empty() && names.iter().all(|name| item.get(name).is_some()));
+    match fitting.max_by_key(|names| names.len()) {
+        Some(names) => project(item, |name| names.contains(name)),
+        None => item.clone(),
+    }
+}
+
+fn project(item: &Value, is_kept: impl Fn(&String) -> bool) -> Value {
+    let mut attributes: Map<_, _> = item.as_object().cloned().unwrap_or_default();
+    attributes.retain(|name, _| is_kept(name));
+    Value::Object(attributes)
+}

@@ -1,0 +1,177 @@
+//! The wrong items of one comparison, and the findings that they make once each is blamed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_client::Request;
+use serde_json::Value;
+
+use crate::finding::{Blamed, Counts, Finding, Got, Kind, Mismatch, Place, Wanted};
+use crate::pattern::item::items_equal;
+
+/// One item or export record that is not as the case expects.
+#[derive(Clone, Debug)]
+pub struct Wrong {
+    pub mismatch: Mismatch,
+    /// Its key attributes, or all that is known of it. Null if the whole read went wrong.
+    pub key: Value,
+    pub found: Found,
+    pub wanted: Wanted,
+    pub got: Got,
+    /// For a listed item, what identifies it in expectations.
+    pub checksums: Vec<String>,
+}
+
+/// What came back in place of the expected item.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Found {
+    Nothing,
+    /// One item, or all that a list `lack` rules out.
+    Items(Vec<Value>),
+    /// The images of an incremental export's record.
+    Record {
+        old: Option<Value>,
+        new: Option<Value>,
+    },
+    /// The read was rejected or never ended, or a file could not be parsed.
+    Failure,
+}
+
+impl Wrong {
+    /// A read that went wrong as a whole.
+    pub fn of_read(mismatch: Mismatch, wanted: Wanted, got: Got) -> Self {
+        Self {
+            mismatch,
+            key: Value::Null,
+            found: Found::Failure,
+            wanted,
+            got,
+            checksums: Vec::new(),
+        }
+    }
+
+    /// Whether the same read of another table went wrong in the same way.
+    pub fn is_like(&self, other: &Self) -> bool {
+        let is_same_found = match (&self.found, &other.found) {
+            (Found::Items(own), Found::Items(others)) => {
+                own.len() == others.len()
+                    && own
+                        .iter()
+                        .all(|it| others.iter().any(|other| items_equal(it, other)))
+            }
+            (Found::Failure, Found::Failure) => fails_alike(&self.got, &other.got),
+            (own, others) => own == others,
+        };
+        self.mismatch == other.mismatch && items_equal(&self.key, &other.key) && is_same_found
+    }
+}
+
+/// Whether two reads got the same error, or both failed without one.
+pub fn fails_alike(one: &Got, other: &Got) -> bool {
+    match (one.reply(), other.reply()) {
+        (Some(one), Some(other)) => one.is_like(other),
+        (one, other) => one.is_none() && other.is_none(),
+    }
+}
+
+/// The result of comparing one read, or one export, with the expected items.
+#[derive(Clone, Debug)]
+pub struct Compared {
+    /// [`Place::Read`] for generated items, and a pointer for listed ones.
+    pub place: Place,
+    pub expected_count: usize,
+    pub read_count: usize,
+    /// Generated items are in the order of their keys, so that a report does not depend on the order of a Scan.
+    pub wrongs: Vec<Wrong>,
+    /// The requests of the read, each with the keys that it looks up.
+    pub requests: Vec<(Request, Vec<Value>)>,
+}
+
+impl Compared {
+    /// Whether the read failed, or returned none of the expected items.
+    pub fn shows_nothing(&self) -> bool {
+        let missing = self
+            .wrongs
+            .iter()
+            .filter(|it| it.mismatch == Mismatch::Missing);
+        let is_all_missing = self.expected_count > 0 && missing.count() >= self.expected_count;
+        is_all_missing || self.wrongs.iter().any(|it| it.got.is_error())
+    }
+
+    /// The request that has returned the first wrong item, or should have.
+    pub fn request_of_example(&self, blames: &[Blamed]) -> Option<&Request> {
+        let groups = self.by_blame(blames);
+        let wrongs = groups.first()?.1.iter();
+        let example = wrongs.min_by_key(|it| it.mismatch)?;
+        let mut requests = self.requests.iter();
+        let lookup = requests.find(|(_, keys)| keys.contains(&example.key));
+        Some(&lookup.or(self.requests.first())?.0)
+    }
+
+    /// The wrong items by whose fault they are. Those of the step's own path come first, and those of the live table last.
+    fn by_blame(&self, blames: &[Blamed]) -> Vec<(Blamed, Vec<&Wrong>)> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for (position, wrong) in self.wrongs.iter().enumerate() {
+            let blamed = blames.get(position).copied().unwrap_or_default();
+            groups.entry(blamed).or_default().push(wrong);
+        }
+        groups.into_iter().collect()
+    }
+
+    /// `blames` has an entry for each wrong item, or none.
+    pub fn findings(&self, blames: &[Blamed]) -> Vec<Finding> {
+        let groups = self.by_blame(blames).into_iter();
+        let findings = groups.flat_map(|(blamed, wrongs)| {
+            let kinds = match self.place {
+                Place::Read(_) => self.one_for_each_mismatch(&wrongs),
+                _ => self.one_for_each_item(&wrongs),
+            };
+            kinds.into_iter().map(move |(wrong, kind)| Finding {
+                kind,
+                blamed,
+                ..Finding::new(self.place.clone(), wrong.wanted.clone(), wrong.got.clone())
+            })
+        });
+        findings.collect()
+    }
+
+    fn one_for_each_mismatch<'w>(&self, wrongs: &[&'w Wrong]) -> Vec<(&'w Wrong, Kind)> {
+        let mut examples = BTreeMap::new();
+        for wrong in wrongs {
+            examples.entry(wrong.mismatch).or_insert((*wrong, 0)).1 += 1;
+        }
+        let kinds = examples.into_iter().map(|(mismatch, (example, count))| {
+            let all = self.wrongs.iter().filter(|it| it.mismatch == mismatch);
+            let kind = Kind::Generated {
+                mismatch,
+                count,
+                count_blamed_elsewhere: all.count() as u64 - count,
+                expected_count: self.expected_count as u64,
+            };
+            (example, kind)
+        });
+        kinds.collect()
+    }
+
+    fn one_for_each_item<'w>(&self, wrongs: &[&'w Wrong]) -> Vec<(&'w Wrong, Kind)> {
+        // Several patterns of `contain` or `lack` can concern one item, which counts once.
+        let count = |mismatch| {
+            let alike = wrongs.iter().filter(|it| it.mismatch == mismatch);
+            let items = alike.flat_map(|it| match &it.found {
+                Found::Items(items) => items.as_slice(),
+                _ => std::slice::from_ref(&it.key),
+            });
+            BTreeSet::from_iter(items.map(Value::to_string)).len()
+        };
+        let counts = Some(Counts {
+            missing: count(Mismatch::Missing),
+            extra: count(Mismatch::Extra),
+            changed: count(Mismatch::Changed),
+            read: self.read_count,
+        });
+        let kinds = wrongs.iter().map(|wrong| match wrong.checksums.clone() {
+            checksums if checksums.is_empty() => (*wrong, Kind::Differs),
+            checksums => (*wrong, Kind::Listed { counts, checksums }),
+        });
+        kinds.collect()
+    }
+}

@@ -1,0 +1,88 @@
+//! Summarises a failure without case-specific details, for callers that generate cases. Expectations of `explore` hold these texts.
+
+use super::{Failure, wording};
+use crate::finding::{Blamed, Finding, Findings, Got, Kind, Place, ReadBy, Tier, Wanted};
+use crate::words;
+
+/// One difference of a failure.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct StepDifference {
+    /// The index of the top-level step in its case; `None` for the creation of the case's tables before the first step.
+    pub step: Option<usize>,
+    /// The severity: data, behaviour or wording.
+    pub tier: Tier,
+    /// Whether the difference comes from a comparison of items.
+    pub is_about_items: bool,
+    /// What differs, without names, times, values or messages.
+    pub cause: String,
+    /// What was expected, and what was found.
+    pub detail: String,
+    #[doc(hidden)]
+    pub blamed: Blamed,
+}
+
+impl Failure {
+    /// The differences in the order of their steps.
+    pub fn by_step(&self) -> Vec<StepDifference> {
+        by_step(&self.into())
+    }
+}
+
+/// The differences in the order of their steps.
+pub fn by_step(findings: &Findings) -> Vec<StepDifference> {
+    let findings = findings.counted().into_iter();
+    let differences = findings.filter(|it| it.kind != Kind::NotReturned);
+    let mut differences = Vec::from_iter(differences.filter_map(|it| {
+        Some(StepDifference {
+            step: it.step.index,
+            tier: it.tier()?,
+            is_about_items: wording::place(it).starts_with("/Items/"),
+            cause: cause(it),
+            detail: words::difference(it),
+            blamed: it.blamed,
+        })
+    }));
+    differences.sort_by_key(|it| it.step);
+    differences
+}
+
+fn cause(finding: &Finding) -> String {
+    if let (Kind::Generated { mismatch, .. }, Place::Read(read)) = (&finding.kind, &finding.place) {
+        let read = match (&read.index, read.by) {
+            (Some(_), _) => " in an index".to_owned(),
+            (_, ReadBy::Scan) => String::new(),
+            (_, ReadBy::ParallelScan) => " in a parallel Scan".to_owned(),
+            (_, by) => format!(" in a {by:?}"),
+        };
+        return format!("{mismatch:?}").to_lowercase() + " items" + &read;
+    }
+    let (operation, member) = (finding.step.operation(), wording::wildcard_place(finding));
+    let (expected, got) = (wording::expected(finding), wording::outcome(finding));
+    let path = finding.recovery_path();
+    let path = path.map_or("live table", |it| it.display_name());
+    let is_data = finding.tier() == Some(Tier::Data);
+    match &finding.wanted {
+        _ if is_data && (finding.blamed != Blamed::Step || operation == "items") => {
+            format!("{path}: wrong items")
+        }
+        _ if is_data => format!("{path}: wrong items from {operation}"),
+        Wanted::NoSecondEffect => "TransactWriteItems ignores its ClientRequestToken".to_owned(),
+        _ if finding.is_wrong_rejection() => {
+            format!("{operation} rejects a valid request with {got}")
+        }
+        _ if finding.is_wrong_acceptance() => format!("{operation} succeeds instead of {expected}"),
+        _ if finding.is_wrong_status_or_error() => {
+            format!("{operation} returns {got} instead of {expected}")
+        }
+        _ if finding.place == Place::Rate => {
+            format!("{operation} is throttled below its documented rate")
+        }
+        _ if finding.place == Place::Message => format!("{operation} returns another message"),
+        _ if member.is_empty() => format!("{operation} has another result"),
+        _ if finding.got == Got::Nothing => format!("{operation} lacks {member}"),
+        _ if member.ends_with("Status") => format!("{operation} reports {got} at {member}"),
+        Wanted::Absent | Wanted::NoSuchMember => format!("{operation} has an extra {member}"),
+        _ => format!("{operation} differs at {member}"),
+    }
+}

@@ -1,0 +1,260 @@
+//! Reads findings back from a [`Failure`]: from the report of an earlier release, a `--resume` file, or a caller of the released
+//! API. It undoes [`super::wording`] as far as tier, identity and blame need, and keeps the rest as it is worded.
+
+use super::Failure;
+use super::wording::{
+    CHECKSUMS_START, NO_ITEMS, NO_SECOND_EFFECT, NOT_COMPARED, NOT_RETURNED, SEPARATOR, origin,
+};
+use crate::finding::{
+    Blamed, Finding, Findings, Got, Kind, Mismatch, Place, Read, ReadBy, RecoveryPath, Reply,
+    Shown, StepId, StepKind, Variant, Verdict, Wanted,
+};
+use crate::pattern::Difference;
+
+impl From<&Failure> for Findings {
+    fn from(failure: &Failure) -> Self {
+        let differences = failure.differences.iter();
+        let mut findings = Vec::from_iter(differences.map(|it| finding_of(&failure.step, it)));
+        if let Some(first) = findings.first_mut() {
+            (first.request, first.response) = (failure.request.clone(), failure.answer.clone());
+        }
+        // Findings that were split by blame share their step and place.
+        let all = findings.clone();
+        for finding in &mut findings {
+            let others = all
+                .iter()
+                .filter_map(|other| match (&other.kind, &finding.kind) {
+                    (
+                        Kind::Generated {
+                            mismatch, count, ..
+                        },
+                        Kind::Generated { mismatch: own, .. },
+                    ) => {
+                        let is_beside = (&other.step, &other.place, mismatch)
+                            == (&finding.step, &finding.place, own);
+                        (is_beside && other.blamed != finding.blamed).then_some(*count)
+                    }
+                    _ => None,
+                });
+            let sum = others.fold(0, u64::saturating_add);
+            if let Kind::Generated {
+                count_blamed_elsewhere,
+                ..
+            } = &mut finding.kind
+            {
+                *count_blamed_elsewhere = sum;
+            }
+        }
+        Self(findings)
+    }
+}
+
+/// `main_step` is the step of a difference that names none.
+pub fn finding_of(main_step: &str, difference: &Difference) -> Finding {
+    let named = difference.at.split_once(SEPARATOR);
+    let named = named.filter(|(step, _)| step.starts_with("steps/") || step.starts_with(' '));
+    let (step, mut at) = named.unwrap_or((main_step, &difference.at));
+    let (step, blamed) = origin_of(step);
+    let step = step_of(step);
+    let mut variants = Vec::new();
+    while let Some((variant, rest)) = variant_of(at) {
+        variants.push(variant);
+        at = rest;
+    }
+    let (expected, clause) = clause_of(&difference.expected);
+    let (kind, place, got) = kind_of(&step, at, &difference.got);
+    let finding = match kind {
+        Kind::NotReturned | Kind::NotCompared | Kind::EarlyEnd(_) => {
+            let why = got.strip_prefix(NO_ITEMS).unwrap_or(got);
+            Finding::unchecked(step, kind, why.to_owned())
+        }
+        kind => {
+            let wanted = wanted_of(&step, &place, expected);
+            Finding {
+                step,
+                kind,
+                clause: clause.map(str::to_owned),
+                ..Finding::new(place, wanted, got_of(got))
+            }
+        }
+    };
+    Finding {
+        variants,
+        blamed,
+        ..finding
+    }
+}
+
+/// The name of a step without its suffix, and whom that blames.
+pub fn origin_of(step: &str) -> (&str, Blamed) {
+    let origins = RecoveryPath::ALL.map(Blamed::Path).into_iter();
+    let mut origins = origins.chain([Blamed::LiveTable]);
+    let found = origins.find_map(|it| Some((step.strip_suffix(&origin(it))?, it)));
+    found.unwrap_or((step, Blamed::Step))
+}
+
+fn step_of(name: &str) -> StepId {
+    // The variables of a loop may contain spaces, as in `steps/0/do[e="B", n=2]/0 ListTables`.
+    let loops_end = name.rfind("]/").unwrap_or(0);
+    let space = name.get(loops_end..).and_then(|it| it.find(' '));
+    let (position, label) = match space.and_then(|it| name.split_at_checked(loops_end + it)) {
+        Some((position, label)) => (position, label.get(1..).unwrap_or_default()),
+        None => ("", name),
+    };
+    let first_word = |text: &str| text.split(' ').next().unwrap_or_default().to_owned();
+    let word = first_word(label);
+    let kind = match (word.as_str(), label.strip_prefix("all pages of ")) {
+        _ if position == "crash" => StepKind::Crash(word),
+        (_, Some(operation)) => StepKind::Pages(first_word(operation)),
+        ("$write", _) => StepKind::GeneratedWrites,
+        ("items", _) => StepKind::Items {
+            reads_index: label.contains(" by index "),
+        },
+        ("export", _) => StepKind::Export,
+        ("table", _) => StepKind::Table,
+        _ if !position.starts_with("steps/") => StepKind::Preparation,
+        _ if word.starts_with(char::is_uppercase) => StepKind::Call(word),
+        _ => StepKind::Other(word),
+    };
+    StepId {
+        index: position.split('/').nth(1).and_then(|it| it.parse().ok()),
+        position: position.to_owned(),
+        label: label.to_owned(),
+        kind,
+    }
+}
+
+fn variant_of(at: &str) -> Option<(Variant, &str)> {
+    let (numbers, rest) = at.strip_prefix("(closest of ")?.split_once(") ")?;
+    let (of, number) = numbers.split_once(" variants, number ")?;
+    let (of, number) = (of.parse().ok()?, number.parse().ok()?);
+    Some((Variant { number, of }, rest))
+}
+
+/// An expected text may end in the id of a clause, in parentheses.
+fn clause_of(expected: &str) -> (&str, Option<&str>) {
+    let parts = expected
+        .strip_suffix(')')
+        .and_then(|it| it.rsplit_once(" ("));
+    let is_id = |id: &str| {
+        id.rsplit_once('-').is_some_and(|(group, number)| {
+            let is_group = group
+                .bytes()
+                .all(|it| it.is_ascii_uppercase() || it == b'-');
+            is_group && number.parse::<u16>().is_ok()
+        })
+    };
+    match parts.filter(|(_, id)| is_id(id)) {
+        Some((text, id)) => (text, Some(id)),
+        None => (expected, None),
+    }
+}
+
+/// Also returns `got` without the counts and checksums at its end.
+fn kind_of<'g>(step: &StepId, at: &str, got: &'g str) -> (Kind, Place, &'g str) {
+    let placeholder = at.strip_prefix('(').and_then(|it| it.strip_suffix(')'));
+    let verdict = Verdict::ALL
+        .into_iter()
+        .find(|it| Some(it.word()) == placeholder);
+    let compares_items = matches!(step.kind, StepKind::Items { .. } | StepKind::Export);
+    if let Some(generated) = generated_of(at, got).filter(|_| compares_items) {
+        return generated;
+    }
+    let place = match placeholder {
+        Some("status") => Place::Status,
+        Some("error") => Place::Error,
+        Some("message") => Place::Message,
+        Some("body") => Place::Body,
+        Some("rate") => Place::Rate,
+        _ => match placeholder.and_then(|it| it.strip_prefix("header ")) {
+            Some(name) => Place::Header(name.to_owned()),
+            None => Place::Member(at.to_owned()),
+        },
+    };
+    // An error message of the service may end in the same way.
+    let listed = got
+        .strip_suffix(']')
+        .and_then(|it| it.rsplit_once(CHECKSUMS_START));
+    match (at, verdict, listed) {
+        (NOT_RETURNED, ..) => (Kind::NotReturned, place, got),
+        (NOT_COMPARED, ..) => (Kind::NotCompared, place, got),
+        (_, Some(verdict), _) => (Kind::EarlyEnd(verdict), place, got),
+        (.., Some((text, checksums))) if compares_items && !got.starts_with("HTTP ") => {
+            let checksums = checksums.split(' ').map(str::to_owned).collect();
+            let counts = None;
+            (Kind::Listed { counts, checksums }, place, text)
+        }
+        _ => (Kind::Differs, place, got),
+    }
+}
+
+/// Generated items are at `/Items/KIND/INDEX/READ`, and `got` ends like `(2 missing, 30 expected in all)`.
+fn generated_of<'g>(at: &str, got: &'g str) -> Option<(Kind, Place, &'g str)> {
+    let mut parts = Vec::from_iter(at.strip_prefix("/Items/")?.split('/'));
+    let mismatch: Mismatch = serde_json::from_value(parts.remove(0).into()).ok()?;
+    let by = match parts.last().copied() {
+        Some("segments") => ReadBy::ParallelScan,
+        Some("Query") => ReadBy::Query,
+        Some("GetItem") => ReadBy::GetItem,
+        Some("BatchGetItem") => ReadBy::BatchGetItem,
+        _ => ReadBy::Scan,
+    };
+    parts.truncate(parts.len() - usize::from(by != ReadBy::Scan));
+    let index = parts.first().map(|it| (*it).to_owned());
+    let (example, numbers) = got.strip_suffix(" expected in all)")?.rsplit_once(" (")?;
+    let mut numbers = numbers.split(' ');
+    let kind = Kind::Generated {
+        mismatch,
+        count: numbers.next()?.parse().ok()?,
+        count_blamed_elsewhere: 0,
+        expected_count: numbers.next_back()?.parse().ok()?,
+    };
+    Some((kind, Place::Read(Read { by, index }), example))
+}
+
+fn wanted_of(step: &StepId, place: &Place, text: &str) -> Wanted {
+    let operation = |ending: &str| Some(text.strip_suffix(ending)?.to_owned());
+    let success = operation(" to succeed while the case is prepared");
+    let of_operation = (success
+        .or_else(|| operation(" to succeed"))
+        .map(Wanted::Success))
+    .or_else(|| operation(" to be rejected with a ValidationException").map(Wanted::Invalid))
+    .or_else(|| operation(" to fail its condition").map(Wanted::FailedCondition));
+    let status = text.strip_prefix("HTTP ").and_then(|it| it.parse().ok());
+    match (text, place, of_operation, status) {
+        (NO_SECOND_EFFECT, ..) => Wanted::NoSecondEffect,
+        ("nothing", ..) => Wanted::Absent,
+        ("no such member", ..) => Wanted::NoSuchMember,
+        ("the items of a Scan", ..) => Wanted::ScannedItems,
+        ("readable data files", ..) => Wanted::ReadableFiles,
+        (_, _, Some(wanted), _) => wanted,
+        (_, Place::Status, _, Some(status)) => Wanted::HttpStatus(status),
+        (_, Place::Error, ..) => Wanted::Error(text.split(" or ").map(str::to_owned).collect()),
+        _ if step.kind == StepKind::Table => Wanted::Status(text.to_owned()),
+        _ => Wanted::Pattern(shown(text)),
+    }
+}
+
+fn got_of(text: &str) -> Got {
+    let reply = || {
+        let (outcome, message) = text.split_once(": ").unwrap_or((text, ""));
+        let mut words = outcome.strip_prefix("HTTP ")?.split([' ', ',']);
+        Some(Reply {
+            status: words.next()?.parse().ok()?,
+            error: words.next().filter(|it| !it.is_empty()).map(str::to_owned),
+            message: Some(message.to_owned()).filter(|it| !it.is_empty()),
+        })
+    };
+    match (text, reply()) {
+        ("nothing", _) => Got::Nothing,
+        (_, Some(reply)) => Got::Reply(reply),
+        _ => Got::Value(shown(text)),
+    }
+}
+
+fn shown(text: &str) -> Shown {
+    Shown {
+        json: text.to_owned(),
+        length: None,
+    }
+}

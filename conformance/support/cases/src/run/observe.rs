@@ -1,0 +1,21 @@
+//! Sends the requests of a running case, and observes the service.
+//!
+//! [`session`] is the state of the case. [`send`] and [`poll`] make its requests, and allow for [`propagation`], [`real_time`],
+//! [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] reads what a live table shows, and [`detour`], [`lacks`]
+//! and [`omitted_indexes`] get past what the service does not offer.
+
+pub(super) mod control;
+pub(super) mod detour;
+pub(super) mod identity;
+pub(super) mod lacks;
+pub(super) mod omitted_indexes;
+pub(super) mod poll;
+pub(super) mod propagation;
+pub(super) mod real_time;
+pub(super) mod relations;
+pub(super) mod send;
+pub(super) mod service_clock;
+pub(super) mod session;
+pub(super) mod short_page;
+pub(super) mod throttling;
+pub(super) mod transient;

@@ -1,0 +1,264 @@
+//! Gets past a way of writing or reading that the service rejects, so that its recovery paths are judged all the same.
+//!
+//! The rejection is reported once. The case then reaches the same state with PutItem and DeleteItem.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::session::{Session, Stop};
+use crate::blame::timeline::writes_items;
+use crate::case::{CallStep, Step};
+use crate::finding::{Finding, Place, StepId, Wanted};
+use crate::run::Answer;
+use crate::target::Request;
+use crate::tier::path::is_data_case_id;
+
+/// The errors of a write that has no effect because of what it says, and not because of its table's status.
+const ERRORS_OF_THE_WRITE: [&str; 4] = [
+    "ConditionalCheckFailedException",
+    "TransactionCanceledException",
+    "IdempotentParameterMismatchException",
+    "ValidationException",
+];
+
+/// The detours that a case has taken.
+#[derive(Default)]
+pub(in crate::run) struct Detours {
+    /// The operations and errors that have been reported.
+    reported: BTreeSet<(String, Option<String>)>,
+    /// Why a write that the case lists was not sent.
+    pub unsupported: Option<String>,
+    /// Whether the service has rejected a consistent Scan or Query, and accepted it without that member.
+    omits_consistent_read: bool,
+}
+
+impl Session<'_> {
+    /// Lets a case go on after a write that prepares a recovery has ended with `stop`, if it can.
+    pub(in crate::run) async fn past_write(&mut self, step: &Step, stop: Stop) -> Result<(), Stop> {
+        let Step::Call(call) = step else {
+            return Err(stop);
+        };
+        let is_plain = call.raw.is_none() && call.caller.is_none() && call.bind.is_empty();
+        let prepares = self.controls.of_case().is_some() && self.case.unspecified.is_none();
+        if !(writes_items(&call.call) && is_plain && prepares && self.missing_variable.is_none()) {
+            return Err(stop);
+        }
+        let sent = self
+            .last_exchange
+            .as_ref()
+            .map(|(it, _)| String::from_utf8_lossy(&it.body));
+        let names_arn = sent.is_some_and(|it| it.contains(":table/"));
+        let has_effect = !call.expect.iter().any(|it| it.wants_error());
+        match stop {
+            Stop::Unsupported(why) if is_data_case_id(&self.case.id) && !call.observe => {
+                if has_effect && !self.write_plainly(call).await? {
+                    return Err(Stop::Unsupported(why));
+                }
+                self.detours.unsupported.get_or_insert(why);
+            }
+            Stop::Fail(findings)
+                if findings
+                    .0
+                    .iter()
+                    .any(|it| is_defect_of_the_write(it, names_arn)) =>
+            {
+                self.distrust_live_tables();
+                let error = findings.error().and_then(|it| it.error.clone());
+                if self.detours.reported.insert((call.call.clone(), error)) {
+                    self.record_mismatch(findings);
+                }
+                if has_effect {
+                    self.write_plainly(call).await?;
+                }
+            }
+            stop => return Err(stop),
+        }
+        Ok(())
+    }
+
+    /// Gives the items of a write the values that the model gives them. Returns whether the model knows those.
+    async fn write_plainly(&mut self, call: &CallStep) -> Result<bool, Stop> {
+        let input = self.value(&call.input).await?;
+        let timeline = self.controls.timeline.as_ref();
+        let keys = actions(&input).into_iter().map(|(table, item)| {
+            let table = timeline?.table(timeline?.state_of(table)?)?;
+            let definition = table.definition.clone()?;
+            let names = definition.get("KeySchema")?.as_array()?.iter();
+            let names = names.filter_map(|it| it.get("AttributeName")?.as_str());
+            let key = Value::from_iter(names.filter_map(|it| Some((it, item.get(it)?.clone()))));
+            Some(Keyed {
+                table: table.name.clone(),
+                definition,
+                key,
+                item: None,
+            })
+        });
+        let Some(mut before) = keys.collect::<Option<Vec<_>>>().filter(|it| !it.is_empty()) else {
+            return Ok(false);
+        };
+        for keyed in &mut before {
+            let input =
+                json!({ "TableName": keyed.table, "Key": keyed.key, "ConsistentRead": true });
+            let answer = self.send(Request::of("GetItem", &input), |_| false).await?;
+            keyed.item = answer.at("/Item").cloned();
+        }
+        let Some(after) = on_the_model(&before, &call.call, &input).await else {
+            return Ok(false);
+        };
+        for (Keyed { table, key, .. }, item) in before.into_iter().zip(after) {
+            let request = match item {
+                Some(item) => Request::of("PutItem", &json!({ "TableName": table, "Item": item })),
+                None => Request::of("DeleteItem", &json!({ "TableName": table, "Key": key })),
+            };
+            self.try_write(request).await?;
+        }
+        Ok(true)
+    }
+
+    /// Sends one page's request of a Scan or a Query.
+    pub(in crate::run) async fn send_read(
+        &mut self,
+        operation: &str,
+        input: &Value,
+    ) -> Result<Answer, Stop> {
+        let mut plain = input.clone();
+        let is_consistent = plain
+            .as_object_mut()
+            .and_then(|it| it.remove("ConsistentRead"))
+            .is_some();
+        let plain = Request::of(operation, &plain);
+        let request = match self.detours.omits_consistent_read {
+            true => plain.clone(),
+            false => Request::of(operation, input),
+        };
+        let may_omit =
+            is_consistent && self.controls.timeline.is_some() && request.body != plain.body;
+        let answer = match self.send(request.clone(), |_| false).await {
+            Err(Stop::Unsupported(_)) if may_omit => return self.send(plain, |_| false).await,
+            answer => answer?,
+        };
+        self.check_supported(&request, &answer)?;
+        if !may_omit || answer.error() != Some("ValidationException") {
+            return Ok(answer);
+        }
+        let wanted = Wanted::Success(operation.to_owned());
+        let rejection = self.findings(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
+        let last_exchange = self.last_exchange.take();
+        let second = self.send(plain, |_| false).await?;
+        if !second.is_ok() {
+            self.last_exchange = last_exchange;
+            return Ok(answer);
+        }
+        self.detours.omits_consistent_read = true;
+        // Whether a control or a step reads first depends on other cases.
+        self.record_mismatch(rejection.in_step(&StepId::of_any_call("steps/any", operation)));
+        Ok(second)
+    }
+}
+
+/// Whether a write was rejected or accepted by mistake, or was left partly undone. A service that does not take a table's ARN
+/// does not find the table.
+fn is_defect_of_the_write(finding: &Finding, names_arn: bool) -> bool {
+    let error = finding.got.reply().and_then(|it| it.error.as_deref());
+    match &finding.wanted {
+        _ if finding.is_wrong_rejection() => {
+            names_arn || !error.is_some_and(|it| it.starts_with("Resource"))
+        }
+        Wanted::Error(names) if finding.is_wrong_acceptance() => names
+            .iter()
+            .any(|it| ERRORS_OF_THE_WRITE.contains(&it.as_str())),
+        _ => finding
+            .pointer()
+            .is_some_and(|it| it.starts_with("/Unprocessed")),
+    }
+}
+
+/// One item that a write concerns, as the service has it.
+#[cfg_attr(not(feature = "embedded"), allow(dead_code))]
+struct Keyed {
+    table: String,
+    definition: Value,
+    key: Value,
+    item: Option<Value>,
+}
+
+/// The table, and the item or key, of each action of a write. A statement of PartiQL has none.
+fn actions(input: &Value) -> Vec<(&str, &Value)> {
+    fn item(action: &Value) -> Option<&Value> {
+        action.get("Item").or(action.get("Key"))
+    }
+    fn unwrapped(list: &Value) -> impl Iterator<Item = &Value> {
+        let wrappers = list.as_array().into_iter().flatten();
+        wrappers.filter_map(|it| it.as_object()?.values().next())
+    }
+    let batches = input
+        .get("RequestItems")
+        .and_then(Value::as_object)
+        .into_iter()
+        .flatten();
+    let batched = batches.flat_map(|(table, list)| {
+        unwrapped(list).filter_map(move |it| Some((&**table, item(it)?)))
+    });
+    let named = input
+        .get("TransactItems")
+        .into_iter()
+        .flat_map(unwrapped)
+        .chain([input]);
+    let named = named.filter_map(|it| Some((it.get("TableName")?.as_str()?, item(it)?)));
+    batched.chain(named).collect()
+}
+
+/// The items after a write on a model that holds only them.
+#[cfg(feature = "embedded")]
+async fn on_the_model(
+    before: &[Keyed],
+    operation: &str,
+    input: &Value,
+) -> Option<Vec<Option<Value>>> {
+    use crate::target::Target as _;
+
+    let model = &crate::target::model::Model::new(Default::default());
+    let call = |operation, input: Value| async move {
+        model
+            .call(&Request::of(operation, &input))
+            .await
+            .ok()
+            .map(Answer::new)
+    };
+    for Keyed {
+        table,
+        definition,
+        item,
+        ..
+    } in before
+    {
+        let mut definition = definition.clone();
+        definition
+            .as_object_mut()?
+            .insert("TableName".to_owned(), json!(table));
+        call("CreateTable", definition).await?;
+        model.wait(std::time::Duration::from_secs(60)).await.ok()?;
+        if let Some(item) = item {
+            call("PutItem", json!({ "TableName": table, "Item": item })).await?;
+        }
+    }
+    // The ARNs are those of the service.
+    let arn_start = regex::Regex::new(r#""arn:[^"]*?:table/"#).ok()?;
+    let input = arn_start
+        .replace_all(&input.to_string(), "\"")
+        .parse()
+        .ok()?;
+    call(operation, input).await.filter(Answer::is_ok)?;
+    let mut after = Vec::new();
+    for Keyed { table, key, .. } in before {
+        let answer = call("GetItem", json!({ "TableName": table, "Key": key })).await?;
+        after.push(answer.at("/Item").cloned());
+    }
+    Some(after)
+}
+
+#[cfg(not(feature = "embedded"))]
+async fn on_the_model(_: &[Keyed], _: &str, _: &Value) -> Option<Vec<Option<Value>>> {
+    None
+}

@@ -1,0 +1,112 @@
+//! Determines the caller's partition, region and account from a table's ARN.
+
+use serde_json::{Value, json};
+
+use super::session::{Session, Stop};
+use crate::bind::mentions;
+use crate::case::TableSpec;
+use crate::target::Request;
+
+/// The owner of a resource, according to its ARN.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub(in crate::run) struct Identity {
+    pub partition: String,
+    pub region: String,
+    pub account: String,
+}
+
+impl Identity {
+    /// Parses `arn:<partition>:dynamodb:<region>:<account>:table/...`.
+    pub fn of_arn(arn: &str) -> Option<Self> {
+        let parts: Vec<&str> = arn.splitn(6, ':').collect();
+        match parts.as_slice() {
+            ["arn", partition, _, region, account, _] => Some(Self {
+                partition: (*partition).to_owned(),
+                region: (*region).to_owned(),
+                account: (*account).to_owned(),
+            }),
+            _ => None,
+        }
+    }
+}
+
+impl Session<'_> {
+    /// Binds `${account}`, `${region}` and `${partition}` from `arn`. If there is no ARN and the case uses these variables, a
+    /// table is created just to learn its ARN, once per run.
+    pub(in crate::run) async fn bind_identity(
+        &mut self,
+        arn: Option<&str>,
+        case_source: &Value,
+    ) -> Result<(), Stop> {
+        let identity = match arn.and_then(Identity::of_arn) {
+            Some(identity) => identity,
+            None if ["account", "region", "partition"]
+                .iter()
+                .any(|name| mentions(case_source, name)) =>
+            {
+                let shared = self.options.shared.clone();
+                let tape = self.attempt.tape;
+                tape.shared_input(
+                    "identity",
+                    &shared.identity,
+                    self.identity_from_probe_table(),
+                )
+                .await?
+            }
+            None => return Ok(()),
+        };
+        self.bindings.set("account", identity.account);
+        self.bindings.set("region", identity.region);
+        self.bindings.set("partition", identity.partition);
+        Ok(())
+    }
+
+    /// Creates a table and parses its ARN. If no valid ARN is returned, guesses from the configured region and access key.
+    async fn identity_from_probe_table(&mut self) -> Result<Identity, Stop> {
+        let spec: TableSpec = serde_json::from_value(json!({}))
+            .map_err(|error| Stop::Indeterminate(error.to_string()))?;
+        let name = format!("{}-probe", self.prefix);
+        let answer = self
+            .send(Request::of("CreateTable", &spec.create_body(&name)), |_| {
+                false
+            })
+            .await?;
+        let arn = answer
+            .at("/TableDescription/TableArn")
+            .and_then(Value::as_str)
+            .unwrap_or_default();
+        let configured = &self.target.describe().identities;
+        let is_account_number = configured.access_key.len() == 12
+            && configured
+                .access_key
+                .bytes()
+                .all(|byte| byte.is_ascii_digit());
+        let account = if is_account_number {
+            configured.access_key.as_str()
+        } else {
+            "123456789012"
+        };
+        Ok(Identity::of_arn(arn).unwrap_or_else(|| Identity {
+            partition: lookback_client::partition::of(&configured.region)
+                .name
+                .to_owned(),
+            region: configured.region.clone(),
+            account: account.to_owned(),
+        }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Identity;
+
+    #[test]
+    fn the_owner_is_parsed_from_an_arn() {
+        let identity = Identity::of_arn("arn:aws:dynamodb:ddblocal:000000000000:table/t").unwrap();
+        assert_eq!(
+            (identity.region.as_str(), identity.account.as_str()),
+            ("ddblocal", "000000000000")
+        );
+        assert_eq!(Identity::of_arn("t"), None);
+    }
+}

@@ -1,0 +1,141 @@
+//! `--lacks`: capabilities that a target is declared not to offer, and suggestions for such declarations.
+//!
+//! A declaration applies to requests, so it also covers users' own cases and requests that a step generates.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use lookback_client::capability::{self, NEEDS, capabilities_used};
+
+use crate::case::{Case, Need};
+use crate::run::Answer;
+use crate::target::Request;
+
+/// The capabilities that a target is declared not to offer. A case that uses one of them is unsupported.
+#[derive(Debug, Default)]
+pub struct UnsupportedCapabilities {
+    declared: BTreeSet<String>,
+    usage: Mutex<ObservedUsage>,
+}
+
+/// Which capabilities the target has accepted and rejected during the run.
+#[derive(Debug, Default)]
+struct ObservedUsage {
+    accepted: BTreeSet<String>,
+    /// For each case with an unexpectedly rejected request: the capabilities that it uses, and the response.
+    rejected: BTreeMap<String, (Vec<String>, String)>,
+}
+
+impl UnsupportedCapabilities {
+    /// Parses `--lacks`. A name is a feature, a [`Need`], an operation, a request member (`CreateTable.TableClass`), or the
+    /// group name or id of one of `cases`.
+    ///
+    /// # Errors
+    /// A name is none of these.
+    pub fn declare(names: &[String], cases: &[Case]) -> Result<Self, String> {
+        let is_case = |name: &str| {
+            cases
+                .iter()
+                .any(|case| case.id == name || case.capability() == name)
+        };
+        capability::validate(names, is_case)?;
+        Ok(Self::from_validated(names))
+    }
+
+    /// Declares names that were validated earlier.
+    pub(crate) fn from_validated(names: &[String]) -> Self {
+        Self {
+            declared: names.iter().cloned().collect(),
+            ..Self::default()
+        }
+    }
+
+    /// The prerequisites of cases, such as a second account, that are declared missing.
+    pub fn needs(&self) -> impl Iterator<Item = Need> {
+        NEEDS
+            .into_iter()
+            .filter(|need| self.declared.contains(need.name()))
+    }
+
+    /// Suggests `--lacks` for each capability that the target has never accepted, and has rejected in at least `cases_min` cases.
+    pub fn suggestions(&self, cases_min: usize) -> BTreeMap<String, String> {
+        let usage = self.usage();
+        // For each capability: the number of cases in which it was rejected, and one of the responses.
+        let mut rejections: BTreeMap<&String, (usize, &String)> = BTreeMap::new();
+        for (names, answer) in usage.rejected.values() {
+            if let Some(name) = names.iter().find(|name| !usage.accepted.contains(*name)) {
+                rejections.entry(name).or_insert((0, answer)).0 += 1;
+            }
+        }
+        // A single request that is found invalid is more likely a defect than a gap, unless the message says otherwise.
+        let is_gap =
+            |answer: &str| !answer.contains("ValidationException") || answer.contains("support");
+        let rejections = rejections
+            .into_iter()
+            .filter(|(_, (cases, answer))| *cases >= cases_min && (*cases > 1 || is_gap(answer)));
+        rejections
+            .map(|(name, (cases, answer))| {
+                let cases = lookback_command::counted(cases, "case");
+                let text = format!(
+                    "the target has accepted no use of {name}, and rejected it in {cases} ({answer:?}); if it does not offer \
+                     {name} at all, leave every case that uses it unjudged with --lacks {name}"
+                );
+                (name.clone(), text)
+            })
+            .collect()
+    }
+
+    pub(in crate::run) fn is_declared(&self, name: &str) -> bool {
+        self.declared.contains(name)
+    }
+
+    /// The reason to skip a case, if it needs a capability that is declared missing.
+    pub(in crate::run) fn reason_to_skip(&self, case: &Case) -> Option<String> {
+        let group = case.capability();
+        let needs = case.needs.iter().map(|need| need.name());
+        let names: Vec<&str> = capability::of_group(group).chain(needs).collect();
+        self.reason(names.into_iter().chain([group, &case.id]))
+    }
+
+    /// The reason not to send a request, if it uses a capability that is declared missing.
+    pub fn reason_not_to_send(&self, request: &Request) -> Option<String> {
+        let declared = self.declared.iter().map(String::as_str);
+        let members = declared.filter(|name| capability::is_member_of(name, request));
+        self.reason(capabilities_used(request).chain(members))
+    }
+
+    /// Records that the target supports the capabilities that this request uses.
+    pub(in crate::run) fn note_accepted(&self, request: &Request) {
+        self.usage()
+            .accepted
+            .extend(capabilities_used(request).map(str::to_owned));
+    }
+
+    /// Records the first unexpected rejection in a case, for [`Self::suggestions`].
+    pub(in crate::run) fn note_rejected(&self, case: &Case, request: &Request, answer: &Answer) {
+        // An error about one resource shows that the request was understood: the target has a defect, and not a gap.
+        let endings = ["NotFoundException", "InUseException", "ExistsException"];
+        if answer
+            .error()
+            .is_some_and(|code| endings.iter().any(|it| code.ends_with(it)))
+        {
+            return;
+        }
+        let names = capabilities_used(request).map(str::to_owned).collect();
+        let mut usage = self.usage();
+        usage
+            .rejected
+            .entry(case.id.clone())
+            .or_insert((names, answer.outline()));
+    }
+
+    /// The reason for an unsupported verdict, if one of these capabilities is declared missing.
+    fn reason<'n>(&self, mut names: impl Iterator<Item = &'n str>) -> Option<String> {
+        let name = names.find(|name| self.declared.contains(*name))?;
+        Some(format!("declared as not offered: --lacks {name}"))
+    }
+
+    fn usage(&self) -> MutexGuard<'_, ObservedUsage> {
+        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,169 @@
+//! Removes secondary indexes from a case if the target is declared not to offer that kind of index (`--lacks`).
+//!
+//! This applies only to cases that check recovered items, and use indexes merely as a further way to read them. A case that tests
+//! an index stays unchanged, and ends as unsupported at its first request that defines one.
+
+use lookback_traffic::dataset::{Expected, Index, Scalar, Schema, Write};
+use serde_json::{Value, json};
+
+use crate::case::{Case, Step};
+use crate::run::UnsupportedCapabilities;
+use crate::tier::path::{flattened, is_data_case_id};
+
+/// How one kind of index is named in `--lacks` and in requests.
+#[derive(PartialEq)]
+struct IndexKind {
+    feature: &'static str,
+    /// The member of a table definition.
+    member: &'static str,
+    /// The member of a restore request.
+    override_member: &'static str,
+}
+
+const GLOBAL: IndexKind = IndexKind {
+    feature: "global-indexes",
+    member: "GlobalSecondaryIndexes",
+    override_member: "GlobalSecondaryIndexOverride",
+};
+const LOCAL: IndexKind = IndexKind {
+    feature: "local-indexes",
+    member: "LocalSecondaryIndexes",
+    override_member: "LocalSecondaryIndexOverride",
+};
+
+/// The indexes that one case runs without.
+#[derive(Default)]
+pub(in crate::run) struct OmittedIndexes {
+    kinds: Vec<IndexKind>,
+    names: Vec<Value>,
+}
+
+impl OmittedIndexes {
+    /// The indexes to leave out of a case, given the capabilities that the target does not offer.
+    pub fn of(case: &Case, unsupported: &UnsupportedCapabilities) -> Self {
+        Self::without(case, |kind| {
+            unsupported.is_declared(kind.feature)
+                || unsupported.is_declared(&format!("CreateTable.{}", kind.member))
+        })
+    }
+
+    /// The ways to run a case with fewer of the indexes in `definition`, the mildest first.
+    pub fn to_try(case: &Case, definition: &Value) -> Vec<Self> {
+        let choices: [&[IndexKind]; 3] = [&[LOCAL], &[GLOBAL], &[GLOBAL, LOCAL]];
+        let choices = choices.into_iter().filter_map(|kinds| {
+            let is_defined = |kind: &IndexKind| definition.get(kind.member).is_some();
+            let omitted = Self::without(case, |it| kinds.contains(it) && is_defined(it));
+            (omitted.kinds.len() == kinds.len()).then_some(omitted)
+        });
+        choices.collect()
+    }
+
+    fn without(case: &Case, is_lacking: impl Fn(&IndexKind) -> bool) -> Self {
+        let mut omitted = Self::default();
+        for kind in [GLOBAL, LOCAL] {
+            if is_lacking(&kind) && can_run_without(case, &kind) {
+                for definition in case.table_definitions() {
+                    let names = elements(&definition, kind.member)
+                        .filter_map(|index| index.get("IndexName"));
+                    omitted.names.extend(names.cloned());
+                }
+                omitted.kinds.push(kind);
+            }
+        }
+        omitted
+    }
+
+    pub fn includes(&self, index: &Index) -> bool {
+        self.kinds
+            .contains(if index.is_local { &LOCAL } else { &GLOBAL })
+    }
+
+    pub fn includes_name(&self, name: &str) -> bool {
+        self.names.iter().any(|it| it == name)
+    }
+
+    /// Whether a write is invalid only because it gives the key of an omitted index a type that no key can have.
+    pub fn would_be_sole_cause_of_rejection(&self, schema: &Schema, write: &Write) -> bool {
+        let is_violated = |index: &&Index| {
+            let mut items = write.effects.iter().filter_map(|(_, item)| item.as_ref());
+            items.any(|item| {
+                let mut keys = index.range.into_iter().chain([index.hash]);
+                keys.any(|name| item.contains_key(name) && Scalar::of(item, name).is_none())
+            })
+        };
+        let mut violated = schema.indexes.iter().filter(is_violated).peekable();
+        write.expected == Expected::Invalid
+            && violated.peek().is_some()
+            && violated.all(|index| self.includes(index))
+    }
+
+    /// Removes the indexes from the body of a request.
+    pub fn remove_from(&self, body: &mut Value) {
+        if let Some(definition) = body.get_mut("TableCreationParameters") {
+            self.remove_from(definition);
+        }
+        for kind in &self.kinds {
+            let Some(members) = body.as_object_mut() else {
+                return;
+            };
+            members.remove(kind.override_member);
+            if members.remove(kind.member).is_some() {
+                remove_unused_attributes(body);
+            }
+        }
+    }
+}
+
+/// Whether a case can run without this kind of index: it is a `data-*` case or uses generated items, compares whole tables or
+/// exports, and has no call that depends on such an index.
+fn can_run_without(case: &Case, kind: &IndexKind) -> bool {
+    let steps = flattened(&case.steps);
+    let compares_table = |step: &&Step| {
+        matches!(step, Step::Items(it) if it.index.is_none()) || matches!(step, Step::Export(_))
+    };
+    let depends_on_index = |step: &&Step| {
+        let (input, expectation, bind) = match step {
+            Step::Call(it) => (
+                &it.input,
+                it.expect.as_ref().or(it.until.as_ref()),
+                &it.bind,
+            ),
+            Step::Pages(it) => (&it.input, it.expect.as_ref(), &it.bind),
+            _ => return false,
+        };
+        let checked = json!([expectation, bind]).to_string();
+        input.get("IndexName").is_some()
+            || elements(input, kind.override_member).next().is_some()
+            // The index may be the reason why a request is invalid.
+            || [kind.member, "AttributeDefinitions", "ValidationException"].iter().any(|it| checked.contains(it))
+    };
+    (is_data_case_id(&case.id) || case.has_generated_data())
+        && steps.iter().any(compares_table)
+        && !steps.iter().any(depends_on_index)
+}
+
+/// Removes the attribute definitions that no key uses, because DynamoDB rejects them.
+fn remove_unused_attributes(definition: &mut Value) {
+    let indexes = elements(definition, GLOBAL.member).chain(elements(definition, LOCAL.member));
+    let keys = indexes
+        .chain([&*definition])
+        .flat_map(|it| elements(it, "KeySchema"));
+    let used: Vec<Value> = keys
+        .filter_map(|key| key.get("AttributeName"))
+        .cloned()
+        .collect();
+    if let Some(Value::Array(attributes)) = definition.get_mut("AttributeDefinitions") {
+        attributes.retain(|it| {
+            it.get("AttributeName")
+                .is_some_and(|name| used.contains(name))
+        });
+    }
+}
+
+fn elements<'a>(object: &'a Value, member: &'static str) -> impl Iterator<Item = &'a Value> {
+    object
+        .get(member)
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten()
+}

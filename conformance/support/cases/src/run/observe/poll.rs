@@ -1,0 +1,310 @@
+//! Polling with increasing pauses.
+//!
+//! Two time limits apply. When the case's own limit (`within_s`) expires, the case fails. The run's limit (`poll_s_max`) may end
+//! the poll sooner, without a verdict. `poll_s_max` defaults to `wait_s_max` (`--max-wait`). If `poll_s_max` is the shorter of
+//! those two, a poll that can still reach a verdict is extended up to `wait_s_max`.
+//!
+//! On a movable clock the case's limit is virtual time, after which the poll continues in [real time](super::real_time).
+
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use super::real_time::RealTime;
+use super::session::{Session, Stop};
+use crate::case::{Case, Step, generated};
+use crate::run::Answer;
+use crate::run::schedule::slots::LEND_SLOT_AFTER;
+use crate::run::steps::items::INDEX_WITHIN_S;
+use crate::run::steps::suspend::Suspension;
+use crate::tier::path::flattened;
+use crate::verdict::reason::CUT_SHORT;
+
+/// The default first pause, in seconds.
+const FIRST_PAUSE_S: f64 = 0.25;
+/// The longest pause on a real clock, in seconds.
+const PAUSE_S_MAX: f64 = 5.0;
+/// The longest pause on a simulated clock, in seconds, until [`MOVABLE_CLOCK_PAUSE_SHARE`] gives more.
+const MOVABLE_CLOCK_PAUSE_S_MAX: f64 = 20.0;
+/// A pause on a simulated clock may be this share of the time polled so far: such pauses are free, but each request is not.
+const MOVABLE_CLOCK_PAUSE_SHARE: f64 = 0.25;
+
+/// With `--resume`, polls with at least this time limit are continued by a later invocation, in seconds.
+const SUSPENDABLE_S_MIN: f64 = 3600.0;
+
+/// How long a response may stay the same before a poll that cannot end with a verdict is given up, in seconds.
+const GIVE_UP_UNCHANGED_S: f64 = 20.0;
+
+/// How long a response may stay the same before its case releases its concurrency slot to another case, in seconds.
+const RELEASE_SLOT_UNCHANGED_S: f64 = 3.0;
+
+/// How long a `Describe*` response with no in-progress status, or the rejection of an invalid request, may be stale, in seconds.
+const DESCRIPTION_STALE_S: f64 = 10.0;
+/// How long a listing of tags or backups may be stale, in seconds. The cases that test this delay use the same limit.
+const LISTING_STALE_S: f64 = 60.0;
+/// After this many extended polls have timed out on a pending status, no further poll is extended.
+pub(in crate::run) const STUCK_POLLS_MAX: usize = 8;
+
+/// Whether a response says that the service is still working on something.
+pub(in crate::run) fn is_pending(answer: &Answer) -> bool {
+    let text = String::from_utf8_lossy(&answer.raw.body);
+    // `ING"` matches the end of a status such as CREATING or DELETING.
+    ["ING\"", "IN_PROGRESS", "backfilling"]
+        .iter()
+        .any(|marker| text.contains(marker))
+}
+
+pub(in crate::run) fn is_item_operation(operation: &str) -> bool {
+    operation.contains("Item") || matches!(operation, "Query" | "Scan")
+}
+
+/// The seconds after which an unchanged response without a pending status counts as final; `None` if that is unknown.
+fn final_after_s(operation: &str, answer: &Answer) -> Option<f64> {
+    match operation {
+        "DescribeTable" | "DescribeBackup" | "DescribeExport" | "DescribeImport"
+            if answer.is_ok() =>
+        {
+            Some(DESCRIPTION_STALE_S)
+        }
+        "ListTagsOfResource" | "ListBackups" => Some(LISTING_STALE_S),
+        _ if is_item_operation(operation) && answer.error() == Some("ValidationException") => {
+            Some(DESCRIPTION_STALE_S)
+        }
+        _ => None,
+    }
+}
+
+/// Estimates the seconds that a case is idle on a real clock: its waits, and its longest poll assuming that it never succeeds.
+/// The estimate only decides the order in which cases start.
+pub(in crate::run) fn estimated_idle_s(case: &Case) -> f64 {
+    let polls = flattened(&case.steps).into_iter().map(|step| match step {
+        Step::Call(call) if call.until.is_some() => {
+            let limit_s = if call.call.starts_with("Describe") {
+                DESCRIPTION_STALE_S
+            } else if call.else_unspecified.is_some() || call.not_promised.is_some() {
+                GIVE_UP_UNCHANGED_S
+            } else {
+                LISTING_STALE_S
+            };
+            let within_s = call.within_s.as_ref().and_then(|it| it.number());
+            within_s.unwrap_or(limit_s).min(limit_s)
+        }
+        Step::Items(items)
+            if items.index.is_some() || generated::data_reference(items.are.as_ref()).is_some() =>
+        {
+            INDEX_WITHIN_S
+        }
+        _ => 0.0,
+    });
+    case.waits_s() + polls.fold(0.0, f64::max)
+}
+
+/// A bounded series of pauses.
+pub(in crate::run) struct Poll {
+    /// The case's time limit.
+    within_s: f64,
+    /// How long the poll may last in this invocation of the program: the rest of `within_s`, or less under the run's limit.
+    allowed_s: f64,
+    /// A fixed pause, if the case sets one. Otherwise pauses grow.
+    every_s: Option<f64>,
+    next_pause_s: f64,
+    /// The elapsed time when the last request was sent. The limit is compared with this, so that a slow response cannot end the
+    /// poll early.
+    elapsed_at_request_s: f64,
+    /// The time that this poll has already taken in earlier invocations of the program (`--resume`).
+    earlier_invocations_s: f64,
+    /// Whether a later invocation can resume the poll.
+    can_suspend: bool,
+    started: Instant,
+    /// Whether pauses advance the target's clock instead of taking real time.
+    has_movable_clock: bool,
+    /// The last response, and how long the poll had lasted when it first came.
+    last_answer: Option<(Vec<u8>, f64)>,
+    /// Whether a time-out fails the case. Only such a poll is extended beyond the run's `poll_s_max`.
+    can_fail: bool,
+    /// Whether more time would not change the response.
+    is_answer_final: bool,
+    real_time: Option<RealTime>,
+}
+
+impl Poll {
+    /// A poll of at most `within_s`. On a real clock the run's limit also applies.
+    pub fn new(session: &mut Session<'_>, within_s: f64, every_s: Option<f64>) -> Self {
+        let has_movable_clock = session.has_movable_clock();
+        session.attempt.transient_status = None;
+        let resume_point = session.resume_point.take();
+        let earlier_invocations_s = resume_point.map_or(0.0, |resume_point| resume_point.polled_s);
+        let left_s = (within_s - earlier_invocations_s).max(0.0);
+        let allowed_s = if has_movable_clock {
+            left_s
+        } else {
+            left_s.min(session.options.poll_s_max())
+        };
+        // Suspending needs the state file of `--resume` (`keeper`), and is impossible while the case's tables are being prepared
+        // (`step_path` is still empty).
+        let can_suspend = session.options.keeper.is_some()
+            && !session.step_path.is_empty()
+            && within_s >= SUSPENDABLE_S_MIN;
+        let next_pause_s = every_s.unwrap_or(FIRST_PAUSE_S);
+        let started = Instant::now();
+        Self {
+            within_s,
+            allowed_s,
+            every_s,
+            next_pause_s,
+            elapsed_at_request_s: 0.0,
+            earlier_invocations_s,
+            can_suspend,
+            started,
+            has_movable_clock,
+            last_answer: None,
+            can_fail: true,
+            is_answer_final: false,
+            real_time: None,
+        }
+    }
+
+    /// Marks the poll so that its time-out is not a failure.
+    pub fn without_failure_on_timeout(self) -> Self {
+        Self {
+            can_fail: false,
+            ..self
+        }
+    }
+
+    fn elapsed_s(&self) -> f64 {
+        match self.has_movable_clock {
+            true => self.elapsed_at_request_s,
+            false => self
+                .elapsed_at_request_s
+                .max(self.started.elapsed().as_secs_f64()),
+        }
+    }
+
+    /// Applies when the run's time limit is shorter than the case's. Returns whether to stop now, because the response is final or
+    /// no verdict is possible. Extends the poll up to `wait_s_max` if that can produce a verdict.
+    fn should_stop_else_extend(&mut self, session: &Session<'_>) -> bool {
+        let Some((request, Some(answer))) = &session.last_exchange else {
+            return false;
+        };
+        let wait_s_max = session.options.wait_s_max;
+        let case_remaining_s = self.within_s - self.earlier_invocations_s;
+        let extended_s = case_remaining_s.min(wait_s_max).max(self.allowed_s);
+        if is_pending(answer) {
+            self.last_answer = None;
+            let stuck = &session.options.shared.stuck_polls;
+            if self.elapsed_at_request_s >= extended_s {
+                stuck.fetch_add(1, Ordering::Relaxed);
+            } else if self.can_fail
+                && session
+                    .attempt
+                    .tape
+                    .input("stuck_polls", stuck.load(Ordering::Relaxed))
+                    < STUCK_POLLS_MAX
+            {
+                self.allowed_s = extended_s;
+            }
+            return false;
+        }
+        let since_s = match &self.last_answer {
+            Some((body, since_s)) if *body == answer.raw.body => *since_s,
+            _ => self.elapsed_at_request_s,
+        };
+        self.last_answer = Some((answer.raw.body.clone(), since_s));
+        let unchanged_s = self.elapsed_at_request_s - since_s;
+        // A poll with a limit of an hour or more waits for a change that no status announces, so its response is never final.
+        let final_s = final_after_s(&request.operation, answer)
+            .filter(|final_s| *final_s <= wait_s_max && self.within_s < SUSPENDABLE_S_MIN);
+        if !self.can_fail || (final_s.is_none() && case_remaining_s > wait_s_max) {
+            return unchanged_s > GIVE_UP_UNCHANGED_S;
+        }
+        self.allowed_s = extended_s;
+        self.is_answer_final = final_s.is_some_and(|final_s| unchanged_s >= final_s);
+        self.is_answer_final
+    }
+
+    /// Whether the run's time limit is shorter than the case's.
+    fn is_limited_by_run(&self) -> bool {
+        self.allowed_s < self.within_s - self.earlier_invocations_s
+    }
+
+    /// Pauses before the next request. Returns `false` instead if no time is left, or if more polling cannot change the result.
+    pub async fn pause(&mut self, session: &Session<'_>) -> Result<bool, Stop> {
+        session.check_interrupted()?;
+        if self.has_movable_clock && self.elapsed_at_request_s >= self.allowed_s {
+            let tape = session.attempt.tape;
+            let (mut goes_on, mut is_cut_short) = (false, false);
+            if session.may_need_real_time() && !tape.is_replay() {
+                let real_time = self
+                    .real_time
+                    .get_or_insert_with(|| RealTime::new(session, self.within_s, self.can_fail));
+                goes_on = real_time.pause(session).await;
+                is_cut_short = !goes_on && real_time.is_cut_short(session);
+            }
+            self.is_answer_final = !tape.flag("is_cut_short", is_cut_short);
+            return Ok(tape.flag("polls_in_real_time", goes_on));
+        }
+        let is_bounded_by_the_run = !self.has_movable_clock
+            && self.within_s - self.earlier_invocations_s > session.options.poll_s_max();
+        if (is_bounded_by_the_run && self.should_stop_else_extend(session))
+            || self.elapsed_at_request_s >= self.allowed_s
+        {
+            return Ok(false);
+        }
+        // While the response stays the same, release the concurrency slot so that other cases can run. This case then finishes
+        // without a slot, because queueing again would distort its timing.
+        if self.last_answer.as_ref().is_some_and(|(_, since_s)| {
+            self.elapsed_at_request_s - since_s > RELEASE_SLOT_UNCHANGED_S
+        }) {
+            session.slot.release();
+        }
+        let pause_s = self
+            .next_pause_s
+            .min(self.allowed_s - self.elapsed_s())
+            .max(0.001);
+        session
+            .target
+            .wait(Duration::from_secs_f64(pause_s))
+            .await
+            .map_err(|error| Stop::Indeterminate(error.to_string()))?;
+        self.elapsed_at_request_s += pause_s;
+        self.elapsed_at_request_s = session
+            .attempt
+            .tape
+            .input_seconds("polled_s", self.elapsed_s());
+        if self.elapsed_at_request_s > LEND_SLOT_AFTER.as_secs_f64() {
+            session.slot.lend();
+        }
+        if self.every_s.is_none() {
+            let pause_s_max = match self.has_movable_clock {
+                true => MOVABLE_CLOCK_PAUSE_S_MAX.max(self.elapsed_s() * MOVABLE_CLOCK_PAUSE_SHARE),
+                false => PAUSE_S_MAX,
+            };
+            self.next_pause_s = (self.next_pause_s * 1.5).min(pause_s_max);
+        }
+        Ok(true)
+    }
+
+    /// The result of a time-out: `fail` if the case's own limit was reached or the response is final. Otherwise the case is
+    /// suspended or indeterminate.
+    pub fn timed_out(&self, fail: Stop) -> Stop {
+        if self.is_limited_by_run() && self.can_suspend {
+            return Stop::Suspend(Suspension::Poll {
+                polled_s: self.earlier_invocations_s + self.started.elapsed().as_secs_f64(),
+                within_s: self.within_s,
+            });
+        }
+        if (self.is_limited_by_run() || self.has_movable_clock) && !self.is_answer_final {
+            let real_s = self.real_time.as_ref().map(RealTime::elapsed_s);
+            let last = match &fail {
+                Stop::Fail(failure) => crate::words::summary(failure),
+                _ => String::new(),
+            };
+            return Stop::Indeterminate(format!(
+                "{CUT_SHORT}, the case allows {} s and the run {} s (see --max-wait): {last}",
+                self.within_s,
+                real_s.unwrap_or(self.allowed_s)
+            ));
+        }
+        fail
+    }
+}

@@ -1,0 +1,173 @@
+//! Propagation delays: shortly after a change, a correct service may still respond as it did before.
+//!
+//! Only responses that match a known delay are retried, and only for a limited time. A case that tests the delay itself polls
+//! explicitly (`until`), with its own time limit (`within_s`).
+
+use super::poll::Poll;
+use super::session::{Session, Stop};
+use crate::case::Expectation;
+use crate::run::Answer;
+
+/// A known kind of temporarily stale response.
+struct PropagationDelay {
+    /// The operations that start the delay; empty if the error itself shows that the condition is temporary.
+    started_by: &'static [&'static str],
+    /// The affected operations.
+    affects: &'static [&'static str],
+    /// The maximum duration, in seconds.
+    within_s: f64,
+    /// Whether an unexpected response looks like this delay.
+    matches_answer: fn(&Answer, &Expectation) -> bool,
+}
+
+const DELAYS: [PropagationDelay; 9] = [
+    // Continuous backups of a new table are still being set up.
+    PropagationDelay {
+        started_by: &[],
+        affects: &["CreateBackup", "UpdateContinuousBackups"],
+        within_s: 90.0,
+        matches_answer: |answer, _| answer.error() == Some("ContinuousBackupsUnavailableException"),
+    },
+    // A tag update in progress blocks the deletion of its table.
+    PropagationDelay {
+        started_by: &[],
+        affects: &["DeleteTable"],
+        within_s: 60.0,
+        matches_answer: |answer, _| {
+            answer.error() == Some("ResourceInUseException")
+                && answer
+                    .message()
+                    .is_some_and(|text| text.contains("tags are being updated"))
+        },
+    },
+    // A tag update in progress also blocks the next one. Too many tags give a ValidationException, so retries cannot hide that.
+    PropagationDelay {
+        started_by: &[],
+        affects: &["TagResource", "UntagResource"],
+        within_s: 60.0,
+        matches_answer: |answer, _| answer.error() == Some("LimitExceededException"),
+    },
+    // Point-in-time recovery is enabled, but not usable yet.
+    PropagationDelay {
+        started_by: &["UpdateContinuousBackups"],
+        affects: &["RestoreTableToPointInTime", "ExportTableToPointInTime"],
+        within_s: 90.0,
+        matches_answer: |answer, _| {
+            let names = [
+                "PointInTimeRecoveryUnavailableException",
+                "InvalidRestoreTimeException",
+                "InvalidExportTimeException",
+            ];
+            answer.error().is_some_and(|error| names.contains(&error))
+        },
+    },
+    PropagationDelay {
+        started_by: &["UpdateContinuousBackups"],
+        affects: &["DescribeContinuousBackups"],
+        within_s: 10.0,
+        matches_answer: is_unexpected_success_body,
+    },
+    // The name of a deleted table is not free yet.
+    PropagationDelay {
+        started_by: &["DeleteTable"],
+        affects: &["RestoreTableFromBackup", "RestoreTableToPointInTime"],
+        within_s: 60.0,
+        matches_answer: |answer, expectation| {
+            answer.error() == Some("TableAlreadyExistsException") && !expectation.wants_error()
+        },
+    },
+    PropagationDelay {
+        started_by: &["CreateBackup", "DeleteBackup"],
+        affects: &["ListBackups"],
+        within_s: 10.0,
+        matches_answer: is_unexpected_success_body,
+    },
+    PropagationDelay {
+        started_by: &["ExportTableToPointInTime", "ImportTable"],
+        affects: &["ListExports", "ListImports"],
+        within_s: 10.0,
+        matches_answer: is_unexpected_success_body,
+    },
+    PropagationDelay {
+        started_by: &["DeleteBackup"],
+        affects: &["DescribeBackup"],
+        within_s: 10.0,
+        matches_answer: |answer, _| {
+            answer
+                .at("/BackupDescription/BackupDetails/BackupStatus")
+                .is_some_and(|status| status == "DELETED")
+        },
+    },
+];
+
+/// Whether a request succeeded as expected, so that only the body can be wrong, as in a stale listing or description.
+fn is_unexpected_success_body(answer: &Answer, expectation: &Expectation) -> bool {
+    answer.is_ok() && !expectation.wants_error()
+}
+
+/// Whether the response itself says that the operation is not possible yet. Such a response is not worth observing.
+pub(in crate::run) fn is_temporary_error(operation: &str, answer: &Answer) -> bool {
+    DELAYS.iter().any(|delay| {
+        delay.started_by.is_empty()
+            && delay.affects.contains(&operation)
+            && (delay.matches_answer)(answer, &Expectation::default())
+    })
+}
+
+pub(in crate::run) fn starts_delay(operation: &str) -> bool {
+    DELAYS
+        .iter()
+        .any(|delay| delay.started_by.contains(&operation))
+}
+
+impl Session<'_> {
+    /// If a propagation delay may explain the last response, pauses and returns true: the request should be retried. All tries of a
+    /// step share `poll`.
+    pub(in crate::run) async fn wait_for_propagation(
+        &mut self,
+        expectation: &Expectation,
+        poll: &mut Option<Poll>,
+    ) -> Result<bool, Stop> {
+        let Some(left_s) = self.delay_left_s(expectation).await? else {
+            return Ok(false);
+        };
+        if poll.is_none() {
+            *poll = Some(Poll::new(self, left_s, None));
+        }
+        let Some(poll) = poll else { return Ok(false) };
+        if poll.pause(self).await? {
+            return Ok(true);
+        }
+        match poll.timed_out(self.fail_with("another answer", "this one again and again")) {
+            Stop::Fail(_) => Ok(false),
+            other_stop => Err(other_stop),
+        }
+    }
+
+    /// The seconds for which a propagation delay may still explain the last response; `None` if no delay applies.
+    async fn delay_left_s(&self, expectation: &Expectation) -> Result<Option<f64>, Stop> {
+        let Some((request, Some(answer))) = &self.last_exchange else {
+            return Ok(None);
+        };
+        let Some(delay) = DELAYS.iter().find(|delay| {
+            delay.affects.contains(&request.operation.as_str())
+                && (delay.matches_answer)(answer, expectation)
+        }) else {
+            return Ok(None);
+        };
+        if delay.started_by.is_empty() {
+            return Ok(Some(delay.within_s));
+        }
+        let delay_started_s = delay
+            .started_by
+            .iter()
+            .filter_map(|name| self.last_success_s.get(*name));
+        let Some(delay_started_s) = delay_started_s.copied().reduce(f64::max) else {
+            return Ok(None);
+        };
+        // A slow response shows the state at the time of its request.
+        let requested_at_s = self.clock_s().await? - answer.raw.latency.as_secs_f64().floor();
+        let left_s = delay_started_s + delay.within_s - requested_at_s;
+        Ok(Some(left_s).filter(|left_s| *left_s > 0.0))
+    }
+}

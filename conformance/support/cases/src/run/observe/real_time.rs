@@ -1,0 +1,154 @@
+//! Continues a poll in real time once its virtual time is used up: a service may work in threads and on real timers.
+//!
+//! While a status is pending, the poll lasts up to `wait_s_max`. Any other response has a shorter time to change, its *grace*.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use lookback_client::wait::Wait;
+
+use super::poll::{STUCK_POLLS_MAX, is_item_operation, is_pending};
+use super::session::Session;
+use crate::run::Shared;
+
+/// The longest recorded delay that no status announces, that of a SYSTEM backup in its listing, is 10 s.
+const GRACE: Duration = Duration::from_secs(12);
+/// The grace of a poll that cannot fail, or whose operation is known not to need one.
+const SHORT_GRACE: Duration = Duration::from_millis(250);
+/// Emulators look for expired items up to this many seconds apart, so a shorter wait shows nothing.
+const EXPIRY_PERIOD_S: f64 = 60.0;
+/// The real time that one such pass over the tables may take on top of that, in seconds.
+const EXPIRY_PASS_S: f64 = 10.0;
+/// An operation is known not to need a grace if this many have run out, and none has helped.
+const FRUITLESS_GRACES_MAX: usize = 3;
+
+/// For each operation, how many graces have run out; `None` once one has helped.
+#[derive(Debug, Default)]
+pub(in crate::run) struct Graces(Mutex<BTreeMap<String, Option<usize>>>);
+
+impl Graces {
+    fn with<T>(&self, operation: &str, action: impl FnOnce(&mut Option<usize>) -> T) -> T {
+        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        action(counts.entry(operation.to_owned()).or_insert(Some(0)))
+    }
+}
+
+/// The part of one poll that takes real time.
+pub(in crate::run) struct RealTime {
+    wait: Wait,
+    within_s: f64,
+    can_fail: bool,
+    /// How long the wait had lasted when a change was last to be expected.
+    grace_from: Duration,
+    shared: Arc<Shared>,
+    /// The operation whose grace is running. If the poll ends meanwhile, the grace has helped.
+    in_grace: Option<String>,
+}
+
+impl Session<'_> {
+    /// Whether the target's clock is movable, and it may still need real time. A model in this process does nothing between calls.
+    pub(in crate::run) fn may_need_real_time(&self) -> bool {
+        self.has_movable_clock() && self.target.describe().url.is_some()
+    }
+
+    fn is_last_answer_pending(&self) -> bool {
+        matches!(&self.last_exchange, Some((_, Some(answer))) if is_pending(answer))
+    }
+
+    /// Whether a real timer may still delete items of this case, and `--max-wait` is too short to tell.
+    pub(in crate::run) fn lacks_time_for_expiry(&self) -> bool {
+        self.may_see_expiry() && self.options.wait_s_max < EXPIRY_PERIOD_S
+    }
+
+    /// A wait in real time alone, with pauses short enough to notice a timer.
+    pub(in crate::run) fn real_wait(&self, limit_s: f64) -> Wait {
+        let limit_s_max = match self.may_see_expiry() && !self.lacks_time_for_expiry() {
+            true => self.options.wait_s_max.max(EXPIRY_PERIOD_S + EXPIRY_PASS_S),
+            false => self.options.wait_s_max,
+        };
+        let wait = Wait::of_seconds(limit_s.min(limit_s_max)).with_virtual_limit(Duration::ZERO);
+        wait.with_pauses(Duration::from_millis(10), 0.5, Duration::from_secs(1))
+    }
+}
+
+impl RealTime {
+    pub fn new(session: &Session<'_>, within_s: f64, can_fail: bool) -> Self {
+        Self {
+            wait: session.real_wait(within_s),
+            within_s,
+            can_fail,
+            grace_from: Duration::ZERO,
+            shared: session.options.shared.clone(),
+            in_grace: None,
+        }
+    }
+
+    pub fn elapsed_s(&self) -> f64 {
+        self.wait.elapsed().as_secs() as f64
+    }
+
+    /// Pauses before the next request. Returns `false` instead if no time is left.
+    pub async fn pause(&mut self, session: &Session<'_>) -> bool {
+        let operation = session
+            .last_exchange
+            .as_ref()
+            .map_or("", |(request, _)| &request.operation);
+        let is_pending = session.is_last_answer_pending();
+        let expects_change = match is_pending {
+            true => {
+                self.can_fail && self.shared.stuck_polls.load(Ordering::Relaxed) < STUCK_POLLS_MAX
+            }
+            false => is_item_operation(operation) && session.may_see_expiry(),
+        };
+        if expects_change {
+            self.grace_from = self.wait.elapsed();
+        }
+        let may_help = self.shared.graces.with(operation, |count| {
+            count.is_none_or(|it| it < FRUITLESS_GRACES_MAX)
+        });
+        // Once a case has found wrong items, more of them are no sign of a delay, and could not change its verdict.
+        let is_settled = is_item_operation(operation) && session.mismatches.has_wrong_items();
+        let grace = if self.can_fail && may_help && !is_pending && !is_settled {
+            GRACE
+        } else {
+            SHORT_GRACE
+        };
+        self.in_grace = (self.can_fail && !is_pending).then(|| operation.to_owned());
+        session.release_slot_after(&self.wait);
+        if (expects_change || self.wait.elapsed() < self.grace_from + grace)
+            && self.wait.pause(session.target).await.is_ok()
+        {
+            return true;
+        }
+        // A shorter limit than the grace shows nothing about the operation.
+        if self.in_grace.take().is_some() && self.wait.elapsed() >= GRACE {
+            self.shared
+                .graces
+                .with(operation, |count| *count = count.map(|it| it + 1));
+        }
+        if self.is_cut_short(session) {
+            self.shared.stuck_polls.fetch_add(1, Ordering::Relaxed);
+        }
+        false
+    }
+
+    /// Whether the service is still at work, and has had less real time than the case allows.
+    pub fn is_cut_short(&self, session: &Session<'_>) -> bool {
+        let request = session.last_exchange.as_ref().map(|(request, _)| request);
+        let awaits_expiry = request.is_some_and(|it| is_item_operation(&it.operation))
+            && session.lacks_time_for_expiry();
+        self.can_fail
+            && (session.is_last_answer_pending() || awaits_expiry)
+            && self.wait.elapsed().as_secs_f64() < self.within_s
+    }
+}
+
+impl Drop for RealTime {
+    fn drop(&mut self) {
+        if let Some(operation) = &self.in_grace {
+            self.shared.graces.with(operation, |count| *count = None);
+        }
+    }
+}

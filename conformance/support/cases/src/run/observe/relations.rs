@@ -1,0 +1,113 @@
+//! Passes the calls of a case through the relations between the members of requests and responses.
+//!
+//! A relation counts only in the cases that cite its clause, and only once the case is over. One wrong echo therefore fails a
+//! few cases and stops none.
+
+use std::collections::BTreeSet;
+
+use lookback_checker::relations::{self, Exchange, Relations};
+use serde_json::Value;
+
+use super::session::{Session, Stop};
+use crate::case::Case;
+use crate::finding::{Finding, Findings, Got, StepId, Wanted};
+use crate::run::Answer;
+use crate::target::{Caller, Request};
+
+/// The relations that a case judges, and what has broken them.
+pub(in crate::run) struct CitedRelations<'a> {
+    clauses: BTreeSet<&'a str>,
+    relations: Relations,
+    /// One for each member of each response.
+    failures: Vec<Finding>,
+}
+
+impl<'a> CitedRelations<'a> {
+    pub fn of(case: &'a Case, prefix: &str) -> Self {
+        // A case is as strong as its first clause, so a weak clause counts only there.
+        let counts = |it: &&str| {
+            relations::has_clause(it) && (*it == case.clause() || !relations::is_weak(it))
+        };
+        let mut clauses: BTreeSet<&str> = case
+            .clauses
+            .iter()
+            .map(String::as_str)
+            .filter(counts)
+            .collect();
+        if !clauses.is_empty() && (case.unspecified.is_some() || case.has_generated_data()) {
+            clauses.clear();
+        }
+        Self {
+            clauses,
+            relations: Relations::of_tables(prefix),
+            failures: Vec::new(),
+        }
+    }
+}
+
+impl Session<'_> {
+    /// Judges the response of the last exchange.
+    pub(in crate::run) fn judge_relations(&mut self, request: &Request, answer: &Answer) {
+        let operation = &*request.operation;
+        let is_rejected = !answer.is_ok() && answer.raw.status < 500;
+        if self.relations.clauses.is_empty() || is_rejected || !relations::concerns(operation) {
+            return;
+        }
+        let input: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        let tables = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
+        let breaches = self.relations.relations.judge(&Exchange {
+            id: 0,
+            operation,
+            input: &input,
+            output: answer.json.as_ref().filter(|_| answer.is_ok()),
+            scope: match request.caller {
+                Caller::Own => 0,
+                Caller::OtherAccount => 1,
+                Caller::OtherRegion => 2,
+            },
+            table: tables.iter().find_map(|it| input.get(it)?.as_str()),
+            is_undisturbed: true,
+            sent_us: 0,
+            returned_us: 0,
+        });
+        let is_poll = operation.starts_with("Describe") || operation.starts_with("List");
+        for breach in breaches {
+            // Whether a poll sees a job in progress depends on latency, and a verdict must not.
+            if !self.relations.clauses.contains(breach.clause) || is_poll && breach.is_transient {
+                continue;
+            }
+            let basis = breach.basis.map(|it| format!(", as in {}", it.1));
+            let wanted = Wanted::Words(format!("{}{}", breach.expected, basis.unwrap_or_default()));
+            let finding = Finding {
+                clause: Some(breach.clause.to_owned()),
+                ..Finding::at(&breach.at, wanted, Got::of(breach.got.as_ref()))
+            };
+            // For the same reason, the finding does not name the step that first showed it.
+            let step = StepId::of_any_call("steps/any", operation);
+            let findings = self.findings(vec![finding]).in_step(&step);
+            self.relations.failures.extend(findings.0);
+        }
+    }
+
+    /// Adds the broken relations to the outcome of a case, except those that a step has reported itself.
+    pub(in crate::run) fn with_broken_relations(
+        &mut self,
+        outcome: Result<(), Stop>,
+    ) -> Result<(), Stop> {
+        let broken = std::mem::take(&mut self.relations.failures);
+        let mut findings = match outcome {
+            Ok(()) if !broken.is_empty() => Findings::default(),
+            Err(Stop::Fail(findings)) => findings,
+            outcome => return outcome,
+        };
+        for finding in broken {
+            let is_same = |it: &Finding| {
+                it.step.operation() == finding.step.operation() && it.has_place_of(&finding)
+            };
+            if !findings.counted().into_iter().any(is_same) {
+                findings.0.push(finding);
+            }
+        }
+        Err(Stop::Fail(findings))
+    }
+}

@@ -1,0 +1,228 @@
+//! Sends one request, retries transient errors, and tracks the resources that it creates.
+
+use lookback_client::ledger::Resource;
+use serde_json::Value;
+
+use super::propagation;
+use super::session::{Session, Stop};
+use crate::blame::timeline::is_read;
+use crate::finding::{Finding, Place, Wanted};
+use crate::journal::Event;
+use crate::run::Answer;
+use crate::run::schedule::attempt::AmbiguousWrite;
+use crate::target::{Request, Unreachable};
+use crate::verdict::reason::{FAULTY_CASE, Prerequisite};
+use lookback_account::shared_bucket::needs_own_bucket;
+
+/// The pause between two tries of a request that exceeds a concurrency quota, in seconds.
+const QUOTA_PAUSE_S: f64 = 10.0;
+
+/// What to do about a request that the guard has stopped.
+const OWN_RESOURCES_ONLY: &str = "A case may change only what it creates: use a table of `tables`, or a name that starts with the variable `case`";
+
+/// Whether too many restores, exports, imports or table operations are running in the account.
+fn is_concurrency_quota_error(answer: &Answer) -> bool {
+    let message = answer.message().unwrap_or_default().to_ascii_lowercase();
+    answer.error() == Some("LimitExceededException")
+        && (message.contains("simultaneous") || message.contains("concurrent"))
+        && !message.contains("per table")
+}
+
+impl Session<'_> {
+    /// Sends a request, retrying throttles and server errors, except error types that are `expected`. The caller must make
+    /// sure that a request which writes items is idempotent.
+    pub async fn send(
+        &mut self,
+        request: Request,
+        expected: impl Fn(&str) -> bool,
+    ) -> Result<Answer, Stop> {
+        let is_idempotent = request.operation.contains("Item");
+        let expected = move |answer: &Answer| answer.error().is_some_and(&expected);
+        self.exchange(&request, is_idempotent, expected).await
+    }
+
+    /// Like [`Self::send`], with a predicate on the whole response. `is_idempotent` says that a retry after HTTP 5xx cannot
+    /// change the result.
+    pub(in crate::run) async fn exchange(
+        &mut self,
+        request: &Request,
+        is_idempotent: bool,
+        expected: impl Fn(&Answer) -> bool,
+    ) -> Result<Answer, Stop> {
+        self.check_interrupted()?;
+        if let Some(why) = self.options.shared.lacks.reason_not_to_send(request) {
+            return Err(Stop::Unsupported(why));
+        }
+        if self.target.buckets().is_some_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
+            return Err(Stop::Unsupported(Prerequisite::DedicatedBucket.reason()));
+        }
+        let now_s = self.prepare_timeline(request).await?;
+        self.save_before_sending(request)?;
+        self.attempt.tape.record_event(|| Event::Step(self.step()));
+        let mut quota_waited_s = 0.0;
+        let mut backoff = self.options.backoff();
+        // The failure and HTTP status of the last 5xx response to a non-idempotent write, which may have taken effect.
+        let mut server_error = None;
+        // DescribeLimits allows one call a minute: the only documented rate limit whose period is longer than the backoff.
+        let mut may_wait_a_minute = request.operation == "DescribeLimits";
+        let answer = loop {
+            self.pace(request).await?;
+            let answer = self.send_once(request).await?;
+            if !(answer.is_throttle() && expected(&answer)) {
+                self.note_rate(request, &answer).await?;
+            }
+            if answer.is_ok() || expected(&answer) {
+                break answer;
+            }
+            if answer.is_expired_token() && request.headers.is_empty() {
+                return Err(Stop::TargetLost(format!(
+                    "{}: the credentials have expired; renew them",
+                    self.step()
+                )));
+            }
+            // A real account shares these quotas between all cases and its other users.
+            if self.target.describe().name == "aws" && is_concurrency_quota_error(&answer) {
+                if quota_waited_s >= self.options.poll_s_max() {
+                    return Err(Stop::Indeterminate(format!(
+                        "{}: {}",
+                        self.step(),
+                        answer.outline()
+                    )));
+                }
+                self.slot.lend();
+                self.wait_interruptibly(QUOTA_PAUSE_S).await?;
+                quota_waited_s += QUOTA_PAUSE_S;
+                continue;
+            }
+            if answer.is_throttle() && std::mem::take(&mut may_wait_a_minute) {
+                self.wait_interruptibly(60.0).await?;
+            }
+            let retries = backoff.retries(self.target, &answer).await;
+            if !retries.map_err(|error| Stop::Indeterminate(error.to_string()))? {
+                break answer;
+            }
+            if answer.raw.status >= 500 && !is_idempotent && !is_read(&request.operation) {
+                let difference = Finding::new(
+                    Place::Status,
+                    Wanted::words("no server error"),
+                    (&answer).into(),
+                );
+                server_error = Some((self.findings(vec![difference]), answer.raw.status));
+            }
+        };
+        if let Some(timeline) = self.controls.of_case() {
+            timeline.note(request, &answer, now_s);
+        }
+        if let Some((failure, status)) = server_error {
+            self.delete_duplicate_backups(request, &answer).await;
+            if answer.raw.status < 500 {
+                let path = self.step_path.clone();
+                self.attempt.ambiguous_write.get_or_insert(AmbiguousWrite {
+                    path,
+                    failure,
+                    status,
+                });
+            }
+        }
+        if answer.is_throttle() && !expected(&answer) {
+            return Err(Stop::Indeterminate(format!(
+                "{}: {}",
+                self.step(),
+                answer.outline()
+            )));
+        }
+        Ok(answer)
+    }
+
+    async fn send_once(&mut self, request: &Request) -> Result<Answer, Stop> {
+        self.last_exchange = Some((request.clone(), None));
+        let answer = match self.call_with_reconnect(request).await {
+            Ok(raw) => Answer::new(raw),
+            Err(stop) => {
+                // The request may have taken effect anyway.
+                self.created.note(request, None);
+                return Err(stop);
+            }
+        };
+        self.created.note(request, Some(&answer));
+        let json = answer
+            .json
+            .as_ref()
+            .filter(|_| !(self.is_reading_bulk && answer.is_ok()));
+        let last_answer = Answer {
+            raw: answer.raw.clone(),
+            json: json.cloned(),
+        };
+        self.last_exchange = Some((request.clone(), Some(last_answer)));
+        if !self.controls.is_reading {
+            self.judge_relations(request, &answer);
+        }
+        if answer.is_ok() {
+            self.options.shared.lacks.note_accepted(request);
+            if propagation::starts_delay(&request.operation) {
+                let now_s = self.clock_s().await?;
+                self.last_success_s.insert(request.operation.clone(), now_s);
+            }
+        }
+        Ok(answer)
+    }
+
+    /// Deletes the backups that CreateBackup made in attempts that got HTTP 5xx: a case that counts a hundred backups would
+    /// otherwise rarely pass. `answer` is that of the last attempt.
+    async fn delete_duplicate_backups(&mut self, request: &Request, answer: &Answer) {
+        if request.operation != "CreateBackup" || !answer.is_ok() {
+            return;
+        }
+        let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        // The table may be given by its ARN.
+        let table = body
+            .get("TableName")
+            .and_then(|it| it.as_str()?.rsplit('/').next());
+        let unknown = Resource::BackupsOf(request.caller, table.unwrap_or_default().to_owned());
+        let backoff = self.options.backoff();
+        self.created.remove(self.target, &unknown, &backoff).await;
+        // A listing may be stale, so the clean-up looks again, and reports what is left.
+        self.created.note_possible(unknown);
+    }
+
+    async fn call_with_reconnect(
+        &self,
+        request: &Request,
+    ) -> Result<crate::target::RawAnswer, Stop> {
+        let mut backoff = self.options.backoff();
+        loop {
+            match self.target.call(request).await {
+                Ok(raw) => return Ok(raw),
+                Err(Unreachable::Refused(why)) => {
+                    if !backoff.reconnects().await {
+                        return Err(Stop::TargetLost(format!(
+                            "{}: cannot connect ({why})",
+                            self.step()
+                        )));
+                    }
+                }
+                Err(error) => {
+                    return Err(Stop::Indeterminate(match error.as_refusal() {
+                        Some(why) => {
+                            format!("{FAULTY_CASE}{}: {why}. {OWN_RESOURCES_ONLY}", self.step())
+                        }
+                        None => format!("{}: {error}", self.step()),
+                    }));
+                }
+            }
+        }
+    }
+
+    /// Ends the case as unsupported if the target does not implement the operation.
+    pub fn check_supported(&self, request: &Request, answer: &Answer) -> Result<(), Stop> {
+        let standard_target = format!("DynamoDB_20120810.{}", request.operation);
+        // A request that was made unrecognisable on purpose must not count as a missing feature.
+        let is_well_formed = request.target.as_ref() == Some(&standard_target)
+            && request.method.is_none()
+            && request.path.is_none();
+        match answer.not_implemented().filter(|_| is_well_formed) {
+            Some(why) => Err(Stop::Unsupported(format!("{}: {why}", request.operation))),
+            None => Ok(()),
+        }
+    }
+}

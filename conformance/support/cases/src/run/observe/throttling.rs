@@ -1,0 +1,183 @@
+//! Decides when a throttle is a defect. Every other throttle is retried, and counted.
+//!
+//! A case that cites the rate of an operation, and is throttled in it, runs a second time: alone, after a pause, and with each
+//! call of that operation *paced*, that is, sent a whole interval after the response to the previous one. However slow the machine
+//! or the network is, the service cannot then have received them faster than documented, so any throttle fails the case.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use lookback_client::pace::per_second;
+
+use super::session::{Session, Stop};
+use crate::case::Case;
+use crate::finding::{Finding, Got, Place, StepId, Wanted};
+use crate::run::{Answer, Shared};
+use crate::target::{Description, Request};
+
+/// The operations with a documented rate, and the clauses that state it.
+const RATE_CLAUSES: [(&str, &str); 7] = [
+    ("CreateBackup", "RATE-001"),
+    ("DeleteBackup", "RATE-002"),
+    ("DescribeBackup", "RATE-003"),
+    ("ListBackups", "RATE-004"),
+    ("RestoreTableFromBackup", "RATE-005"),
+    ("DescribeContinuousBackups", "RATE-006"),
+    ("ListTagsOfResource", "RATE-015"),
+];
+/// The clauses by which a job uses none of a table's capacity. The calls of their cases stay within that capacity.
+const CAPACITY_CLAUSES: [&str; 3] = ["BACKUP-CREATE-009", "RESTORE-031", "EXPORT-FULL-011"];
+/// How much longer the interval is than the rate requires, for services with a coarse clock.
+const INTERVAL_FACTOR: f64 = 1.1;
+/// The pause before the first paced call, in which the service forgets the calls of earlier cases, in seconds.
+const QUIET_S: f64 = 2.0;
+
+/// The cases that were throttled in an operation whose rate they cite.
+#[derive(Debug, Default)]
+pub(in crate::run) struct ThrottledCases {
+    pub suspects: BTreeSet<String>,
+    /// Those whose next run is their second one.
+    pub paced: BTreeSet<String>,
+}
+
+/// When the last paced call got its response: on this machine, and on the target's clock.
+pub(in crate::run) type PacedAnswer = Option<(Instant, f64)>;
+
+impl Shared {
+    /// The number of throttles that the steps of cases did not expect.
+    #[doc(hidden)]
+    pub fn throttles(&self) -> usize {
+        self.throttles.load(Ordering::Relaxed)
+    }
+
+    pub(in crate::run) fn is_throttled(&self, id: &str) -> bool {
+        crate::run::lock(&self.throttled_cases)
+            .suspects
+            .contains(id)
+    }
+}
+
+/// Whether the service rejects a request for its rate. HTTP 502, 503 and 504 may come from something in front of it.
+fn is_rate_error(answer: &Answer) -> bool {
+    answer.is_throttle() && answer.raw.status < 500
+}
+
+/// Whether a response is a throttle that the case has to judge like any other response, because a job must not cause it.
+pub(in crate::run) fn is_caused_by_job(case: &Case, request: &Request, answer: &Answer) -> bool {
+    let uses_capacity = super::poll::is_item_operation(&request.operation)
+        || answer.error() == Some("ProvisionedThroughputExceededException");
+    CAPACITY_CLAUSES.contains(&case.clause()) && is_rate_error(answer) && uses_capacity
+}
+
+/// Whether the run is taken to be the only client of a service: one on this machine, or one whose clock it moves.
+fn is_exclusive(target: &Description) -> bool {
+    let is_local = |url: &str| {
+        let host = url.split_once("://").map_or(url, |(_, rest)| rest);
+        let host = host.split('/').next().unwrap_or_default();
+        let host = host.rsplit_once(':').map_or(host, |(host, _)| host);
+        let address = host.trim_matches(['[', ']']).parse::<std::net::IpAddr>();
+        host == "localhost" || address.is_ok_and(|it| it.is_loopback() || it.is_unspecified())
+    };
+    target.name != "aws" && (target.movable_clock || target.url.as_deref().is_none_or(is_local))
+}
+
+impl Session<'_> {
+    /// Starts to pace calls if this is the second run of a throttled case.
+    pub(in crate::run) fn begin_pacing(&mut self) {
+        let cases = crate::run::lock(&self.options.shared.throttled_cases);
+        let is_paced = cases.paced.contains(&self.case.id);
+        self.pacing = self.attempt.tape.flag("is_paced", is_paced).then_some(None);
+    }
+
+    /// The documented calls per second of a request's operation, if the case is about them.
+    fn cited_rate(&self, request: &Request) -> Option<u32> {
+        let is_cited = RATE_CLAUSES.contains(&(request.operation.as_str(), self.case.clause()));
+        per_second(&request.operation).filter(|_| is_cited)
+    }
+
+    /// Waits until a paced request is due. A service may measure its rate by a movable clock or in real time, so the interval
+    /// passes on both.
+    pub(in crate::run) async fn pace(&self, request: &Request) -> Result<(), Stop> {
+        let (Some(last), Some(rate)) = (self.pacing, self.cited_rate(request)) else {
+            return Ok(());
+        };
+        let (interval_s, (answered, answered_s)) = match last {
+            Some(last) => (INTERVAL_FACTOR / f64::from(rate), last),
+            None => (QUIET_S, (Instant::now(), self.clock_s().await?)),
+        };
+        if !self.attempt.tape.is_replay() {
+            tokio::time::sleep_until((answered + Duration::from_secs_f64(interval_s)).into()).await;
+        }
+        let left_s = answered_s + interval_s - self.clock_s().await?;
+        match left_s > 0.0 {
+            true => self.sleep(left_s.min(interval_s)).await,
+            false => Ok(()),
+        }
+    }
+
+    /// Counts a throttle, and records a mismatch if the request was paced. The case goes on either way.
+    pub(in crate::run) async fn note_rate(
+        &mut self,
+        request: &Request,
+        answer: &Answer,
+    ) -> Result<(), Stop> {
+        let (shared, is_throttled) = (&self.options.shared, is_rate_error(answer));
+        shared
+            .throttles
+            .fetch_add(is_throttled.into(), Ordering::Relaxed);
+        let rate = self.cited_rate(request);
+        let Some(rate) = rate.filter(|_| is_exclusive(self.target.describe())) else {
+            return Ok(());
+        };
+        match (self.pacing, is_throttled) {
+            (None, false) => {}
+            (None, true) => {
+                let mut cases = crate::run::lock(&shared.throttled_cases);
+                cases.suspects.insert(self.case.id.clone());
+            }
+            (Some(_), false) => self.pacing = Some(Some((Instant::now(), self.clock_s().await?))),
+            (Some(_), true) => {
+                self.pacing = None;
+                let wanted = format!("no throttle below the documented {rate} calls a second");
+                let got = format!(
+                    "{}, although no call was sent within {} ms of the answer to another",
+                    answer.outline(),
+                    1000 / rate
+                );
+                let finding = Finding::new(Place::Rate, Wanted::Words(wanted), Got::Words(got));
+                // Which call is throttled depends on timing, and known failures must be the same in every run.
+                let step = StepId::of_any_call("steps/*", &request.operation);
+                self.record_mismatch(self.findings(vec![finding]).in_step(&step));
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_local_service_or_one_with_a_moved_clock_is_exclusive() {
+        for (name, url, movable_clock, expected) in [
+            ("e", "http://127.0.0.1:8000", false, true),
+            ("e", "http://[::1]:8000/a:b", false, true),
+            ("e", "http://localhost", false, true),
+            ("e", "http://staging.test:8000", true, true),
+            ("e", "http://localhost.test:8000", false, false),
+            ("aws", "http://127.0.0.1:8000", false, false),
+        ] {
+            let target = Description {
+                name: name.to_owned(),
+                url: Some(url.to_owned()),
+                movable_clock,
+                http: true,
+                lacks: [].into(),
+                identities: Default::default(),
+            };
+            assert_eq!(is_exclusive(&target), expected, "{name} at {url}");
+        }
+    }
+}

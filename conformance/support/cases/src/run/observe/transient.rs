@@ -1,0 +1,347 @@
+//! A step that relies on a transient status fails only with proof that the status still held.
+//!
+//! No minimum duration is promised for CREATING, UPDATING, DELETING or IN_PROGRESS, so a slow network can deliver a request after
+//! the status has ended. The proof is a DescribeTable or DescribeImport response that still shows the status after the mismatch.
+//! Where the request itself may have ended the status, the proof is a control experiment: another [`attempt`](super::attempt) at
+//! the case, which omits the request and measures how long the status lasts.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::session::{Session, Stop};
+use crate::case::{CallStep, Expectation, Step};
+use crate::finding::Finding;
+use crate::run::Answer;
+use crate::target::Request;
+use crate::tier::path::flattened;
+use crate::verdict::reason::{NOT_SHOWN, STATUS_MISSED};
+
+/// In a control attempt, the status has to last this many times the interval from its start to the response of the omitted request.
+const DURATION_MARGIN: f64 = 4.0;
+
+/// The operations that trigger a transient status, each with the JSON pointer to the table name in its request, and the status.
+const TRIGGERS: [(&str, &str, &str); 6] = [
+    ("CreateTable", "/TableName", "CREATING"),
+    ("RestoreTableFromBackup", "/TargetTableName", "CREATING"),
+    ("RestoreTableToPointInTime", "/TargetTableName", "CREATING"),
+    ("UpdateTable", "/TableName", "UPDATING"),
+    ("DeleteTable", "/TableName", "DELETING"),
+    (
+        "ImportTable",
+        "/TableCreationParameters/TableName",
+        "IN_PROGRESS",
+    ),
+];
+
+/// A temporary status, such as CREATING, that a call of the case has caused.
+#[derive(Clone, Debug)]
+pub(in crate::run) struct TransientStatus {
+    status: &'static str,
+    table: Value,
+    /// The name of the index, where the status is that of a new index.
+    index: Option<Value>,
+    /// The request whose response shows the status.
+    describe: Request,
+    /// The target's time just before the call that triggered the status.
+    triggered_at_s: f64,
+    /// Whether the response to the triggering call showed the status.
+    was_reported: bool,
+    /// Whether a step has asserted the status, which makes it part of the behaviour under test.
+    is_asserted_by_case: bool,
+}
+
+/// How a further attempt treats a step whose request may itself have ended the status.
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+pub(in crate::run) enum DurationCheck {
+    /// Omits the request of the step at `path`, and checks that the status lasts for `lasts_s` seconds.
+    Control { path: Vec<usize>, lasts_s: f64 },
+    /// Sends the request, knowing from a control attempt that the status lasts for `lasts_s` seconds.
+    Measured { lasts_s: f64 },
+}
+
+fn body(request: &Request) -> Value {
+    serde_json::from_slice(&request.body).unwrap_or_default()
+}
+
+/// Whether the expected JSON of a step (`pattern`) requires this status, and allows no other.
+fn requires_status(pattern: &Value, status: &str) -> bool {
+    match pattern {
+        Value::String(text) => text == status,
+        Value::Array(patterns) => patterns
+            .iter()
+            .any(|pattern| requires_status(pattern, status)),
+        Value::Object(members) => members.iter().any(|(name, pattern)| {
+            !matches!(name.as_str(), "$one_of" | "$not" | "$lacks")
+                && requires_status(pattern, status)
+        }),
+        _ => false,
+    }
+}
+
+/// Removes the differences that only say that a backup has become AVAILABLE, which it may at any time after CreateBackup.
+pub(in crate::run) fn ignoring_backup_progress(
+    operation: &str,
+    mut differences: Vec<Finding>,
+) -> Vec<Finding> {
+    if matches!(operation, "ListBackups" | "DescribeBackup") {
+        differences.retain(|it| {
+            !(it.pointer().is_some_and(|it| it.ends_with("/BackupStatus"))
+                && it.wanted.is_string("CREATING")
+                && it.got.string().is_some_and(|it| it == "AVAILABLE"))
+        });
+    }
+    differences
+}
+
+/// Whether the right response to one of these steps depends on a transient status. The status is tracked as in a run in which
+/// every response is the expected one.
+pub fn relies_on_transient_status(steps: &[Step]) -> bool {
+    let mut tracked: Option<TransientStatus> = None;
+    for step in flattened(steps) {
+        match step {
+            Step::Call(step) => {
+                let transient = tracked.take().map(|it| it.before_step(step));
+                let expectation = step.expect.clone().unwrap_or_default();
+                if step.until.is_none()
+                    && let Some(transient) = &transient
+                    && transient.affects_answer(step, &expectation)
+                {
+                    return true;
+                }
+                tracked = TransientStatus::expected_after(step)
+                    .or(transient)
+                    .and_then(|it| it.after_step(step));
+            }
+            Step::Wait(_) | Step::Table(_) | Step::Export(_) => tracked = None,
+            _ => {}
+        }
+    }
+    false
+}
+
+impl TransientStatus {
+    /// Whether a request may trigger a transient status.
+    pub fn may_be_triggered_by(request: &Request) -> bool {
+        TRIGGERS
+            .iter()
+            .any(|(operation, ..)| *operation == request.operation)
+    }
+
+    /// The status that a request has triggered; `None` if it was rejected or triggers none.
+    pub fn triggered_by(request: &Request, answer: &Answer, triggered_at_s: f64) -> Option<Self> {
+        if !answer.is_ok() {
+            return None;
+        }
+        let import_arn = answer.at("/ImportTableDescription/ImportArn");
+        let mut transient = Self::after_accepted(request, import_arn, triggered_at_s)?;
+        transient.was_reported = transient.is_reported_in(answer);
+        Some(transient)
+    }
+
+    /// The status that a step triggers if it gets the expected response.
+    fn expected_after(step: &CallStep) -> Option<Self> {
+        if step.expect.as_ref().is_some_and(Expectation::wants_error) {
+            return None;
+        }
+        // Nothing is sent, so any value can stand for the ARN.
+        let import_arn = (step.call == "ImportTable").then_some(Value::Null);
+        let request = Request::of(&step.call, &step.input);
+        Self::after_accepted(&request, import_arn.as_ref(), 0.0)
+    }
+
+    /// The status that follows an accepted request, if any. `import_arn` is the import that the request has started.
+    fn after_accepted(
+        request: &Request,
+        import_arn: Option<&Value>,
+        triggered_at_s: f64,
+    ) -> Option<Self> {
+        let (_, pointer, status) = TRIGGERS
+            .into_iter()
+            .find(|(operation, ..)| *operation == request.operation)?;
+        let body = body(request);
+        let table = body.pointer(pointer)?.clone();
+        let index = body.pointer("/GlobalSecondaryIndexUpdates/0/Create/IndexName");
+        let describe = match import_arn {
+            Some(arn) => Request::of("DescribeImport", &json!({ "ImportArn": arn })),
+            None => Request::of("DescribeTable", &json!({ "TableName": table })),
+        };
+        Some(Self {
+            status: if index.is_some() { "CREATING" } else { status },
+            table,
+            index: index.cloned(),
+            describe: Request {
+                caller: request.caller,
+                ..describe
+            },
+            triggered_at_s,
+            was_reported: false,
+            is_asserted_by_case: false,
+        })
+    }
+
+    /// Adjusts the tracked status before a step. A new index also makes its table UPDATING, which the step may be testing.
+    pub fn before_step(self, step: &CallStep) -> Self {
+        let pattern = step.expect.as_ref().and_then(|expect| expect.body.as_ref());
+        if self.index.is_some()
+            && pattern.is_some_and(|pattern| requires_status(pattern, "UPDATING"))
+        {
+            return Self {
+                status: "UPDATING",
+                index: None,
+                ..self
+            };
+        }
+        self
+    }
+
+    /// The status to track after a step; `None` once the step has polled for another state.
+    pub fn after_step(mut self, step: &CallStep) -> Option<Self> {
+        let expectation = step.until.as_ref().or(step.expect.as_ref());
+        let is_required = expectation.is_some_and(|expectation| self.is_required(expectation));
+        self.is_asserted_by_case |= is_required;
+        (is_required || step.until.is_none()).then_some(self)
+    }
+
+    /// Whether an expectation demands this status.
+    fn is_required(&self, expectation: &Expectation) -> bool {
+        let pattern = expectation.body.as_ref();
+        pattern.is_some_and(|pattern| requires_status(pattern, self.status))
+    }
+
+    /// Whether the right response to a step depends on the status.
+    pub fn affects_answer(&self, step: &CallStep, expectation: &Expectation) -> bool {
+        if step.call == self.describe.operation {
+            return self.is_required(expectation);
+        }
+        // The name of a table is taken whatever its status is.
+        let is_name_conflict = matches!(step.call.as_str(), "CreateTable" | "ImportTable")
+            && self.status != "DELETING";
+        let in_use_errors = [
+            "TableInUseException",
+            "BackupInUseException",
+            "ImportConflictException",
+        ];
+        let expects_in_use_error = in_use_errors
+            .iter()
+            .any(|error| expectation.allows_error(error))
+            || (expectation.allows_error("ResourceInUseException") && !is_name_conflict);
+        // For these statuses, a precondition step (one with `else_unspecified`) is the only way in which a case can check that it
+        // was fast enough.
+        let is_timing_guard =
+            step.else_unspecified.is_some() && matches!(self.status, "DELETING" | "IN_PROGRESS");
+        is_timing_guard
+            || (expectation.wants_error() && (self.is_asserted_by_case || expects_in_use_error))
+    }
+
+    /// Whether a response shows the table, index or import in this status.
+    fn is_reported_in(&self, answer: &Answer) -> bool {
+        let table = answer
+            .at("/Table")
+            .or_else(|| answer.at("/TableDescription"));
+        let status = match (table, &self.index) {
+            (Some(table), Some(name)) => {
+                let indexes = table
+                    .get("GlobalSecondaryIndexes")
+                    .and_then(Value::as_array);
+                let mut indexes = indexes.into_iter().flatten();
+                let index = indexes.find(|index| index.get("IndexName") == Some(name));
+                index.and_then(|index| index.get("IndexStatus"))
+            }
+            (Some(table), None) => table.get("TableStatus"),
+            (None, _) => answer.at("/ImportTableDescription/ImportStatus"),
+        };
+        status.is_some_and(|status| status == self.status)
+    }
+
+    /// Whether the request, once accepted, has given the table a new status.
+    fn is_replaced_by(&self, request: &Request) -> bool {
+        let replaces = match request.operation.as_str() {
+            "DeleteTable" | "CreateTable" => true,
+            "UpdateTable" => self.index.is_none(),
+            _ => false,
+        };
+        replaces && body(request).get("TableName") == Some(&self.table)
+    }
+
+    /// Ends the case without a pass or a failure, because the step did not run during the status.
+    fn missed_status_stop(&self, step: &CallStep) -> Stop {
+        // The prefix of the reason tells a status that ended too soon (`STATUS_MISSED`) from one never seen (`NOT_SHOWN`).
+        Stop::StateNotReached(match (&step.else_unspecified, self.was_reported) {
+            (_, true) => format!(
+                "{STATUS_MISSED}{} did not outlast {}",
+                self.status, step.call
+            ),
+            (Some(reason), false) => format!("{NOT_SHOWN}{reason}"),
+            (None, false) => format!("{NOT_SHOWN}the status was never {}", self.status),
+        })
+    }
+}
+
+impl Session<'_> {
+    /// Ends the case unless the resource still had the transient status when the target gave this response.
+    pub(in crate::run) async fn verify_status_held(
+        &mut self,
+        transient: &TransientStatus,
+        step: &CallStep,
+        request: &Request,
+        answer: &Answer,
+    ) -> Result<(), Stop> {
+        let held = if step.call == transient.describe.operation {
+            transient.is_reported_in(answer)
+        } else if answer.is_ok() {
+            let elapsed_s = (self.clock_s().await? - transient.triggered_at_s).max(0.0);
+            (!transient.is_replaced_by(request) && self.still_holds(transient).await?)
+                || self.control_confirms_duration(step, elapsed_s)
+        } else {
+            self.still_holds(transient).await?
+        };
+        if held {
+            return Ok(());
+        }
+        self.observe(answer);
+        Err(transient.missed_status_stop(step))
+    }
+
+    /// Whether a control attempt has shown that the status outlasts `elapsed_s`. Schedules such an attempt if none has run.
+    fn control_confirms_duration(&mut self, step: &CallStep, elapsed_s: f64) -> bool {
+        if self.attempt.plan.duration_check.is_none() && step.else_unspecified.is_none() {
+            self.attempt.next_duration_check = Some(DurationCheck::Control {
+                path: self.step_path.clone(),
+                lasts_s: elapsed_s * DURATION_MARGIN,
+            });
+        }
+        // Of the factor 4 in `DURATION_MARGIN`, a factor 2 allows for a slower request, and the other for a shorter status.
+        matches!(self.attempt.plan.duration_check, Some(DurationCheck::Measured { lasts_s }) if elapsed_s <= lasts_s / 2.0)
+    }
+
+    /// If this is a control attempt and has reached the step to omit: waits, checks whether the status has lasted, and ends the
+    /// attempt. Otherwise does nothing.
+    pub(in crate::run) async fn run_control_attempt(
+        &mut self,
+        transient: &TransientStatus,
+        step: &CallStep,
+    ) -> Result<(), Stop> {
+        let lasts_s = match &self.attempt.plan.duration_check {
+            Some(DurationCheck::Control { path, lasts_s }) if *path == self.step_path => {
+                lasts_s.min(self.options.wait_s_max)
+            }
+            _ => return Ok(()),
+        };
+        let waited = self.target.wait(Duration::from_secs_f64(lasts_s)).await;
+        waited.map_err(|error| Stop::Indeterminate(error.to_string()))?;
+        if self.still_holds(transient).await? {
+            self.attempt.next_duration_check = Some(DurationCheck::Measured { lasts_s });
+        }
+        Err(transient.missed_status_stop(step))
+    }
+
+    /// Asks the service whether the resource is still in this status.
+    async fn still_holds(&mut self, transient: &TransientStatus) -> Result<bool, Stop> {
+        // Preserve `last_exchange`, so that a failure shows the step's request and response rather than this check's.
+        let last = self.last_exchange.take();
+        let answer = self.send(transient.describe.clone(), |_| false).await?;
+        self.last_exchange = last;
+        Ok(transient.is_reported_in(&answer))
+    }
+}

@@ -1,0 +1,14 @@
+//! Decides which case runs when, where and how often.
+//!
+//! [`many`] and [`instances`] run cases side by side, within [`slots`] and while the service has its [`health`]. [`case`] is one
+//! [`attempt`] at one of them, and [`rerun`] repeats those that others may have disturbed,
+//! as [`moved_clock`] does for a jump of the clock.
+
+pub(super) mod attempt;
+pub(super) mod case;
+pub(super) mod health;
+pub(super) mod instances;
+pub(super) mod many;
+pub(super) mod moved_clock;
+pub(super) mod rerun;
+pub(super) mod slots;

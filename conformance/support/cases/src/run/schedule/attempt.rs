@@ -1,0 +1,196 @@
+//! Restarts a case under new resource names when its result is unreliable.
+//!
+//! - A write that gets HTTP 500 may have taken effect, so its retry may be rejected or applied twice. The attempt then counts
+//!   only if it passes. A step that gets HTTP 500 in several consecutive attempts fails.
+//! - Some steps must send a request while a resource has a [`transient`](super::transient) status such as CREATING. If the
+//!   request may itself end that status, nothing shows afterwards that it arrived in time. A control attempt then leaves the
+//!   request out and measures whether the status lasts long enough.
+//!
+//! Wrong items that were returned before either event are reliable, and end the attempts: a later pass must not hide them.
+
+use std::sync::OnceLock;
+
+use super::case::run_attempt;
+use super::slots::Slot;
+use crate::case::Case;
+use crate::finding::{Finding, Findings, Kind};
+use crate::journal::{Event, Tape};
+use crate::run::observe::session::Session;
+use crate::run::observe::transient::{DurationCheck, TransientStatus};
+use crate::run::{CaseResult, Options, TargetLost, Verdict};
+use crate::target::Target;
+
+/// The maximum number of attempts per case.
+const ATTEMPTS_MAX: usize = 10;
+/// In how many consecutive attempts a step has to get HTTP 500 to fail.
+const CONSECUTIVE_500S_MAX: usize = 4;
+/// Each further attempt adds this to the number in the case's resource names. It exceeds the number of cases in any run, so names
+/// stay unique.
+const CASE_NUMBER_STRIDE: usize = 100_000;
+
+/// A write that got HTTP 5xx and was retried, so that it may have been applied twice.
+#[derive(Clone, Debug)]
+pub(in crate::run) struct AmbiguousWrite {
+    /// The position of the step, as indices into the case's nested steps.
+    pub path: Vec<usize>,
+    /// The failure to report if the step gets a server error in [`CONSECUTIVE_500S_MAX`] consecutive attempts, the last time
+    /// HTTP 500.
+    pub failure: Findings,
+    /// The HTTP status of the server error.
+    pub status: u16,
+}
+
+/// State carried over from earlier attempts.
+#[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
+pub(in crate::run) struct AttemptPlan {
+    /// The path of the step that last got HTTP 5xx, and the number of consecutive attempts in which it did.
+    #[serde(rename = "strikes")]
+    server_error_streak: Option<(Vec<usize>, usize)>,
+    /// Set if this attempt measures how long a transient status lasts, or relies on such a measurement.
+    #[serde(rename = "probe")]
+    pub duration_check: Option<DurationCheck>,
+}
+
+/// One attempt at a case, with the events that make its result unreliable.
+pub(in crate::run) struct Attempt<'a> {
+    pub plan: AttemptPlan,
+    /// Records or replays every input that the verdict depends on, apart from the case and the target.
+    pub tape: &'a Tape,
+    /// Set to ask for another attempt.
+    next_plan: &'a OnceLock<AttemptPlan>,
+    /// The first write that may have been applied twice.
+    pub ambiguous_write: Option<AmbiguousWrite>,
+    /// The latest transient status that the case has triggered. A wait or a poll clears it.
+    pub transient_status: Option<TransientStatus>,
+    /// How the next attempt should verify the duration of that status.
+    pub next_duration_check: Option<DurationCheck>,
+}
+
+/// Runs a single case for recording or replay. `target` writes its requests and responses to `tape`, or reads them from it.
+#[cfg(feature = "embedded")]
+pub(crate) async fn run_on_tape(
+    target: &dyn Target,
+    case: &Case,
+    options: &Options,
+    tape: &Tape,
+) -> Result<CaseResult, TargetLost> {
+    run(target, case, 0, options, &Slot::default(), tape).await
+}
+
+/// Runs a case until its result is reliable, at most [`ATTEMPTS_MAX`] times. A resumed or replayed case gets only one attempt.
+pub(in crate::run) async fn run(
+    target: &dyn Target,
+    case: &Case,
+    number: usize,
+    options: &Options,
+    slot: &Slot,
+    tape: &Tape,
+) -> Result<CaseResult, TargetLost> {
+    let (mut plan, mut leftovers, mut took_s) = (AttemptPlan::default(), Vec::new(), 0.0);
+    let mut attempts = 0;
+    loop {
+        let next_plan = OnceLock::new();
+        tape.record_event(|| Event::Attempt);
+        let attempt = Attempt {
+            plan: tape.input("plan", plan),
+            tape,
+            next_plan: &next_plan,
+            ambiguous_write: None,
+            transient_status: None,
+            next_duration_check: None,
+        };
+        let number = number + attempts * CASE_NUMBER_STRIDE;
+        let run = run_attempt(target, case, number, options, slot, attempt).await;
+        let mut run = run.map_err(|TargetLost(step)| TargetLost(format!("{}, {step}", case.id)))?;
+        attempts += 1;
+        leftovers.append(&mut run.leftovers);
+        took_s += run.took_s;
+        // A case that was resumed from the `--resume` state file (`keeper`) has taken days, so it is not retried here: the next
+        // run starts it again.
+        let store = options.keeper.as_ref();
+        let was_resumed = store.is_some_and(|store| store.was_continued(&case.id));
+        match next_plan.into_inner() {
+            Some(next) if attempts < ATTEMPTS_MAX && !was_resumed && !tape.is_replay() => {
+                plan = next
+            }
+            _ => {
+                return Ok(CaseResult {
+                    leftovers,
+                    took_s,
+                    ..run
+                });
+            }
+        }
+    }
+}
+
+impl Session<'_> {
+    /// Finalises the result of this attempt, and requests another attempt if that could give a reliable verdict.
+    pub(in crate::run) fn conclude(&mut self, run: CaseResult) -> CaseResult {
+        if matches!(run.verdict, Verdict::Pass | Verdict::Unspecified)
+            || self.check_interrupted().is_err()
+        {
+            return run;
+        }
+        let attempt = &mut self.attempt;
+        let Some(AmbiguousWrite {
+            path,
+            failure,
+            status,
+        }) = attempt.ambiguous_write.take()
+        else {
+            if let duration_check @ Some(_) = attempt.next_duration_check.take()
+                && !run.has_wrong_items()
+            {
+                attempt.next_plan.get_or_init(|| AttemptPlan {
+                    server_error_streak: None,
+                    duration_check,
+                });
+            }
+            return run;
+        };
+        let consecutive_500s = match &attempt.plan.server_error_streak {
+            Some((previous_path, count)) if *previous_path == path => count + 1,
+            _ => 1,
+        };
+
+        if consecutive_500s >= CONSECUTIVE_500S_MAX && status == 500 {
+            return CaseResult {
+                verdict: Verdict::Fail,
+                reason: None,
+                failure: Some(self.failure_up_to_step(path, failure, run.failure.as_ref())),
+                ..run
+            };
+        }
+        let reason = format!(
+            "a write may have been applied twice, so that nothing after it is judged: {}",
+            crate::words::summary(&failure)
+        );
+        let step = failure
+            .first()
+            .map(|it| it.step.clone())
+            .unwrap_or_default();
+        let end = Kind::EarlyEnd(Verdict::Indeterminate);
+        let early_end = Findings(vec![Finding::unchecked(step, end, reason.clone())]);
+        let before_write = self.failure_up_to_step(path.clone(), early_end, run.failure.as_ref());
+        if before_write.has_wrong_items() {
+            return CaseResult {
+                failure: Some(before_write),
+                ..run
+            };
+        }
+        if consecutive_500s < CONSECUTIVE_500S_MAX {
+            let duration_check = self.attempt.plan.duration_check.take();
+            self.attempt.next_plan.get_or_init(|| AttemptPlan {
+                server_error_streak: Some((path, consecutive_500s)),
+                duration_check,
+            });
+        }
+        CaseResult {
+            verdict: Verdict::Indeterminate,
+            reason: Some(reason),
+            failure: None,
+            ..run
+        }
+    }
+}

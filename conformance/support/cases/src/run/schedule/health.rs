@@ -1,0 +1,309 @@
+//! Notices that a case has broken the target, so that the cases after it are not blamed.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError};
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::case::{Case, Step};
+use crate::run::{CaseResult, Options, TargetLost, Verdict};
+use crate::target::{Request, Target, Unreachable, retry};
+use lookback_client::ledger::created_table_pointer;
+use lookback_launch::started::Instance;
+
+/// The start of the reason that is reported for cases that get no verdict because the target is broken.
+const BROKEN_REASON_PREFIX: &str = "the target is broken";
+
+/// How many lines of a service's output a failure keeps: the end of a traceback.
+const PRINTED_LINES_MAX: usize = 20;
+const PROCESS_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a resource without
+/// a name.
+pub(in crate::run) fn may_break_target(steps: &[Step]) -> bool {
+    steps.iter().any(|step| match step {
+        Step::Call(call) => {
+            let backup = (call.call == "CreateBackup").then_some("/BackupName");
+            let is_unnamed = |pointer| !call.input.pointer(pointer).is_some_and(Value::is_string);
+            let may_be_rejected = call.observe
+                || call
+                    .expect
+                    .as_ref()
+                    .is_some_and(|expect| expect.wants_error());
+            call.raw.is_some()
+                || (may_be_rejected
+                    && created_table_pointer(&call.call)
+                        .or(backup)
+                        .is_some_and(is_unnamed))
+        }
+        Step::Each(each) => may_break_target(&each.steps),
+        _ => false,
+    })
+}
+
+/// Whether a case has no verdict because the target was broken.
+pub(in crate::run) fn met_broken_target(run: &CaseResult) -> bool {
+    let is_broken = |why: &String| why.starts_with(BROKEN_REASON_PREFIX);
+    run.verdict == Verdict::Indeterminate && run.reason.as_ref().is_some_and(is_broken)
+}
+
+fn indeterminate(case: &Case, reason: String) -> CaseResult {
+    CaseResult {
+        id: case.id.clone(),
+        verdict: Verdict::Indeterminate,
+        reason: Some(reason),
+        failure: None,
+        observed: Vec::new(),
+        leftovers: Vec::new(),
+        took_s: 0.0,
+    }
+}
+
+/// Tracks whether the target still responds to the `List*` requests that it responded to before the first case.
+#[derive(Default)]
+pub(in crate::run) struct Health {
+    /// The listing requests that serve as health checks.
+    probes: Vec<Request>,
+    /// The cases that have run since the target was last seen to work.
+    suspects: Mutex<Suspects>,
+    /// Set once the target is broken: since which case, and the symptom.
+    broken: OnceLock<String>,
+    /// Set if Lookback has started the target, and replaces it when it breaks.
+    pub instance: Option<Arc<Instance>>,
+}
+
+#[derive(Default)]
+struct Suspects {
+    running: BTreeSet<String>,
+    ended: BTreeSet<String>,
+    /// The cases that were not started, because the target was already broken.
+    skipped: BTreeSet<String>,
+}
+
+impl Health {
+    /// Finds the listing operations that succeed, for use as health probes. An in-process target is not monitored, because
+    /// each case has its own.
+    pub async fn of(target: &dyn Target) -> Self {
+        let mut health = Self::default();
+        if target.describe().url.is_none() {
+            return health;
+        }
+        for operation in ["ListTables", "ListBackups"] {
+            let request = Request::of(operation, &json!({}));
+            if retry::call(target, &request)
+                .await
+                .is_ok_and(|answer| answer.is_ok())
+            {
+                health.probes.push(request);
+            }
+        }
+        health
+    }
+
+    pub async fn of_instance(instance: &Arc<Instance>) -> Self {
+        Self {
+            instance: Some(instance.clone()),
+            ..Self::of(instance.as_ref()).await
+        }
+    }
+
+    /// Whether Lookback has started the target and its process has ended, so that waiting for it is useless.
+    fn has_process_ended(&self) -> bool {
+        self.instance.as_ref().is_some_and(|it| it.has_ended())
+    }
+
+    /// Adds to a failure what a started service has printed after its first `skipped_bytes`.
+    pub fn add_output(&self, run: &mut CaseResult, skipped_bytes: u64) {
+        let Some(instance) = &self.instance else {
+            return;
+        };
+        // On a real clock, cases share the process, and so most of its output is about others.
+        let is_own = instance.describe().movable_clock || run.is_server_error();
+        let first = run.failure.as_mut().and_then(|it| it.0.first_mut());
+        if let Some(first) = first.filter(|_| is_own) {
+            first.printed = instance.remarks(skipped_bytes, PRINTED_LINES_MAX);
+        }
+    }
+
+    pub fn has_skipped(&self, id: &str) -> bool {
+        self.suspects().skipped.contains(id)
+    }
+
+    /// Runs a case. The loss of an instance becomes its result, at once, and the run continues on another instance.
+    pub async fn watch(
+        &self,
+        case: &Case,
+        run: impl Future<Output = Result<CaseResult, TargetLost>>,
+    ) -> Result<CaseResult, TargetLost> {
+        if self.instance.is_none() {
+            return run.await;
+        }
+        let process_ends = async {
+            while !self.has_process_ended() {
+                tokio::time::sleep(PROCESS_CHECK_INTERVAL).await;
+            }
+        };
+        let result = tokio::select! {
+            biased;
+            result = run => result,
+            () = process_ends => Err(TargetLost(format!("{BROKEN_REASON_PREFIX}: its process has ended"))),
+        };
+        Ok(result.unwrap_or_else(|TargetLost(why)| indeterminate(case, why)))
+    }
+
+    pub fn is_broken(&self) -> bool {
+        self.broken.get().is_some()
+    }
+
+    /// Marks the target as broken for a reason that no probe shows.
+    pub fn condemn(&self, why: &str) {
+        self.broken.get_or_init(|| why.to_owned());
+    }
+
+    /// Registers a case that is about to start, or returns its result if the target is broken.
+    pub fn register_start(&self, case: &Case) -> Option<CaseResult> {
+        self.suspects().running.insert(case.id.clone());
+        let why = self.broken.get()?;
+        self.suspects().skipped.insert(case.id.clone());
+        Some(indeterminate(case, why.clone()))
+    }
+
+    /// Checks the target after a case that may have broken it, or may have failed because it was broken.
+    pub async fn check_after_case(
+        &self,
+        target: &dyn Target,
+        options: &Options,
+        case: &Case,
+        run: CaseResult,
+    ) -> CaseResult {
+        let may_be_victim = run.is_server_error() || run.verdict == Verdict::Indeterminate;
+        let may_be_culprit = run.verdict == Verdict::Fail
+            || !run.leftovers.is_empty()
+            || self.has_process_ended()
+            || may_break_target(&case.steps);
+        let mut is_only_suspect = false;
+        if (may_be_victim || may_be_culprit) && !self.is_broken() && !options.is_interrupted() {
+            let ended_before_probe = self.suspects().ended.clone();
+            // Usually only the first probe (ListTables) is sent, because ListBackups has a low rate limit.
+            let probe_count = if may_be_victim || may_break_target(&case.steps) {
+                self.probes.len()
+            } else {
+                1
+            };
+            match self.detect_malfunction(target, options, probe_count).await {
+                Some(symptom) => is_only_suspect = self.mark_broken(&symptom) == 1,
+                None => {
+                    let mut suspects = self.suspects();
+                    suspects.ended.retain(|id| !ended_before_probe.contains(id));
+                    suspects.running.remove(&case.id);
+                    return run;
+                }
+            }
+        }
+        let mut suspects = self.suspects();
+        suspects.running.remove(&case.id);
+        // A case after which the target was not probed, such as one that passed, is a suspect only until the next one ends.
+        suspects.ended = [case.id.clone()].into();
+        match self.broken.get().cloned() {
+            reason @ Some(_) if is_only_suspect && run.verdict == Verdict::Fail => {
+                CaseResult { reason, ..run }
+            }
+            reason @ Some(_) if is_only_suspect || may_be_victim => CaseResult {
+                verdict: Verdict::Indeterminate,
+                reason,
+                failure: None,
+                ..run
+            },
+            _ => run,
+        }
+    }
+
+    /// Checks the target while no case runs, so that the next case is the only suspect.
+    pub async fn checkpoint(&self, target: &dyn Target, options: &Options) {
+        if self.is_broken() || options.is_interrupted() {
+            return;
+        }
+        if let Some(symptom) = self
+            .detect_malfunction(target, options, self.probes.len())
+            .await
+        {
+            self.mark_broken(&symptom);
+        }
+        self.suspects().ended.clear();
+    }
+
+    /// Marks the target as broken and logs the suspect cases. Returns their number, or 0 if it was already marked.
+    fn mark_broken(&self, symptom: &str) -> usize {
+        let suspects = self.suspects();
+        let ids: Vec<&str> = suspects
+            .running
+            .union(&suspects.ended)
+            .map(String::as_str)
+            .collect();
+        let (since, advice) = match ids.as_slice() {
+            [id] => (
+                (*id).to_owned(),
+                format!("leave the case out with --lacks {id}"),
+            ),
+            _ => (
+                format!("one of {}", ids.join(", ")),
+                "run each of them alone with --case".to_owned(),
+            ),
+        };
+        let why = format!("{BROKEN_REASON_PREFIX} since {since}: {symptom:?}");
+        if self.broken.set(why.clone()).is_err() {
+            return 0;
+        }
+        match &self.instance {
+            // Each crash is reported with its case.
+            Some(instance) => {
+                static WARNING: Once = Once::new();
+                let output = instance.output_tail();
+                WARNING.call_once(|| {
+                    tracing::warn!(
+                        "{why}. Each such instance is replaced. Its output ends with:\n{output}"
+                    )
+                });
+            }
+            None => tracing::warn!(
+                "{why}. No further case is started. Restart the service, and {advice}"
+            ),
+        }
+        ids.len()
+    }
+
+    /// Sends the first `probe_count` probes, and describes the target's malfunction. `None` if the target works, or recovers
+    /// within the time allowed for a restart.
+    async fn detect_malfunction(
+        &self,
+        target: &dyn Target,
+        options: &Options,
+        probe_count: usize,
+    ) -> Option<String> {
+        for request in self.probes.iter().take(probe_count) {
+            let (mut backoff, mut timeouts) = (options.backoff(), 0);
+            loop {
+                let got = match target.call(request).await.map(crate::run::Answer::new) {
+                    Ok(answer) if answer.raw.status < 500 => break,
+                    Ok(answer) => answer.outline(),
+                    Err(error) => {
+                        timeouts += u32::from(matches!(error, Unreachable::Timeout(_)));
+                        error.to_string()
+                    }
+                };
+                if self.has_process_ended() {
+                    return Some("its process has ended".to_owned());
+                }
+                if timeouts > 2 || !backoff.reconnects().await {
+                    return Some(format!("{} gets {got}", request.operation));
+                }
+            }
+        }
+        None
+    }
+
+    fn suspects(&self) -> MutexGuard<'_, Suspects> {
+        self.suspects.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,244 @@
+//! Runs cases on instances of a service that Lookback starts, and replaces an instance that a case has broken.
+//!
+//! A movable clock belongs to one process, so each case then has an instance to itself. Only as many cases work at once as keep
+//! the cores busy, and a further instance is started only when a case finds none idle: because others wait in real time.
+
+mod crash;
+mod rounds;
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Once};
+
+use futures::future::try_join_all;
+use tokio::sync::{Notify, Semaphore};
+
+use super::health::{Health, may_break_target};
+use super::many::run_concurrently;
+use super::moved_clock::run_in_slot;
+use super::rerun;
+use super::slots::{Slot, Slots};
+use crate::case::Case;
+use crate::run::{CaseResult, Options, TargetLost, Verdict};
+use crate::target::Target;
+use lookback_launch::started::{Instance, Launcher};
+pub use rounds::PathQuestion;
+use rounds::{Round, Rounds};
+
+/// This many cheap cases run first, for early findings. Then come those that may wait for a real timer, so that their waits
+/// overlap with the rest.
+const FIRST_CASES: usize = 40;
+
+/// Cases, each with the number that makes its resource names unique.
+type Numbered<'a> = Vec<(usize, &'a Case)>;
+
+/// Runs the cases, at most `jobs` at a time. On the real clock they share one instance. The results are sorted by id.
+///
+/// A run on a movable clock that only has to answer a `question` leaves out the cases that cannot change the answer.
+///
+/// # Errors
+/// An instance does not start.
+pub async fn run_on_instances(
+    launcher: &Launcher,
+    first: Arc<Instance>,
+    cases: &[&Case],
+    question: Option<&dyn PathQuestion>,
+    jobs: usize,
+    options: &Options,
+    on_result: impl FnMut(&CaseResult),
+) -> Result<Vec<CaseResult>, TargetLost> {
+    let pool = Pool {
+        launcher,
+        options,
+        idle: RefCell::new(vec![(first.clone(), Health::of_instance(&first).await)]),
+        became_idle: Notify::new(),
+        starts: Semaphore::new((core_count() / 2).max(1)),
+        results: RefCell::new((Vec::new(), on_result)),
+        has_movable_clock: first.describe().movable_clock,
+        broken_operations: RefCell::default(),
+    };
+    drop(first);
+    let numbered = cases.iter().copied().enumerate();
+    let (risky, mut safe): (Numbered<'_>, Numbered<'_>) =
+        numbered.partition(|(_, case)| may_break_target(&case.steps));
+    if pool.has_movable_clock {
+        // Without a question, the cheap cases give the first findings sooner than the stories.
+        safe.sort_by_cached_key(|(_, case)| match Round::of(case) {
+            Round::Story if question.is_none() => Round::GeneratedData,
+            round => round,
+        });
+        if let Some(later) = safe.get_mut(FIRST_CASES..) {
+            later.sort_by_cached_key(|(_, case)| !case.waits_for_expiry());
+        }
+        safe.extend(risky);
+        pool.run_apart(safe, &Rounds::new(question, cases), jobs)
+            .await?;
+    } else {
+        pool.run_together(safe, jobs).await?;
+        for case in risky {
+            pool.run_together(vec![case], 1).await?;
+        }
+    }
+    let mut runs = std::mem::take(&mut pool.results.borrow_mut().0);
+    let crashes = pool.judge_crashes(cases, &mut runs).await?;
+    if options.is_interrupted() {
+        runs.iter_mut()
+            .for_each(|run| options.withdraw_throttled_pass(run));
+    } else if runs.iter().any(|run| options.needs_rerun(run)) {
+        let (instance, health) = pool.take().await?;
+        pool.idle.borrow_mut().clear();
+        let target = || -> Arc<dyn Target> { instance.clone() };
+        let mut reruns = runs.clone();
+        rerun::rerun_suspects(&target, cases, &mut reruns, options, &health).await?;
+        match instance.prove_clock_again().await {
+            Ok(()) => runs = reruns,
+            Err(why) => {
+                tracing::warn!("{why}. The second runs of cases are discarded");
+                runs.iter_mut()
+                    .for_each(|run| options.withdraw_throttled_pass(run));
+            }
+        }
+    }
+    runs.extend(crashes);
+    runs.sort_by(|a, b| a.id.cmp(&b.id));
+    Ok(runs)
+}
+
+fn core_count() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
+struct Pool<'a, F> {
+    launcher: &'a Launcher,
+    options: &'a Options,
+    idle: RefCell<Vec<(Arc<Instance>, Health)>>,
+    became_idle: Notify,
+    /// Limits the starts at one time. A start takes seconds of CPU, in which a busy instance often becomes idle.
+    starts: Semaphore,
+    /// The results so far, and who is told of each.
+    results: RefCell<(Vec<CaseResult>, F)>,
+    has_movable_clock: bool,
+    /// The operations of which a request got its connection closed.
+    broken_operations: RefCell<BTreeSet<String>>,
+}
+
+impl<F: FnMut(&CaseResult)> Pool<'_, F> {
+    /// Gives each case an instance to itself, of which there are at most `jobs`.
+    async fn run_apart(
+        &self,
+        cases: Numbered<'_>,
+        rounds: &Rounds<'_>,
+        jobs: usize,
+    ) -> Result<(), TargetLost> {
+        // A case leaves its core idle during short pauses, and while another's items are compared.
+        let slots = &Slots::new(core_count() + 1);
+        let instances = &Semaphore::new(jobs.max(1));
+        let runs = cases.into_iter().map(|(number, case)| async move {
+            if !rounds.is_needed(case).await {
+                return Ok(());
+            }
+            let _instance_permit = instances.acquire().await;
+            let slot = slots.acquire_new().await;
+            let (instance, health) = self.take().await?;
+            let run = self
+                .run_alone(&instance, &health, case, number, &slot)
+                .await?;
+            self.record(&run);
+            rounds.finish(case, Some(&run).filter(|it| !self.options.needs_rerun(it)));
+            self.put_back(instance, health).await;
+            Ok(())
+        });
+        try_join_all(runs).await.map(drop)
+    }
+
+    /// Runs a case that has the instance to itself. Its result counts only if the service still follows the clock afterwards.
+    async fn run_alone(
+        &self,
+        instance: &Instance,
+        health: &Health,
+        case: &Case,
+        number: usize,
+        slot: &Slot,
+    ) -> Result<CaseResult, TargetLost> {
+        let run = run_in_slot(instance, case, number, self.options, slot, health).await?;
+        if health.is_broken() || self.options.is_interrupted() {
+            return Ok(run);
+        }
+        let Err(why) = instance.prove_clock_again().await else {
+            return Ok(run);
+        };
+        static WARNING: Once = Once::new();
+        WARNING.call_once(|| {
+            tracing::warn!(
+                "{why}. No case is judged by such a clock, and a new instance takes over"
+            )
+        });
+        health.condemn(&why);
+        Ok(CaseResult {
+            verdict: Verdict::Indeterminate,
+            reason: Some(why),
+            failure: None,
+            ..run
+        })
+    }
+
+    /// Runs the cases on one instance. If it breaks, those that have not started run on the next.
+    async fn run_together(&self, mut cases: Numbered<'_>, jobs: usize) -> Result<(), TargetLost> {
+        while !cases.is_empty() {
+            let (instance, health) = self.take().await?;
+            let target = || -> Arc<dyn Target> { instance.clone() };
+            let record = |run: &CaseResult| {
+                if !health.has_skipped(&run.id) {
+                    self.record(run);
+                }
+            };
+            run_concurrently(&target, cases.clone(), jobs, self.options, &health, record).await?;
+            cases.retain(|(_, case)| health.has_skipped(&case.id));
+            self.put_back(instance, health).await;
+        }
+        Ok(())
+    }
+
+    /// An idle instance, or else a new one.
+    async fn take(&self) -> Result<(Arc<Instance>, Health), TargetLost> {
+        let _start_permit = loop {
+            // The proof of its clock may have ended an instance.
+            self.idle
+                .borrow_mut()
+                .retain(|(instance, _)| !instance.has_ended());
+            if let Some(idle) = self.idle.borrow_mut().pop() {
+                return Ok(idle);
+            }
+            tokio::select! {
+                biased;
+                () = self.became_idle.notified() => {}
+                permit = self.starts.acquire() => break permit,
+            }
+        };
+        let instance = self.launcher.start().await.map_err(|error| {
+            let advice = "if instances cannot run side by side, put {port} into the names of their files, or give --jobs 1";
+            TargetLost(format!("the start of another instance ({advice}): {}", error.0))
+        })?;
+        Ok((instance.clone(), Health::of_instance(&instance).await))
+    }
+
+    async fn put_back(&self, instance: Arc<Instance>, health: Health) {
+        let broken = instance.take_broken_requests().into_iter();
+        self.broken_operations
+            .borrow_mut()
+            .extend(broken.map(|it| it.request.operation));
+        match health.is_broken() || instance.is_too_far_ahead() {
+            true => instance.stop().await,
+            false => {
+                self.idle.borrow_mut().push((instance, health));
+                self.became_idle.notify_waiters();
+            }
+        }
+    }
+
+    fn record(&self, run: &CaseResult) {
+        let (runs, on_result) = &mut *self.results.borrow_mut();
+        on_result(run);
+        runs.push(run.clone());
+    }
+}

@@ -1,0 +1,136 @@
+//! Runs many cases concurrently.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+
+use super::health::{Health, may_break_target};
+use super::moved_clock::run_in_slot;
+use super::slots::{Slot, Slots};
+use super::{attempt, rerun};
+use crate::case::Case;
+use crate::journal::Tape;
+use crate::released::{CaseRun, converted};
+use crate::run::observe::poll::estimated_idle_s;
+use crate::run::{CaseResult, Options};
+use crate::target::Target;
+
+/// The target has become unreachable. The text names the case and the step.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the target cannot be reached any more, at {0}")]
+pub struct TargetLost(pub String);
+
+/// Runs the cases, `jobs` at a time, each on a target that the factory `target` returns. The results are sorted by id.
+///
+/// The cases that may wait longest start first, and their waits overlap. Cases that others may have disturbed run a second time.
+/// Cases that may break the target run last, one at a time.
+///
+/// # Errors
+/// The target has become unreachable; running cases are abandoned.
+pub async fn run_many(
+    target: impl Fn() -> Arc<dyn Target>,
+    cases: &[&Case],
+    jobs: usize,
+    options: &Options,
+    mut on_result: impl FnMut(&CaseRun),
+) -> Result<Vec<CaseRun>, TargetLost> {
+    let on_result = |it: &CaseResult| on_result(&it.into());
+    Ok(converted(
+        &judge_many(target, cases, jobs, options, on_result).await?,
+    ))
+}
+
+/// [`run_many`] with the findings themselves.
+pub async fn judge_many(
+    target: impl Fn() -> Arc<dyn Target>,
+    cases: &[&Case],
+    jobs: usize,
+    options: &Options,
+    mut on_result: impl FnMut(&CaseResult),
+) -> Result<Vec<CaseResult>, TargetLost> {
+    let health = &Health::of(target().as_ref()).await;
+    let numbered = cases.iter().copied().enumerate();
+    let (risky, safe): (Vec<_>, Vec<_>) =
+        numbered.partition(|(_, case)| may_break_target(&case.steps));
+    let mut runs = run_concurrently(&target, safe, jobs, options, health, &mut on_result).await?;
+    runs.sort_by(|a, b| a.id.cmp(&b.id));
+    rerun::rerun_suspects(&target, cases, &mut runs, options, health).await?;
+    if !risky.is_empty() {
+        health.checkpoint(target().as_ref(), options).await;
+    }
+    let mut risky_runs = Vec::new();
+    for case in risky {
+        risky_runs.extend(
+            run_concurrently(&target, vec![case], 1, options, health, &mut on_result).await?,
+        );
+    }
+    rerun::rerun_suspects(&target, cases, &mut risky_runs, options, health).await?;
+    runs.extend(risky_runs);
+    runs.sort_by(|a, b| a.id.cmp(&b.id));
+    Ok(runs)
+}
+
+/// Runs the cases. Each is paired with a number that makes its resource names unique. The results are in order of completion.
+pub(in crate::run) async fn run_concurrently(
+    target: &impl Fn() -> Arc<dyn Target>,
+    mut cases: Vec<(usize, &Case)>,
+    jobs: usize,
+    options: &Options,
+    health: &Health,
+    mut on_result: impl FnMut(&CaseResult),
+) -> Result<Vec<CaseResult>, TargetLost> {
+    if !target().describe().movable_clock {
+        cases.sort_by_cached_key(|(_, case)| Reverse(estimated_idle_s(case) as u64));
+    }
+    let slots = &Slots::new(jobs);
+    let mut runs: FuturesUnordered<_> = cases
+        .into_iter()
+        .map(|(number, case)| async move {
+            let slot = slots.acquire_new().await;
+            run_in_slot(target().as_ref(), case, number, options, &slot, health).await
+        })
+        .collect();
+    let mut results = Vec::with_capacity(runs.len());
+    while let Some(run) = runs.next().await {
+        let run = run?;
+        on_result(&run);
+        results.push(run);
+    }
+    Ok(results)
+}
+
+/// Runs one case, checks the target after it, and records it if the run is recorded.
+pub(in crate::run) async fn run_once(
+    target: &dyn Target,
+    case: &Case,
+    number: usize,
+    options: &Options,
+    slot: &Slot,
+    health: &Health,
+) -> Result<CaseResult, TargetLost> {
+    if let Some(skipped) = health.register_start(case) {
+        return Ok(skipped);
+    }
+    let recorder = options.shared.recorder.as_ref();
+    let tape = recorder.map_or_else(Tape::default, |_| Tape::recording());
+    let taped = tape.wrap_target(target);
+    let case_target: &dyn Target = if recorder.is_some() { &taped } else { target };
+    let run = health
+        .watch(
+            case,
+            attempt::run(case_target, case, number, options, slot, &tape),
+        )
+        .await;
+    options.shared.current_steps().remove(&case.id);
+    let run = run?;
+    let verdict_before_health_check = run.verdict;
+    let run = health.check_after_case(target, options, case, run).await;
+    if let Some(recorder) = recorder {
+        recorder
+            .append(case, &run, run.verdict != verdict_before_health_check, tape)
+            .await;
+    }
+    Ok(run)
+}

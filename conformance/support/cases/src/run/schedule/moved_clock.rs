@@ -1,0 +1,97 @@
+//! Suspects the clock that Lookback moves before it blames the service.
+//!
+//! A failure that a jump of the clock [may have caused](Doubts) counts only if it repeats in a run whose work gets real time, and
+//! whose monotonic clocks jump too.
+
+use std::time::Duration;
+
+use lookback_launch::started::{Care, Doubts, Monotonic};
+
+use super::health::Health;
+use super::many::run_once;
+use super::slots::Slot;
+use crate::case::Case;
+use crate::run::{CaseResult, Options, TargetLost, Verdict};
+use crate::target::Target;
+
+/// Gives the second run other resource names than any attempt of the first.
+const SECOND_NUMBER: usize = 50_000;
+/// Work that outlasts this much real time is taken to wait for the clock.
+const WORK_S_MAX: f64 = 20.0;
+
+/// Runs one case, and a second time if the clock may have failed it.
+pub(super) async fn run_in_slot(
+    target: &dyn Target,
+    case: &Case,
+    number: usize,
+    options: &Options,
+    slot: &Slot,
+    health: &Health,
+) -> Result<CaseResult, TargetLost> {
+    let run = async |number| {
+        let output_bytes = health.instance.as_ref().map(|it| it.output_bytes());
+        let mut run = run_once(target, case, number, options, slot, health).await?;
+        health.add_output(&mut run, output_bytes.unwrap_or_default());
+        Ok::<_, TargetLost>(run)
+    };
+    let Some(instance) = health.instance.as_ref().filter(|it| it.has_moved_clock()) else {
+        return run(number).await;
+    };
+    instance.begin_with(Care::default());
+    let first = run(number).await?;
+    let Doubts {
+        has_jumped_over_work,
+        has_jumped_over_interval,
+    } = instance.begin_with(Care::default());
+    if let Some(error) = instance.tracer_error() {
+        return Ok(not_judged(first, error));
+    }
+    let failure = first.failure.as_ref().map(crate::words::summary);
+    let Some(failure) = failure.filter(|_| first.verdict == Verdict::Fail && !health.is_broken())
+    else {
+        return Ok(first);
+    };
+    let monotonic = has_jumped_over_interval.then(|| instance.monotonic());
+    if monotonic == Some(Monotonic::Real) {
+        let why = "the service may time a token or a limit by its monotonic clock, which a tracer does not move";
+        return Ok(not_judged(first, format!("{why}: {failure}")));
+    }
+    let moves_monotonic = monotonic == Some(Monotonic::Movable);
+    if !has_jumped_over_work && !moves_monotonic {
+        return Ok(first);
+    }
+    slot.release();
+    instance.begin_with(Care {
+        work_limit: Duration::from_secs_f64(options.wait_s_max.clamp(0.0, WORK_S_MAX)),
+        moves_monotonic,
+    });
+    let second = run(number + SECOND_NUMBER).await;
+    instance.begin_with(Care::default());
+    let mut second = second?;
+    second.leftovers.extend(first.leftovers.iter().cloned());
+    second.took_s += first.took_s;
+    let change = match moves_monotonic {
+        true => "when its monotonic clock was moved too",
+        false => "when the clock did not jump over its work",
+    };
+    let why = format!("passed {change}; before that it failed at {failure}");
+    Ok(match second.verdict {
+        Verdict::Fail if first.has_wrong_items() && !second.has_wrong_items() => first,
+        // Wrong items that come and go may be a race of the service. An interval that runs out changes them for a reason.
+        Verdict::Pass if first.has_wrong_items() && !moves_monotonic => not_judged(second, why),
+        Verdict::Pass => CaseResult {
+            reason: Some(why),
+            ..second
+        },
+        _ => second,
+    })
+}
+
+fn not_judged(run: CaseResult, why: String) -> CaseResult {
+    CaseResult {
+        verdict: Verdict::Indeterminate,
+        reason: Some(why),
+        failure: None,
+        ..run
+    }
+}

@@ -1,0 +1,152 @@
+//! Reruns cases whose verdict may have been caused by other cases.
+//!
+//! Another case can cause an HTTP 5xx or a closed connection, and a target may confuse resources that were created concurrently.
+//! Suspect cases therefore run again, one at a time, and the second verdict counts. A case that has unexpectedly lost
+//! data is no suspect: a second result could only hide that. The cases that [`throttling`](super::throttling) wants to run
+//! alone are suspects too.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
+
+use super::health::Health;
+use super::many::run_concurrently;
+use crate::case::Case;
+use crate::run::{CaseResult, Options, TargetLost, Verdict};
+use crate::target::Target;
+use crate::words;
+
+/// Cases that wait longer than this many real seconds are rerun together, so that their waits overlap.
+const SEQUENTIAL_WAIT_S_MAX: f64 = 10.0;
+/// The minimum time budget for all reruns, in seconds.
+const RERUN_BUDGET_S_MIN: f64 = 120.0;
+
+impl Options {
+    /// Whether the rerun policy (the field `expecting`) accepts this result; true if there is no policy.
+    #[doc(hidden)]
+    pub fn expects(&self, run: &CaseResult) -> bool {
+        match (&self.policy, &self.expecting) {
+            (Some(policy), _) => policy.needs_no_rerun(run),
+            (None, Some(policy)) => (policy.expects)(&run.into()),
+            (None, None) => true,
+        }
+    }
+
+    /// Whether a verdict may have a cause outside its case.
+    pub(in crate::run) fn needs_rerun(&self, run: &CaseResult) -> bool {
+        let was_disturbed = run.is_server_error() || run.lost_its_connection();
+        // A case that was resumed from the state file of `--resume` (`keeper`) would take days to repeat.
+        let store = self.keeper.as_ref();
+        let was_resumed = store.is_some_and(|store| store.was_continued(&run.id));
+        // A poll that hit the run's time limit would hit it again if its case ran alone.
+        let is_suspect = match &self.expecting {
+            Some(_) => !self.expects(run) && !run.is_cut_short(),
+            None => was_disturbed && !run.has_wrong_items(),
+        };
+        let is_throttled = self.shared.is_throttled(&run.id) && !run.has_wrong_items();
+        (is_suspect || is_throttled) && !was_resumed && run.verdict != Verdict::Pending
+    }
+
+    /// For a case that gets no second run: if it was throttled, its rate is not judged, so it has not passed.
+    pub(in crate::run) fn withdraw_throttled_pass(&self, run: &mut CaseResult) {
+        if run.verdict == Verdict::Pass && self.shared.is_throttled(&run.id) {
+            run.verdict = Verdict::Indeterminate;
+            run.reason =
+                Some("it was throttled, and the run ended before it could run alone".to_owned());
+        }
+    }
+}
+
+/// Reruns the suspect cases, shortest first, and replaces their results. The remaining ones keep their first result once the run
+/// is interrupted, the target is broken, the time budget is spent or enough failures are confirmed.
+pub(in crate::run) async fn rerun_suspects(
+    target: &impl Fn() -> Arc<dyn Target>,
+    cases: &[&Case],
+    runs: &mut [CaseResult],
+    options: &Options,
+    health: &Health,
+) -> Result<(), TargetLost> {
+    let case_by_id = |id: &str| cases.iter().copied().find(|case| case.id == id);
+    // Each suspect's index in `runs`, its case, and the seconds that its first run took.
+    let mut suspects: Vec<(usize, &Case, f64)> = Vec::new();
+    for (index, run) in runs.iter().enumerate() {
+        if options.needs_rerun(run)
+            && let Some(case) = case_by_id(&run.id)
+        {
+            suspects.push((index, case, run.took_s));
+        }
+    }
+    suspects.sort_by(|(.., a_s), (.., b_s)| a_s.total_cmp(b_s));
+    let is_throttled = |case: &Case| options.shared.is_throttled(&case.id);
+    let is_long = |case: &Case| {
+        let has_movable_clock = target().describe().movable_clock;
+        !has_movable_clock && case.waits_s() > SEQUENTIAL_WAIT_S_MAX && !is_throttled(case)
+    };
+    let (concurrent, sequential): (Vec<_>, Vec<_>) =
+        suspects.into_iter().partition(|(_, case, _)| is_long(case));
+    let concurrent = Some(concurrent).filter(|cases| !cases.is_empty());
+    let groups = sequential
+        .into_iter()
+        .map(|suspect| vec![suspect])
+        .chain(concurrent);
+    let started = Instant::now();
+    let budget_s = RERUN_BUDGET_S_MIN.max(2.0 * options.wait_s_max);
+    let mut confirmations_left = options
+        .expecting
+        .as_ref()
+        .map_or(usize::MAX, |policy| policy.proofs);
+    for group in groups {
+        // The first run of a throttled case has not judged its rate, so no budget applies.
+        let paced = group.first().filter(|(_, case, _)| is_throttled(case));
+        let is_spent = confirmations_left == 0 || started.elapsed().as_secs_f64() > budget_s;
+        if options.is_interrupted() || health.is_broken() || (is_spent && paced.is_none()) {
+            if let Some(first) = paced.and_then(|(index, ..)| runs.get_mut(*index)) {
+                options.withdraw_throttled_pass(first);
+            }
+            continue;
+        }
+        let throttled_cases = &options.shared.throttled_cases;
+        let paced = paced.map(|(_, case, _)| case.id.clone());
+        crate::run::lock(throttled_cases).paced.extend(paced);
+        let indices: BTreeMap<&str, usize> = group
+            .iter()
+            .map(|(index, case, _)| (case.id.as_str(), *index))
+            .collect();
+        // A case's number is part of its resource names, so a rerun gets a number that the first run did not use.
+        let numbered = group.iter().filter_map(|(_, case, _)| {
+            let number = cases.iter().position(|it| it.id == case.id)?;
+            Some((cases.len() + number, *case))
+        });
+        let second_run = &options.shared.second_run;
+        *crate::run::lock(second_run) = group.first().map(|(_, case, _)| case.id.clone());
+        let second_runs =
+            run_concurrently(target, numbered.collect(), 1, options, health, |_| {}).await?;
+        *crate::run::lock(second_run) = None;
+        for second in second_runs {
+            crate::run::lock(throttled_cases).paced.remove(&second.id);
+            let first = indices.get(second.id.as_str());
+            if let Some(first) = first.and_then(|index| runs.get_mut(*index)) {
+                *first = merge(first, second);
+                confirmations_left =
+                    confirmations_left.saturating_sub(usize::from(!options.expects(first)));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the second result, with the leftover resources of both runs and a note if only the second run passed.
+fn merge(first: &CaseResult, mut second: CaseResult) -> CaseResult {
+    second.leftovers.extend(first.leftovers.iter().cloned());
+    if second.verdict == Verdict::Pass && first.verdict != Verdict::Pass {
+        let why = match &first.failure {
+            Some(_) if first.is_server_error() => "the target answered HTTP 5xx".to_owned(),
+            Some(failure) => format!("it failed at {}", words::summary(failure)),
+            None => first.reason.clone().unwrap_or_default(),
+        };
+        second.reason = Some(format!(
+            "passed when it was run again alone; before that: {why}"
+        ));
+    }
+    second
+}

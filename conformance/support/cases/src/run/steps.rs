@@ -1,0 +1,22 @@
+//! The steps of a case, one file for each kind. Each observes, hands what it saw to [`crate::judge`], and has wrong items blamed.
+//!
+//! [`prepare`] comes before the first step and [`teardown`] after the last. [`step`] runs them in order, [`mismatch`] decides
+//! whether a case goes on after a finding, and [`suspend`] saves one that waits for days.
+
+pub(super) mod call;
+pub(super) mod catch_up;
+pub(super) mod each;
+pub(super) mod export;
+mod failed_import;
+pub(super) mod files;
+pub(super) mod generated;
+pub(super) mod items;
+pub(super) mod mismatch;
+pub(super) mod pages;
+pub(super) mod prepare;
+pub(super) mod step;
+pub(super) mod suspend;
+pub(super) mod table;
+pub(super) mod teardown;
+pub(super) mod values;
+pub(super) mod wait;

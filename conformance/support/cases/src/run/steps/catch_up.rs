@@ -1,0 +1,206 @@
+//! Extends a wait until the service has caught up with it, in two ways that a number of seconds cannot express.
+//!
+//! - The latest restorable time lags by five minutes on DynamoDB, and by more or by nothing on other services.
+//! - A jump of the clock is no week of running: expired items may be deleted by a real timer, and never in the past.
+//!
+//! Neither is a check. Once the service has had its time the case continues, and its next steps judge the service.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, OnceLock};
+
+use serde_json::{Value, json};
+
+use crate::blame::control::Control;
+use crate::case::{EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S};
+use crate::run::observe::session::{Session, Stop};
+use crate::target::{Caller, Request, retry};
+use crate::verdict::reason::CUT_SHORT;
+
+/// A wait of such a length ends only when the recovery window has passed its start by [`WINDOW_MARGIN_S`].
+const WINDOW_WAITS_S: std::ops::RangeInclusive<f64> = 360.0..=1800.0;
+/// What the shortest of these waits leaves after DynamoDB's lag, less a second for rounding.
+const WINDOW_MARGIN_S: f64 = 59.0;
+/// By how much a wait is extended for the window.
+const WINDOW_EXTENSION_S_MAX: f64 = 1800.0;
+/// Expired items are awaited this long before the end of a wait, so that their deletion is in the recovery window afterwards.
+const AFTER_EXPIRY_S: f64 = 3600.0;
+/// An item is awaited if it expired this many days ago: later than the two days of TTL-006, and earlier than the five years
+/// after which it is kept.
+const OVERDUE_DAYS: std::ops::Range<f64> = 3.0..1800.0;
+
+/// The tables of a case in which something happens while time passes.
+#[derive(Debug, Default)]
+pub(in crate::run) struct Timed {
+    /// Those for which the case has configured point-in-time recovery.
+    recovering: BTreeSet<String>,
+    /// Those with a time to live, and its attribute.
+    expiring: BTreeMap<String, String>,
+}
+
+impl Timed {
+    /// Takes note of a request that has succeeded.
+    pub fn note(&mut self, request: &Request) {
+        let operations = ["UpdateContinuousBackups", "UpdateTimeToLive", "DeleteTable"];
+        if !operations.contains(&request.operation.as_str()) {
+            return;
+        }
+        let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        let text = |pointer| Some(body.pointer(pointer)?.as_str()?.to_owned());
+        let Some(table) = text("/TableName") else {
+            return;
+        };
+        match text("/TimeToLiveSpecification/AttributeName") {
+            // A successor of the same name keeps its expired items.
+            None if request.operation == "DeleteTable" => {
+                if request.caller == Caller::Own {
+                    self.expiring.remove(&table);
+                }
+            }
+            None => drop(self.recovering.insert(table)),
+            Some(name)
+                if body.pointer("/TimeToLiveSpecification/Enabled") == Some(&json!(true)) =>
+            {
+                self.expiring.insert(table, name);
+            }
+            Some(_) => drop(self.expiring.remove(&table)),
+        }
+    }
+}
+
+/// What a run has seen of the deletion of expired items. A service that has never deleted one is waited for only once.
+#[derive(Debug, Default)]
+pub(in crate::run) struct ExpirySeen {
+    deletion: OnceLock<()>,
+    time_out: OnceLock<()>,
+}
+
+impl Session<'_> {
+    /// Whether a real timer of the service may still delete items of this case.
+    pub(in crate::run) fn may_see_expiry(&self) -> bool {
+        let seen = &self.options.shared.expiry;
+        let is_hopeless = seen.time_out.get().is_some() && seen.deletion.get().is_none();
+        self.may_need_real_time() && !self.timed.expiring.is_empty() && !is_hopeless
+    }
+
+    /// Lets the part of a long wait pass after which items should have expired, and waits for that. Returns the seconds left.
+    pub(in crate::run) async fn pass_expiry(&mut self, seconds: f64) -> Result<f64, Stop> {
+        let tape = self.attempt.tape;
+        if !tape.flag(
+            "awaits_expiry",
+            seconds >= EXPIRY_WAIT_S_MIN && self.may_see_expiry(),
+        ) {
+            return Ok(seconds);
+        }
+        let ended = self
+            .controls
+            .of_case()
+            .map(|it| it.states_ended_by_expiry());
+        self.end_states(ended.unwrap_or_default(), true).await?;
+        self.sleep(seconds - AFTER_EXPIRY_S).await?;
+        let (mut wait, mut has_waited) = (self.real_wait(f64::INFINITY), false);
+        while self.has_overdue_item().await? {
+            self.check_interrupted()?;
+            self.release_slot_after(&wait);
+            let goes_on =
+                !tape.is_replay() && self.may_see_expiry() && wait.pause(self.target).await.is_ok();
+            if !tape.flag("awaits_expiry", goes_on) {
+                if tape.flag("lacks_time_for_expiry", self.lacks_time_for_expiry()) {
+                    return Err(Stop::Indeterminate(format!(
+                        "{CUT_SHORT}: expired items are still there, and a real timer may need a minute; raise --max-wait"
+                    )));
+                }
+                self.options.shared.expiry.time_out.get_or_init(|| ());
+                return Ok(AFTER_EXPIRY_S);
+            }
+            has_waited = true;
+        }
+        if has_waited {
+            self.options.shared.expiry.deletion.get_or_init(|| ());
+        }
+        Ok(AFTER_EXPIRY_S)
+    }
+
+    async fn has_overdue_item(&mut self) -> Result<bool, Stop> {
+        let now_s = self.clock_s().await?;
+        for (table, attribute) in self.timed.expiring.clone() {
+            let is_overdue = |item: &Value| {
+                let expiry_s = item
+                    .get(&attribute)
+                    .and_then(|it| it.get("N")?.as_str()?.parse::<f64>().ok());
+                expiry_s
+                    .is_some_and(|expiry_s| OVERDUE_DAYS.contains(&((now_s - expiry_s) / 86_400.0)))
+            };
+            // The case may have deleted the table.
+            let Ok(items) = self.scan(&table, None).await else {
+                continue;
+            };
+            let has_overdue_item = items.iter().any(is_overdue);
+            if let Some(timeline) = self.controls.of_case()
+                && let Some(state) = timeline.state_of(&table)
+            {
+                timeline.set_control(state, Arc::new(Control(Ok(items))));
+            }
+            if has_overdue_item {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// The time that the recovery windows have to reach during a wait that starts now, if it is one for their lag.
+    pub(in crate::run) async fn window_goal_s(&self, seconds: f64) -> Result<Option<f64>, Stop> {
+        let is_for_lag = WINDOW_WAITS_S.contains(&seconds) && !self.timed.recovering.is_empty();
+        match self.attempt.tape.flag("awaits_window", is_for_lag) {
+            true => Ok(Some(self.service_clock_s().await? + WINDOW_MARGIN_S)),
+            false => Ok(None),
+        }
+    }
+
+    pub(in crate::run) async fn wait_for_windows(&self, goal_s: f64) -> Result<(), Stop> {
+        let mut left_s = match self.has_movable_clock() {
+            true => WINDOW_EXTENSION_S_MAX,
+            false => WINDOW_EXTENSION_S_MAX.min(self.options.wait_s_max),
+        };
+        while let Some(latest_s) = self
+            .latest_restorable_s()
+            .await
+            .filter(|it| *it < goal_s && left_s > 0.0)
+        {
+            let pause_s = (goal_s - latest_s).max(WINDOW_MARGIN_S).min(left_s);
+            self.wait_interruptibly(pause_s).await?;
+            left_s -= pause_s;
+        }
+        Ok(())
+    }
+
+    /// Waits a few seconds, and returns whether the recovery windows have followed at once.
+    pub(in crate::run) async fn has_no_lag(&self) -> Result<bool, Stop> {
+        let started_s = self.service_clock_s().await?;
+        self.wait_without_slot(NO_LAG_WAIT_S).await?;
+        Ok(self
+            .latest_restorable_s()
+            .await
+            .is_some_and(|it| it >= started_s + NO_LAG_WAIT_S / 2.0))
+    }
+
+    /// The earliest of the latest restorable times that the service reports for the case's tables.
+    async fn latest_restorable_s(&self) -> Option<f64> {
+        let pointer =
+            "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
+        let mut times_s = Vec::new();
+        for table in &self.timed.recovering {
+            let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": table }));
+            if self
+                .options
+                .shared
+                .lacks
+                .reason_not_to_send(&request)
+                .is_none()
+            {
+                let answer = retry::call(self.target, &request).await.ok();
+                times_s.extend(answer.and_then(|it| it.at(pointer)?.as_f64()));
+            }
+        }
+        times_s.into_iter().reduce(f64::min)
+    }
+}

@@ -1,0 +1,44 @@
+//! A table that is missing or lacks items because its import has FAILED is explained by that import.
+
+use lookback_client::shortened;
+use serde_json::{Value, json};
+
+use crate::case::Step;
+use crate::finding::{Findings, Insight};
+use crate::run::observe::session::Session;
+use crate::target::Request;
+
+const REASON_CHARS_MAX: usize = 400;
+
+impl Session<'_> {
+    pub(in crate::run) async fn explain_by_import(&mut self, step: &Step, findings: &mut Findings) {
+        let table = match step {
+            Step::Table(step) if step.becomes == "ACTIVE" => &step.table,
+            Step::Items(step) => &step.items,
+            _ => return,
+        };
+        if let Some(first) = findings.0.first_mut()
+            && self.missing_variable.is_none()
+        {
+            let was = self.step_aside();
+            let why = self.failure_of_import(table).await;
+            self.step_back(was);
+            first.insight = why.map(Insight::FailedImport).or(first.insight.take());
+        }
+    }
+
+    async fn failure_of_import(&mut self, table: &str) -> Option<String> {
+        let table = self.text(table).await.ok()?;
+        let timeline = self.controls.timeline.as_ref()?;
+        let arn = &timeline.table(timeline.state_of(&table)?)?.import_arn;
+        let request = Request::of("DescribeImport", &json!({ "ImportArn": arn.as_ref()? }));
+        let answer = self.send(request, |_| false).await.ok()?;
+        let description = answer.at("/ImportTableDescription")?;
+        let text = |member| description.get(member).and_then(Value::as_str);
+        let why = ["FailureCode", "FailureMessage"]
+            .into_iter()
+            .filter_map(text);
+        let why = shortened(&Vec::from_iter(why).join(": "), REASON_CHARS_MAX);
+        (text("ImportStatus") == Some("FAILED")).then_some(why)
+    }
+}

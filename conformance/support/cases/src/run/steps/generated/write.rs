@@ -1,0 +1,288 @@
+//! The `$write` step: sends the next round (batch) of writes from a generated dataset, and records which of them the service
+//! acknowledged.
+
+use std::collections::BTreeSet;
+
+use lookback_traffic::dataset::{Activity, Expected, Key, Kind, Schema, Write};
+use serde_json::{Value, json};
+
+use crate::blame::timeline::Items;
+use crate::case::CallStep;
+use crate::case::generated::WriteInput;
+use crate::finding::{Finding, Place, Wanted};
+use crate::run::Answer;
+use crate::run::observe::poll::Poll;
+use crate::run::observe::session::{Session, Stop};
+use crate::run::steps::files::into_answer;
+use crate::target::Request;
+
+/// How long a batch may go without progress, in seconds.
+const UNPROCESSED_S_MAX: f64 = 60.0;
+
+impl Session<'_> {
+    pub(in crate::run) async fn run_write(&mut self, step: &CallStep) -> Result<(), Stop> {
+        let input: WriteInput = self.resolve(&step.input).await?;
+        let dataset = self.dataset(&input.data)?;
+        let activity = match input.expiring_at.as_ref().map(Value::as_f64) {
+            None => input.activity.unwrap_or(Activity::Write),
+            Some(Some(at_s)) => Activity::PutExpiring(at_s as u64),
+            Some(None) => return Err(self.invalid_case("`expiring_at` is not a number")),
+        };
+        if let Some(timeline) = self.controls.of_case() {
+            timeline.note_expected(&input.table, || Items::Generated(dataset.clone()));
+        }
+        let mut round = Round {
+            schema: dataset.schema(),
+            table: input.table,
+            effect_count: 0,
+            omitted_count: 0,
+            unexpected_effects: BTreeSet::new(),
+            diverged_keys: BTreeSet::new(),
+            repeated_transaction: None,
+            failure: None,
+        };
+        for write in self.datasets.next_writes(&dataset, activity) {
+            // In a randomly generated (`Mixed`) dataset, the result of a write depends on the earlier writes of its key. Once one
+            // of those had an unexpected result, the write is not sent, and is recorded as having no effect.
+            if dataset.kind() == Kind::Mixed
+                && write
+                    .effects
+                    .iter()
+                    .any(|(key, _)| round.diverged_keys.contains(key))
+            {
+                round.record(&write, !write.expected.is_accepted());
+            } else if self
+                .omitted_indexes
+                .would_be_sole_cause_of_rejection(&round.schema, &write)
+            {
+                // Only an index that this table lacks would make the write invalid. The dataset expects it to have no effect, so
+                // it is not sent.
+                round.record(&write, true);
+            } else if let Activity::PutExpiring(at_s) = activity
+                && self
+                    .attempt
+                    .tape
+                    .flag("omits_past_expiries", !self.case.waits_for_expiry())
+            {
+                // A service that wrongly deletes such items does it when its timer happens to fire. Only a case that waits for
+                // the timer shows that in every run.
+                for single in write.effects.iter().cloned().map(Write::single) {
+                    match expires_before(&single, at_s) {
+                        true => round.omit(&single),
+                        false => round.send(self, &single).await?,
+                    }
+                }
+            } else {
+                round.send(self, &write).await?;
+            }
+        }
+        // After a wrong response, a case about the live table continues only if at most a quarter of the item writes had an
+        // unexpected result. A recovery path is judged by whatever the table holds.
+        let unexpected_count = round.unexpected_effects.len() - round.omitted_count;
+        let goes_on = match self.controls.timeline {
+            Some(_) => unexpected_count < round.effect_count.max(1),
+            None => unexpected_count * 4 <= round.effect_count,
+        };
+        match round.failure {
+            Some(Stop::Fail(failure)) if goes_on && self.case.unspecified.is_none() => {
+                self.distrust_live_tables();
+                self.record_mismatch(failure)
+            }
+            Some(stop) => return Err(stop),
+            None => {}
+        }
+        // Later steps can refer to the dataset as it is now, and as it will be once its expiring items are deleted.
+        let written = dataset.after(activity, round.unexpected_effects);
+        let expired = written.after(Activity::Expire, BTreeSet::new());
+        self.bind(
+            &step.bind,
+            &into_answer(json!({ "data": written, "expired": expired })),
+            false,
+        )
+    }
+
+    /// Whether a write that has just succeeded fails with the opposite condition. If not, it only has the same effect again.
+    async fn rejects_opposite_condition(
+        &mut self,
+        write: &Write,
+        mut body: Value,
+    ) -> Result<bool, Stop> {
+        // Recordings of earlier releases lack this request.
+        let condition = body.get_mut("ConditionExpression");
+        let Some(Value::String(condition)) =
+            condition.filter(|_| self.attempt.tape.flag("tries_opposite_condition", true))
+        else {
+            return Ok(false);
+        };
+        *condition = format!("NOT {condition}");
+        let request = Request::of(write.operation, &body);
+        let answer = self.send(request, |_| false).await?;
+        Ok(answer.error() == Some("ConditionalCheckFailedException"))
+    }
+
+    /// Sends a batch request, and resends whatever the response lists at the JSON pointer `unprocessed` until nothing is left.
+    /// Returns the last response, which may be an error.
+    pub(in crate::run) async fn send_batch(
+        &mut self,
+        mut request: Request,
+        unprocessed: &str,
+        mut on_success: impl FnMut(&Answer),
+    ) -> Result<Answer, Stop> {
+        let mut stall_poll = None;
+        loop {
+            let answer = self.send(request.clone(), |_| false).await?;
+            self.check_supported(&request, &answer)?;
+            if !answer.is_ok() {
+                return Ok(answer);
+            }
+            on_success(&answer);
+            let has_work = |entry: &Value| entry.get("Keys").unwrap_or(entry).get(0).is_some();
+            let remaining = answer.at(unprocessed).and_then(Value::as_object);
+            let Some(remaining) = remaining.filter(|tables| tables.values().any(has_work)) else {
+                return Ok(answer);
+            };
+            let next = Request::of(&request.operation, &json!({ "RequestItems": remaining }));
+            if next.body.len() >= request.body.len() {
+                let poll =
+                    stall_poll.get_or_insert_with(|| Poll::new(self, UNPROCESSED_S_MAX, None));
+                if !poll.pause(self).await? {
+                    return Err(Stop::Indeterminate(format!(
+                        "{}: {} leaves the same items unprocessed",
+                        self.step(),
+                        next.operation
+                    )));
+                }
+            }
+            request = next;
+        }
+    }
+}
+
+/// Whether a write puts an item whose time to live is earlier than `at_s`.
+fn expires_before(write: &Write, at_s: u64) -> bool {
+    let items = write.effects.iter().filter_map(|(_, item)| item.as_deref());
+    let mut times = items.filter_map(|item| item.get("expires_s"));
+    times.any(|time| {
+        json!(time)
+            .pointer("/N")
+            .and_then(|it| it.as_str()?.parse::<u64>().ok())
+            .is_some_and(|it| it < at_s)
+    })
+}
+
+/// The progress of one round of writes.
+struct Round {
+    schema: Schema,
+    table: String,
+    /// The number of effects (puts or deletions of single items) so far.
+    effect_count: usize,
+    /// How many of them were left out on purpose.
+    omitted_count: usize,
+    /// The indices of the effects whose write did not get the expected response.
+    unexpected_effects: BTreeSet<usize>,
+    /// The keys of those effects.
+    diverged_keys: BTreeSet<Key>,
+    /// The failure to report if a transaction turns out to have had an effect when it was repeated with its token.
+    repeated_transaction: Option<Stop>,
+    /// The first write that did not get the expected response.
+    failure: Option<Stop>,
+}
+
+impl Round {
+    async fn send(&mut self, session: &mut Session<'_>, write: &Write) -> Result<(), Stop> {
+        let is_valid = write.expected.is_accepted();
+        let takes_detours = session.controls.timeline.is_some();
+        let sent = self.send_and_check(session, write).await;
+        let is_plain = |write: &Write| {
+            let single = write.effects.first().cloned().map(Write::single);
+            single.is_none_or(|it| it.body(&self.schema, "") == write.body(&self.schema, ""))
+        };
+        // A round that repeats a transaction, without effects, is about nothing else.
+        let is_transaction = write.operation == "TransactWriteItems" && !write.effects.is_empty();
+        let is_expected = match sent {
+            // A service that lacks a way of writing can still be tested with the others.
+            Err(Stop::Unsupported(_)) if is_transaction || (takes_detours && !is_plain(write)) => {
+                !is_valid
+            }
+            sent => sent?,
+        };
+        // One item that the service rejects must not keep the other 24 from being checked, nor one way of writing a path.
+        let has_detour =
+            || write.operation == "BatchWriteItem" || (takes_detours && !is_plain(write));
+        if is_expected || !is_valid || !has_detour() {
+            self.record(write, is_expected);
+            return Ok(());
+        }
+        for single in write.effects.iter().cloned().map(Write::single) {
+            let is_expected = self.send_and_check(session, &single).await?;
+            self.record(&single, is_expected);
+        }
+        Ok(())
+    }
+
+    /// Counts the effects of a write. `is_expected`: it was accepted or rejected as the dataset expects.
+    fn record(&mut self, write: &Write, is_expected: bool) {
+        let effects = self.effect_count..self.effect_count + write.effects.len();
+        self.effect_count = effects.end;
+        if !is_expected {
+            self.unexpected_effects.extend(effects);
+            self.diverged_keys
+                .extend(write.effects.iter().map(|(key, _)| key.clone()));
+        }
+    }
+
+    /// Records a valid write that is not sent.
+    fn omit(&mut self, write: &Write) {
+        self.omitted_count += write.effects.len();
+        self.record(write, false);
+    }
+
+    /// Sends a write, and returns whether it was accepted or rejected as the dataset expects.
+    async fn send_and_check(
+        &mut self,
+        session: &mut Session<'_>,
+        write: &Write,
+    ) -> Result<bool, Stop> {
+        let body = write.body(&self.schema, &self.table);
+        let request = Request::of(write.operation, &body);
+        let is_valid = write.expected.is_accepted();
+        let answer = session
+            .send_batch(request, "/UnprocessedItems", |_| {})
+            .await?;
+        // An `AcceptedOnce` write fails its condition only if an earlier try has applied it.
+        let was_already_applied = write.expected == Expected::AcceptedOnce
+            && answer.error() == Some("ConditionalCheckFailedException");
+        if is_valid == (answer.is_ok() || was_already_applied) {
+            if write.operation == "TransactWriteItems" && write.effects.is_empty() {
+                let difference = Finding {
+                    clause: Some("ITEM-019".to_owned()),
+                    ..Finding::new(Place::Error, Wanted::NoSecondEffect, (&answer).into())
+                };
+                self.repeated_transaction = Some(session.fail(vec![difference]));
+            }
+            return Ok(true);
+        }
+        let operation = write.operation.to_owned();
+        let wanted = match write.expected {
+            Expected::Invalid => Wanted::Invalid(operation),
+            Expected::ConditionFails => Wanted::FailedCondition(operation),
+            _ => Wanted::Success(operation),
+        };
+        let failure = session.fail(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
+        // Other operations may mean the item by this error, which must not keep a path from being judged.
+        let table_is_gone = write.operation == "PutItem" || session.controls.timeline.is_none();
+        if table_is_gone && answer.error() == Some("ResourceNotFoundException") {
+            return Err(failure);
+        }
+        // The conditional writes after a repeated transaction succeed if it was applied again, or if conditions are ignored.
+        let is_probe = write.expected == Expected::ConditionFails && answer.is_ok();
+        let failure = match self.repeated_transaction.take().filter(|_| is_probe) {
+            Some(transaction) if session.rejects_opposite_condition(write, body).await? => {
+                transaction
+            }
+            _ => failure,
+        };
+        self.failure.get_or_insert(failure);
+        Ok(false)
+    }
+}

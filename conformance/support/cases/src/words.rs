@@ -1,0 +1,350 @@
+//! Findings in words, for people. Nothing reads these texts back, so any of them may change.
+
+use std::sync::LazyLock;
+
+use lookback_client::shortened;
+use lookback_command::counted;
+use regex::Regex;
+use serde_json::Value;
+
+use crate::finding::{
+    Blamed, Finding, Findings, Got, Insight, Kind, Mismatch, Place, Read, ReadBy, Reply, Shown,
+    StepKind, Tier, Wanted,
+};
+
+/// How many findings a summary shows, and how many characters of each.
+const SUMMARY_FINDINGS_MAX: usize = 5;
+const SUMMARY_CHARS_MAX: usize = 800;
+
+/// A text with the variables of a case file, such as `${case}-copy` and `${music}`, as the plain names `copy` and `music`.
+pub fn plain_names(text: &str) -> String {
+    static VARIABLE: LazyLock<Option<Regex>> =
+        LazyLock::new(|| Regex::new(r"\$\{case\}-|\$\{([\w.]+)\}").ok());
+    let replaced = VARIABLE.as_ref().map(|it| it.replace_all(text, "$1"));
+    replaced.map_or_else(|| text.to_owned(), Into::into)
+}
+
+/// The step of a finding and, for recovered items, who is blamed.
+pub fn step(finding: &Finding) -> String {
+    let label = match finding.step.kind {
+        StepKind::GeneratedWrites => format!("generated {}", finding.operation()),
+        _ => plain_names(&finding.step.label),
+    };
+    let origin = match finding.blamed {
+        Blamed::Path(path) => format!(" ({})", path.display_name()),
+        Blamed::LiveTable => " (the live table showed the same)".to_owned(),
+        Blamed::Step => String::new(),
+    };
+    let text = format!("{} {label}{origin}", finding.step.position);
+    text.trim_start().to_owned()
+}
+
+/// Where a finding is; empty if that is the whole response, or goes without saying.
+pub fn place(finding: &Finding) -> String {
+    let place = match &finding.place {
+        _ if matches!(finding.kind, Kind::Listed { .. }) => String::new(),
+        Place::Member(pointer) => pointer.clone(),
+        Place::Status | Place::Error | Place::Rate => String::new(),
+        Place::Message => "the message".to_owned(),
+        Place::Body => "the body".to_owned(),
+        Place::Header(name) => format!("the header {name}"),
+        Place::Read(it) if *it == Read::default() => String::new(),
+        Place::Read(it) => read(it),
+    };
+    match finding.variants.last().map(|it| it.of) {
+        Some(count) => format!("{place} (the closest of {count} allowed responses)")
+            .trim_start()
+            .to_owned(),
+        None => place,
+    }
+}
+
+fn read(read: &Read) -> String {
+    let by = match read.by {
+        ReadBy::Scan => "Scan",
+        ReadBy::ParallelScan => "parallel Scan",
+        ReadBy::Query => "Query",
+        ReadBy::GetItem => "GetItem",
+        ReadBy::BatchGetItem => "BatchGetItem",
+    };
+    match &read.index {
+        Some(index) => format!("{by} of the index {index}"),
+        None => by.to_owned(),
+    }
+}
+
+/// What the case wanted.
+pub fn wanted(finding: &Finding) -> String {
+    let text = match &finding.wanted {
+        Wanted::Pattern(pattern) => pattern_words(pattern),
+        Wanted::Elements(count, pattern) => {
+            format!("{}: {}", counted(*count, "element"), pattern.json)
+        }
+        Wanted::Element(pattern) => format!("an element {}", pattern.json),
+        Wanted::NoFurtherElement => "no further element".to_owned(),
+        Wanted::Array => "an array".to_owned(),
+        Wanted::Operator(name, argument) => operator(name, argument),
+        Wanted::Absent => "nothing".to_owned(),
+        Wanted::NoSuchMember => "no such member".to_owned(),
+        Wanted::Binding(_) => "a value, which later steps need".to_owned(),
+        Wanted::HttpStatus(status) => format!("HTTP {status}"),
+        Wanted::Error(names) => names.join(" or "),
+        Wanted::Message(patterns) => format!("a text with {}", patterns.join(" or ")),
+        Wanted::Success(operation) => format!("{operation} to succeed"),
+        Wanted::Invalid(operation) => {
+            format!("{operation} to be rejected with a ValidationException")
+        }
+        Wanted::FailedCondition(operation) => format!("{operation} to fail its condition"),
+        Wanted::NoSecondEffect => {
+            "TransactWriteItems to have no effect when its ClientRequestToken is repeated"
+                .to_owned()
+        }
+        Wanted::ScannedItems => "the items of a Scan".to_owned(),
+        Wanted::ReadableFiles if finding.got == Got::OtherFormat => "lines of Ion".to_owned(),
+        Wanted::ReadableFiles => "readable data files".to_owned(),
+        Wanted::Items if finding.early_end_verdict().is_some() => "the rest of the case".to_owned(),
+        Wanted::Items => "the items".to_owned(),
+        Wanted::Status(text) | Wanted::Words(text) | Wanted::Phrase(text) => text.clone(),
+    };
+    match &finding.clause {
+        Some(clause) => format!("{text} ({clause})"),
+        None => text,
+    }
+}
+
+fn pattern_words(pattern: &Shown) -> String {
+    let members = pattern.value().and_then(|it| it.as_object().cloned());
+    let mut members = members.filter(|it| it.len() == 1).into_iter().flatten();
+    match members.next() {
+        Some((name, argument)) if name.starts_with('$') => operator(&name, &Shown::of(&argument)),
+        _ => pattern.json.clone(),
+    }
+}
+
+fn operator(name: &str, argument: &Shown) -> String {
+    let (json, value) = (&argument.json, argument.value().unwrap_or_default());
+    match name {
+        "$any" => "something".to_owned(),
+        "$type" => format!("a value of type {}", argument.text()),
+        "$regex" => format!("a text with /{}/", argument.text()),
+        "$one_of" => format!("one of {json}"),
+        "$all" => format!("all of {json}"),
+        "$not" if value.get("$length") == Some(&Value::from(0)) => {
+            "something that is not empty".to_owned()
+        }
+        "$not" => format!("anything but {}", pattern_words(argument)),
+        "$members" => format!("exactly the members {json}"),
+        "$exactly" => format!("exactly {json}"),
+        "$unordered" => format!("the elements {json}, in any order"),
+        "$contains" => format!("an array that contains {json}"),
+        "$lacks" => format!("an array with no {json}"),
+        "$length" => format!("a length of {json}"),
+        "$at_least" => format!("at least {json}"),
+        "$at_most" => format!("at most {json}"),
+        "$item" => format!("the item {json}"),
+        _ => match value.as_array().map(Vec::as_slice) {
+            Some([number, tolerance]) => format!("{number}, give or take {tolerance}"),
+            _ => format!("{name} {json}"),
+        },
+    }
+}
+
+/// [`wanted`], after the [`place`] if there is one.
+pub fn wanted_at_place(finding: &Finding) -> String {
+    match place(finding) {
+        place if place.is_empty() => wanted(finding),
+        place => format!("{place}: {}", wanted(finding)),
+    }
+}
+
+/// What came back, with the counts of wrong items.
+pub fn got(finding: &Finding) -> String {
+    let text = match (&finding.got, &finding.kind) {
+        (Got::Nothing, Kind::Generated { .. } | Kind::Listed { .. }) => "no such item".to_owned(),
+        (Got::Nothing, _) => "nothing".to_owned(),
+        (Got::Value(Shown { json, length }), _) => match length {
+            Some(length) => format!("a length of {length}: {json}"),
+            None => json.clone(),
+        },
+        (Got::Reply(_), _) if finding.wanted == Wanted::NoSecondEffect => {
+            "HTTP 200: its writes were applied again, over later ones".to_owned()
+        }
+        (Got::Reply(reply), _) => match &reply.message {
+            Some(message) => format!("{}: {message}", outcome(reply)),
+            None => outcome(reply),
+        },
+        (Got::NoResponse { has_crashed: true }, _) => "none: the service has crashed".to_owned(),
+        (Got::NoResponse { .. }, _) => "none: the connection was closed".to_owned(),
+        (Got::NoDataFile, _) => "no data file".to_owned(),
+        (Got::OtherFormat, _) => "DynamoDB JSON, although ExportFormat was ION".to_owned(),
+        (Got::UnreadableFile, _) => "a data file that is missing or cannot be parsed".to_owned(),
+        (Got::Words(why), Kind::NotReturned) => format!("no items, because {why}"),
+        (Got::Status(text) | Got::Words(text) | Got::Phrase(text), _) => text.clone(),
+    };
+    match &finding.kind {
+        Kind::Generated { .. } if finding.got.is_error() => text,
+        Kind::Generated {
+            mismatch,
+            count,
+            expected_count,
+            ..
+        } => format!(
+            "{text} ({count} {}; {expected_count} expected)",
+            mismatch_word(*mismatch)
+        ),
+        Kind::Listed {
+            counts: Some(it), ..
+        } => format!(
+            "{text} ({} missing, {} extra, {} changed; {} read)",
+            it.missing, it.extra, it.changed, it.read
+        ),
+        _ => text,
+    }
+}
+
+fn mismatch_word(mismatch: Mismatch) -> &'static str {
+    match mismatch {
+        Mismatch::Missing => "missing",
+        Mismatch::Extra => "extra",
+        Mismatch::Changed => "changed",
+        Mismatch::Repeated => "repeated",
+        Mismatch::Unreadable => "unreadable",
+        Mismatch::Misordered => "out of order",
+    }
+}
+
+/// The status and the error type.
+pub fn outcome(reply: &Reply) -> String {
+    match &reply.error {
+        Some(error) => format!("HTTP {} {error}", reply.status),
+        None => format!("HTTP {}", reply.status),
+    }
+}
+
+/// What the wrong items have in common.
+pub fn insight(finding: &Finding) -> Option<String> {
+    Some(match finding.insight.as_ref()? {
+        Insight::NoDataFile => "the export is COMPLETED, but has written no data file".to_owned(),
+        Insight::UnreadableFile(why) => format!("a data file cannot be read: {why}"),
+        Insight::NoManifest => {
+            "manifest-files.json is missing, so the data files of every export under this prefix were read".to_owned()
+        }
+        Insight::FailedImport(why) if why.is_empty() => "the import has ended as FAILED".to_owned(),
+        Insight::FailedImport(why) => format!("the import has ended as FAILED, with {why}"),
+        Insight::Story { sentence, .. } => sentence.clone(),
+    })
+}
+
+/// The writes that made the item that [`insight`] is about.
+pub fn writes(finding: &Finding) -> &[String] {
+    match &finding.insight {
+        Some(Insight::Story { writes, .. }) => writes,
+        _ => &[],
+    }
+}
+
+/// Both sides of a finding, in one line.
+pub fn difference(finding: &Finding) -> String {
+    let sides = format!("expected {}, got {}", wanted(finding), got(finding));
+    match place(finding) {
+        place if place.is_empty() => sides,
+        place if place.starts_with('/') => format!("at {place}: {sides}"),
+        place => format!("{place}: {sides}"),
+    }
+}
+
+/// The first few findings with their steps, in one line.
+pub fn summary(findings: &Findings) -> String {
+    let (findings, mut last_step) = (findings.counted(), String::new());
+    let mut texts = Vec::new();
+    for finding in findings.iter().take(SUMMARY_FINDINGS_MAX) {
+        let text = shortened(&difference(finding), SUMMARY_CHARS_MAX);
+        texts.push(match step(finding) {
+            step if step == last_step => text,
+            step => {
+                last_step = step;
+                format!("{last_step}: {text}")
+            }
+        });
+    }
+    if findings.len() > texts.len() {
+        texts.push(format!("and {} more", findings.len() - texts.len()));
+    }
+    texts.join("; ")
+}
+
+/// Whether [`cause`] can only say that the items are wrong.
+pub fn has_no_known_cause(finding: &Finding) -> bool {
+    matches!(finding.kind, Kind::Listed { .. } | Kind::Generated { .. })
+        && finding.shows_wrong_items()
+        && matches!(
+            finding.insight,
+            None | Some(Insight::Story { .. } | Insight::NoManifest)
+        )
+}
+
+/// Describes a finding without names, times or messages, so that cases with the same cause get the same text.
+pub fn cause(finding: &Finding) -> String {
+    let operation = finding.operation();
+    let member = finding.wildcard_pointer().unwrap_or_else(|| place(finding));
+    let got = finding.got.reply().map_or_else(|| got(finding), outcome);
+    let path = finding.recovery_path();
+    let culprit = path.map_or("live table", |it| it.display_name());
+    let is_data = finding.tier() == Some(Tier::Data);
+    let is_from_call = finding.blamed == Blamed::Step && operation != "items";
+    match (&finding.wanted, &finding.place) {
+        _ if finding.kind == Kind::NotReturned => format!("{culprit}: {got}"),
+        _ if matches!(finding.insight, Some(Insight::FailedImport(_))) => match is_data {
+            true => format!("{culprit}: it ends as FAILED"),
+            false => "it ends as FAILED".to_owned(),
+        },
+        _ if finding.got == Got::OtherFormat => format!("{culprit}: ExportFormat is ignored"),
+        (_, Place::Read(it)) if finding.got.is_error() => {
+            let by = read(&Read {
+                by: it.by,
+                index: None,
+            });
+            let of = it.index.as_ref().map_or("", |_| " of an index");
+            format!("{culprit}: a valid {by}{of} is rejected with {got}")
+        }
+        _ if finding.insight == Some(Insight::NoDataFile) => format!("{culprit}: no data file"),
+        _ if matches!(finding.insight, Some(Insight::UnreadableFile(_))) => {
+            format!("{culprit}: a data file that cannot be read")
+        }
+        (Wanted::ScannedItems, _) => format!("{culprit}: a valid Scan is rejected with {got}"),
+        (Wanted::ReadableFiles, _) => format!("{culprit}: {got}"),
+        _ if is_data && is_from_call => format!("{culprit}: wrong items from {operation}"),
+        _ if is_data => format!("{culprit}: wrong items"),
+        (Wanted::Status(status), _) if finding.step.kind == StepKind::Table => {
+            format!("DescribeTable reports {got} instead of {status}")
+        }
+        (Wanted::NoSecondEffect, _) => {
+            "TransactWriteItems ignores its ClientRequestToken".to_owned()
+        }
+        (Wanted::Success(operation), _) => {
+            format!("{operation} rejects a valid request with {got}")
+        }
+        _ if finding.is_wrong_rejection() => {
+            format!("{operation} rejects a valid request with {got}")
+        }
+        (Wanted::Invalid(_), _) if finding.is_wrong_acceptance() => {
+            format!("{operation} succeeds, but has to be rejected with a ValidationException")
+        }
+        (Wanted::FailedCondition(_), _) if finding.is_wrong_acceptance() => {
+            format!("{operation} succeeds, but has to fail its condition")
+        }
+        _ if finding.is_wrong_acceptance() => {
+            format!("{operation} succeeds instead of {}", wanted(finding))
+        }
+        _ if finding.is_wrong_status_or_error() => {
+            format!("{operation} returns {got} instead of {}", wanted(finding))
+        }
+        (_, Place::Rate) => format!("{operation} is throttled below its documented rate"),
+        (_, Place::Message) => format!("{operation} returns another message"),
+        _ if member.is_empty() => format!("{operation} has another result"),
+        _ if finding.got == Got::Nothing => format!("{operation} lacks {member}"),
+        _ if member.ends_with("Status") => format!("{operation} reports {got} at {member}"),
+        (Wanted::Absent | Wanted::NoSuchMember, _) => format!("{operation} has an extra {member}"),
+        _ => format!("{operation} differs at {member}"),
+    }
+}

@@ -1,0 +1,342 @@
+//! The live table is the control: its defects make no path wrong or unjudged, and hide no defect of a path.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use libtest_mimic::Trial;
+use lookback_conformance::case::{Case, load};
+use lookback_conformance::corpus::Corpus;
+use lookback_conformance::expectations::KnownDifferences;
+use lookback_conformance::run::{CaseResult, CaseRun, Verdict};
+use lookback_runner::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
+use lookback_runner::words;
+
+use crate::model::{Behaviour, unmodified};
+use crate::mutant::Layer;
+use crate::prelude::*;
+use crate::{item_reads, item_values, item_writes, legacy, runner, transactions, trial};
+
+/// Of the costly combinations, every test run tries one in this many, and the nightly run all.
+pub const SAMPLE_STRIDE: usize = 7;
+
+/// For each path, a case that writes and reads in every way.
+const CASES: [&str; 7] = [
+    "data-backup/restores-numbers",
+    "data-system-backup/restores-documents",
+    "data-pitr/each-instant-numbers",
+    "data-export/json-numbers",
+    "data-incremental/periods-numbers",
+    "data-import/json-numbers",
+    "data-chain/a-minute-after-writes-that-differ",
+];
+
+fn rejects(name: &'static str, is_hit: fn(&Call) -> bool) -> Mutant {
+    let mutant = mutant(name, "").when(move |_, call| is_hit(call));
+    mutant.handles(|_, _| Reply::error("ValidationException", "not understood"))
+}
+
+fn mentions(call: &Call, text: &str) -> bool {
+    call.body.to_string().contains(text)
+}
+
+/// Habits of emulators that leave recovery faithful.
+fn habits() -> Vec<Mutant> {
+    let ignores = |name, member: &'static str| {
+        mutant(name, "").handles(move |model, call| model.forward(&call.without(member)))
+    };
+    vec![
+        rejects("no-index-scan", |it| it.is("Scan") && it.has("IndexName")),
+        rejects("no-legacy-update", |it| it.has("AttributeUpdates")),
+        rejects("no-remove", |it| mentions(it, "REMOVE ")),
+        rejects("no-update", |it| it.is("UpdateItem")),
+        rejects("no-batch-write", |it| it.is("BatchWriteItem")),
+        rejects("no-transaction", |it| it.is("TransactWriteItems")),
+        rejects("no-batch-get", |it| it.is("BatchGetItem")),
+        rejects("no-consistent-scan", |it| {
+            it.is("Scan") && it.has("ConsistentRead")
+        }),
+        rejects("no-local-index", |it| it.has("LocalSecondaryIndexes")),
+        ignores("no-condition", "ConditionExpression"),
+        ignores("no-direction", "ScanIndexForward"),
+        mutant("no-token", "")
+            .on("TransactWriteItems")
+            .handles(|model, call| model.forward(&call.without("ClientRequestToken"))),
+        mutant("deletions-are-dropped", "")
+            .on("DeleteItem")
+            .handles(|_, _| Reply::ok(json!({}))),
+    ]
+}
+
+fn of_the_live_table() -> Vec<Mutant> {
+    let mutants = [
+        item_writes::mutants(),
+        item_reads::mutants(),
+        item_values::mutants(),
+        legacy::mutants(),
+        transactions::mutants(),
+    ];
+    mutants.concat()
+}
+
+/// A live table that rejects one way of writing and silently drops another, in front of `behaviour`.
+pub fn beside(behaviour: &Behaviour) -> Behaviour {
+    let behaviour = Arc::clone(behaviour);
+    Arc::new(move |model, call| match call.is("UpdateItem") {
+        true if mentions(&call, "REMOVE ") => Reply::error("ValidationException", "not understood"),
+        true if mentions(&call, "list_append") => Reply::ok(json!({})),
+        _ => behaviour(model, call),
+    })
+}
+
+fn findings(result: &CaseResult) -> Vec<&Finding> {
+    result.failure.iter().flat_map(Findings::counted).collect()
+}
+
+/// The paths that are blamed for wrong data.
+pub fn blamed_paths(result: &CaseResult) -> BTreeSet<RecoveryPath> {
+    let data = findings(result).into_iter();
+    let data = data.filter(|it| it.tier() == Some(Tier::Data));
+    data.filter_map(Finding::recovery_path).collect()
+}
+
+/// Whether a path has returned wrong data, as opposed to none.
+pub fn returns_wrong_data(result: &CaseResult) -> bool {
+    findings(result).iter().any(|it| {
+        it.recovery_path().is_some()
+            && it.tier() == Some(Tier::Data)
+            && it.kind != Kind::NotReturned
+    })
+}
+
+/// A mutant that makes a path wrong still does so beside a defect of the live table.
+pub fn assert_path_stays_blamed(mutant: &Mutant, cases: &[Case], runs: &[CaseRun]) {
+    let mut results = runs.iter().map(CaseResult::from);
+    // A mutant of items changes the copies too, in a way that depends on which writes have succeeded.
+    let is_of_a_path = !mutant.clause.starts_with("ITEM-");
+    let wrong = results.find(|it| is_of_a_path && !blamed_paths(it).is_empty());
+    if let (Layer::Model(behaviour), Some(alone)) = (&mutant.layer, wrong) {
+        let case = cases.iter().find(|it| it.id == alone.id).unwrap();
+        let behaviour = beside(behaviour);
+        let result = runner::judge(|| runner::model(&behaviour), &[case]).remove(0);
+        assert_eq!(blamed_paths(&result), blamed_paths(&alone), "{result:#?}");
+    }
+}
+
+fn case<'c>(corpus: &'c Corpus, id: &str) -> &'c Case {
+    corpus.cases.iter().find(|it| it.id == id).expect(id)
+}
+
+fn judge(mutant: &Mutant, cases: &[&Case]) -> Vec<CaseResult> {
+    let Layer::Model(behaviour) = &mutant.layer else {
+        panic!("{} is no mutant of the model", mutant.name);
+    };
+    runner::judge(|| runner::model(behaviour), cases)
+}
+
+fn assert_paths_are_right(result: &CaseResult) {
+    let text = result.failure.as_ref().map(words::summary);
+    let is_judged = matches!(result.verdict, Verdict::Pass | Verdict::Fail)
+        && findings(result).iter().all(|it| it.tier().is_some());
+    assert!(
+        is_judged && blamed_paths(result).is_empty(),
+        "{}: {text:?} {:?}",
+        result.id,
+        result.reason
+    );
+    if let Some(findings) = &result.failure {
+        assert_identity_is_in_the_data(findings);
+    }
+}
+
+/// Neither other words nor the way through the released view change what a failure is known by.
+fn assert_identity_is_in_the_data(findings: &Findings) {
+    let mut reworded = findings.clone();
+    for finding in &mut reworded.0 {
+        if let Wanted::Words(text) = &mut finding.wanted {
+            *text = "HTTP 200 to succeed (ITEM-001)".to_owned();
+        }
+        match &mut finding.got {
+            Got::Words(text) => *text = "nothing (9 missing, 9 expected in all) [id 0]".to_owned(),
+            Got::Reply(reply) => reply.message = Some("another message".to_owned()),
+            _ => {}
+        }
+        (finding.request, finding.response) = (None, None);
+    }
+    let read_back = Findings::from(&findings.into());
+    let facts = |it: &Findings| {
+        let each = it
+            .counted()
+            .into_iter()
+            .map(|it| (it.tier(), it.blamed, it.shows_wrong_items()));
+        (KnownDifferences::of(it), it.tier(), Vec::from_iter(each))
+    };
+    assert_eq!(facts(&reworded), facts(findings));
+    assert_eq!(facts(&read_back), facts(findings));
+}
+
+fn own_case(steps: Value) -> Case {
+    let case = json!({ "title": "t", "clauses": ["BACKUP-CREATE-008"], "tables": { "t": {} }, "steps": steps });
+    load::parse("file/own", "own.json", &case.to_string()).unwrap()
+}
+
+/// Writes an item in this way, backs the table up, changes it, and expects the item in the copy.
+fn restores(write: Value) -> Case {
+    let item = json!({ "pk": { "S": "a" } });
+    own_case(json!([
+        { "call": "PutItem", "in": { "TableName": "${t}", "Item": { "pk": { "S": "b" } } } },
+        write,
+        { "wait_s": 61 },
+        { "call": "CreateBackup", "in": { "TableName": "${t}", "BackupName": "nightly" }, "bind": { "arn": "/BackupDetails/BackupArn" } },
+        { "wait_s": 3600 },
+        { "call": "PutItem", "in": { "TableName": "${t}", "Item": { "pk": { "S": "c" } } } },
+        { "call": "RestoreTableFromBackup", "in": { "BackupArn": "${arn}", "TargetTableName": "${case}-copy" } },
+        { "table": "${case}-copy", "becomes": "ACTIVE", "within_s": 3600 },
+        { "items": "${case}-copy", "are": [item, { "pk": { "S": "b" } }] }
+    ]))
+}
+
+/// The model does not know PartiQL, so only the control can say whose fault the loss of an inserted item is.
+fn a_statement_is_judged_by_the_control() {
+    let statement = json!({ "Statement": "INSERT INTO \"${t}\" VALUE {'pk':'a'}" });
+    let case = restores(json!({ "call": "ExecuteStatement", "in": statement }));
+    let blames = |is_stored: bool, is_restored: bool| {
+        let service = mutant("", "").handles(move |model, call| {
+            if call.is("ExecuteStatement") {
+                let table = call.text("Statement").split('"').nth(1).unwrap();
+                let input = json!({ "TableName": table, "Item": { "pk": { "S": "a" } } });
+                return if is_stored {
+                    model.call("PutItem", input)
+                } else {
+                    Reply::ok(json!({}))
+                };
+            }
+            let mut reply = model.forward(&call);
+            if let Some(Value::Array(items)) = reply.body.get_mut("Items") {
+                items.retain(|it| {
+                    is_restored || !call.table_name().ends_with("-copy") || it["pk"]["S"] != "a"
+                });
+            }
+            reply
+        });
+        let result = judge(&service, &[&case]).remove(0);
+        assert_eq!(
+            result.verdict == Verdict::Pass,
+            is_stored && is_restored,
+            "{result:#?}"
+        );
+        Vec::from_iter(findings(&result).iter().map(|it| it.blamed))
+    };
+    assert_eq!(blames(true, true), []);
+    assert_eq!(blames(true, false), [Blamed::Path(RecoveryPath::Backup)]);
+    assert_eq!(blames(false, true), [Blamed::LiveTable]);
+}
+
+/// A twin cannot repeat a loss that happens only once. From the first difference on, the live table itself is read in time.
+fn a_loss_by_chance_is_the_live_tables() {
+    let key = json!({ "pk": { "S": "a" } });
+    let case = restores(json!({ "call": "UpdateItem", "in": { "TableName": "${t}", "Key": key } }));
+    let loses_once = mutant("", "").on("UpdateItem").handles(|model, call| {
+        match model.remember_first("table", json!(call.table_name())) == call.table_name() {
+            true => Reply::ok(json!({})),
+            false => model.forward(&call),
+        }
+    });
+    let second = Case {
+        id: "file/second".to_owned(),
+        ..case.clone()
+    };
+    let results = judge(&loses_once, &[&case, &second]);
+    assert_eq!(
+        findings(&results[1])[0].blamed,
+        Blamed::LiveTable,
+        "{results:#?}"
+    );
+}
+
+fn a_right_service_is_asked_for_no_control(corpus: &Corpus) {
+    let is_control = |call: &Call| {
+        mentions(call, "-live-") || (call.is("Scan") && call.table_name().ends_with("-t"))
+    };
+    let strict = mutant("", "").handles(move |model, call| {
+        assert!(!is_control(&call), "{} {}", call.operation(), call.body);
+        model.forward(&call)
+    });
+    let cases = [case(corpus, CASES[2]), case(corpus, CASES[4])];
+    assert!(
+        judge(&strict, &cases)
+            .iter()
+            .all(|it| it.verdict == Verdict::Pass)
+    );
+}
+
+fn an_empty_control_proves_nothing() {
+    let put =
+        json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": { "pk": { "S": "a" } } } });
+    let blind = mutant("", "").on("Scan").sets("/Items", json!([]));
+    let result = judge(&blind, &[&restores(put.clone())]).remove(0);
+    assert!(
+        findings(&result)
+            .iter()
+            .any(|it| it.kind == Kind::NotCompared),
+        "{result:#?}"
+    );
+    let right = runner::judge(|| runner::model(&unmodified()), &[&restores(put)]);
+    assert_eq!(right[0].verdict, Verdict::Pass);
+}
+
+/// An export that ignores a member of its request holds just what the live table showed, and is wrong all the same.
+fn an_ignored_member_is_the_exports_fault(corpus: &Corpus) {
+    for (member, id) in [
+        ("FilterSpecification", "data-export/story-filter"),
+        ("ExportFormat", "data-export/ion-numbers"),
+    ] {
+        let ignores =
+            mutant("", "").handles(move |model, call| model.forward(&call.without(member)));
+        let result = judge(&ignores, &[case(corpus, id)]).remove(0);
+        assert_eq!(
+            blamed_paths(&result),
+            [RecoveryPath::Export].into(),
+            "{result:#?}"
+        );
+        assert!(
+            findings(&result)
+                .iter()
+                .all(|it| it.blamed != Blamed::LiveTable),
+            "{result:#?}"
+        );
+    }
+}
+
+pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
+    let mut trials = vec![
+        trial(
+            "control-judges-a-statement",
+            a_statement_is_judged_by_the_control,
+        ),
+        trial(
+            "control-explains-a-loss-by-chance",
+            a_loss_by_chance_is_the_live_tables,
+        ),
+        trial("control-is-not-read-from-a-right-service", || {
+            a_right_service_is_asked_for_no_control(corpus)
+        }),
+        trial(
+            "control-that-is-empty-proves-nothing",
+            an_empty_control_proves_nothing,
+        ),
+        trial("control-excuses-no-ignored-member", || {
+            an_ignored_member_is_the_exports_fault(corpus)
+        }),
+    ];
+    for (number, mutant) in habits().into_iter().chain(of_the_live_table()).enumerate() {
+        for (position, id) in CASES.into_iter().enumerate() {
+            let (name, mutant) = (format!("control-{}-in-{id}", mutant.name), mutant.clone());
+            let trial = trial(name, move || {
+                assert_paths_are_right(&judge(&mutant, &[case(corpus, id)])[0])
+            });
+            let is_sampled = (number + position) % SAMPLE_STRIDE == 0;
+            trials.push(trial.with_ignored_flag(!is_sampled));
+        }
+    }
+    trials
+}
