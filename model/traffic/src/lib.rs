@@ -31,6 +31,8 @@ pub mod recovery;
 mod rng;
 pub mod shrink;
 mod step;
+#[doc(hidden)]
+pub mod story;
 mod swarm;
 mod table;
 

@@ -1,0 +1,58 @@
+//! Stories: small tables in which every key stands for one combination of how it was written, when, and what it holds
+//! (docs/generated-data.md). One restore then proves hundreds of facts, and the wrong keys say what the defect is.
+//!
+//! - `keys` generates the combinations, and `writes` their requests;
+//! - `teller` and `recoveries` turn a plot into the steps of a case, and keep track of what each table holds;
+//! - `plots` and `imports` are the stories themselves;
+//! - `explain` finds what wrong items have in common.
+
+mod explain;
+mod imports;
+mod keys;
+mod plots;
+mod recoveries;
+mod teller;
+#[cfg(test)]
+mod tests;
+mod writes;
+
+use serde_json::{Map, Value};
+
+pub use explain::{Explanation, WrongKeys, explain};
+use teller::Teller;
+
+/// Writes an item in DynamoDB JSON as a line of Ion, without its line feed. This crate does not know that format.
+pub type IonLine = fn(&Value) -> String;
+
+type Plot = fn(IonLine) -> Teller;
+
+const STORIES: [(&str, Plot); 17] = [
+    ("backup-short", |_| plots::backup_short()),
+    ("backup-long", |_| plots::backup_long()),
+    ("system-backup-short", |_| plots::system_backup_short()),
+    ("system-backup-long", |_| plots::system_backup_long()),
+    ("point-in-time-short", |_| plots::point_in_time_short()),
+    ("point-in-time-long", |_| plots::point_in_time_long()),
+    ("point-in-time-expiry", |_| plots::point_in_time_expiry()),
+    ("export-short", |_| plots::export_short()),
+    ("export-long", |_| plots::export_long()),
+    ("export-filter", |_| plots::export_filter()),
+    ("incremental", |_| plots::incremental()),
+    ("incremental-filter", |_| plots::incremental_filter()),
+    ("imported-table", |_| plots::imported_table()),
+    ("import-json", imports::json),
+    ("import-ion", imports::ion),
+    ("import-csv", imports::csv),
+    ("import-zstd", imports::zstd),
+];
+
+/// The name of every story.
+pub fn names() -> impl Iterator<Item = &'static str> {
+    STORIES.iter().map(|(name, _)| *name)
+}
+
+/// The members `tables`, `buckets`, `needs` and `steps` of the case that tells a story. `None` if there is no such story.
+pub fn case_members(name: &str, ion_line: IonLine) -> Option<Map<String, Value>> {
+    let (_, plot) = STORIES.iter().find(|(known, _)| *known == name)?;
+    Some(plot(ion_line).into_case_members())
+}

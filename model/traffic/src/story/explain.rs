@@ -1,0 +1,264 @@
+//! Says what the wrong items of a story have in common, and the right ones lack.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_protocol::wire::AnswerItem;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::STORIES;
+use super::keys::{Route, Twist};
+use super::teller::{Comparison, DAY_S, Teller, Write};
+use super::writes;
+
+/// The longest recovery window (PITR-CFG-009).
+const WINDOW_S: u64 = 35 * DAY_S;
+/// A sentence with more conditions describes an accident, and not a cause.
+const CONDITIONS_MAX: usize = 3;
+
+/// The keys of the wrong items or records, in DynamoDB JSON. A whole item will do for its key.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct WrongKeys<'a> {
+    pub missing: &'a [Value],
+    pub changed: &'a [Value],
+    pub extra: &'a [Value],
+}
+
+/// What the keys say about a defect.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Explanation {
+    /// Such as "all 14 items that were last written more than 35 days earlier are missing".
+    pub sentence: String,
+    /// The key of one wrong item.
+    pub example: Value,
+    /// Every write of that key up to the comparison: when it was made, and its step without the writes of other keys.
+    pub calls: Vec<(&'static str, Value)>,
+}
+
+/// Explains a failed comparison, given the `note` of its step and its list `are` or `changes`. The note tells apart two
+/// comparisons with the same list. `None` if the step is no story's, or if none of the wrong keys is.
+pub fn explain(note: &str, expected: &[Value], wrong: WrongKeys<'_>) -> Option<Explanation> {
+    // Most lists are no story's, which shows without telling them all.
+    let first = expected.first()?;
+    let partition_key = first.get("keys").unwrap_or(first).pointer("/pk/S")?;
+    partition_key.as_str().filter(|it| it.contains('/'))?;
+    STORIES.iter().find_map(|(_, plot)| {
+        let teller = plot(|_| String::new());
+        let mut comparisons = teller.comparisons.iter().filter(|it| it.subject == note);
+        let comparison = comparisons.find(|it| it.expected.values().eq(expected))?;
+        explain_in(&teller, comparison, wrong)
+    })
+}
+
+/// A key by its value, so that the spelling of a number does not matter.
+fn parsed_key(item: &Value) -> Option<AnswerItem> {
+    AnswerItem::deserialize(json!({ "pk": item.get("pk")?, "sk": item.get("sk")? })).ok()
+}
+
+fn explain_in(
+    teller: &Teller,
+    comparison: &Comparison,
+    wrong: WrongKeys<'_>,
+) -> Option<Explanation> {
+    let keys = Vec::from_iter(teller.keys.iter().map(|it| parsed_key(&it.attributes)));
+    let number = |item: &Value| {
+        let key = parsed_key(item)?;
+        keys.iter().position(|it| it.as_ref() == Some(&key))
+    };
+    let lists = [wrong.missing, wrong.changed, wrong.extra];
+    let [missing, changed, extra] =
+        lists.map(|list| BTreeSet::from_iter(list.iter().filter_map(number)));
+    let all = BTreeSet::from_iter([&missing, &changed, &extra].into_iter().flatten().copied());
+    let example = *all.first()?;
+
+    let facts = (0..keys.len()).map(|key| (key, facts(teller, comparison, key)));
+    // A key that has not been written yet cannot come back.
+    let facts: Facts = facts.filter(|(_, it)| !it.is_empty()).collect();
+    let (present, absent): (Facts, Facts) =
+        (facts.clone().into_iter()).partition(|(key, _)| comparison.expected.contains_key(key));
+    let kinds = [
+        (&missing, &present, ["is missing", "are missing"]),
+        (&changed, &present, ["differs", "differ"]),
+        (
+            &extra,
+            &absent,
+            ["is there but should not be", "are there but should not be"],
+        ),
+    ];
+    let kinds = kinds.into_iter().filter(|(keys, ..)| !keys.is_empty());
+    let mut groups =
+        Vec::from_iter(kinds.map(|(keys, among, verb)| (narrowest(keys, among), verb)));
+    let together = narrowest(&all, &facts);
+    if groups.len() > 1 && together.is_exact() {
+        groups = vec![(together, ["is wrong", "are wrong"])];
+    }
+    let noun = comparison.start.as_ref().map_or("item", |_| "record");
+    let mut clauses = Vec::from_iter(groups.iter().map(|(it, verb)| it.clause(noun, *verb)));
+    let foreign = lists
+        .into_iter()
+        .flatten()
+        .filter(|it| number(it).is_none());
+    clauses.extend(match foreign.count() {
+        0 => None,
+        1 => Some("1 key was never written".to_owned()),
+        count => Some(format!("{count} keys were never written")),
+    });
+
+    let writes = teller.log.iter().take(comparison.position);
+    let calls = writes.filter(|it| it.key == example).flat_map(|write| {
+        let steps = match write.way.route {
+            Route::Import => write.import_steps.clone(),
+            _ => vec![writes::step(write.way, &[(&write.table, &write.change)])],
+        };
+        steps.into_iter().map(|step| (write.when.1, step))
+    });
+    Some(Explanation {
+        sentence: clauses.join("; "),
+        example: teller.keys.get(example)?.attributes.clone(),
+        calls: calls.collect(),
+    })
+}
+
+/// The end of "the items that ...", in two parts, so that several facts can share their first.
+type Fact = (&'static str, &'static str);
+/// The facts of each key, the more general ones first.
+type Facts = BTreeMap<usize, Vec<Fact>>;
+
+fn how(write: &Write) -> impl Iterator<Item = &'static str> {
+    let twist = match write.way.twist {
+        Twist::ByArn => Some("through the table's ARN"),
+        Twist::Elsewhere => Some("in another table"),
+        Twist::None | Twist::Rejected => None,
+    };
+    let operation = write.change.operation(write.way.route).1;
+    let action = write.way.action.words().1;
+    twist.into_iter().chain([operation, action, write.when.1])
+}
+
+/// What is true of a key in a comparison. Empty if it has not been written by then.
+fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
+    let state = &comparison.state;
+    let is_own = |position: &usize| {
+        state
+            .writes
+            .get(&key)
+            .is_some_and(|it| it.contains(position))
+    };
+    let writes = teller.log.iter().enumerate().take(comparison.position);
+    let writes = writes.filter(|(_, it)| it.key == key);
+    let (own, others): (Vec<_>, Vec<_>) = writes.partition(|(position, _)| is_own(position));
+    let mut facts = Vec::new();
+    if comparison.unselected.contains(&key) {
+        facts.push(("are not selected", "by the request"));
+    }
+    let (rejected, accepted): (Vec<_>, Vec<_>) =
+        (own.into_iter()).partition(|(_, it)| it.way.twist == Twist::Rejected);
+    if let Some(&(position, last)) = accepted.last() {
+        let start = comparison.start.as_ref();
+        let times = [
+            (state.at_s - last.at_s > WINDOW_S).then_some("more than 35 days earlier"),
+            start.map(|start| match position < start.position {
+                true => "before the period",
+                false => "in the period",
+            }),
+            state
+                .enabled_position
+                .map(|enabled| match position < enabled {
+                    true => "before recovery was turned on",
+                    false => "while recovery was on",
+                }),
+        ];
+        let verb = match last.way.route {
+            Route::Import => "came",
+            _ => "were last written",
+        };
+        let phrases = times.into_iter().flatten().chain(how(last));
+        facts.extend(phrases.map(|it| (verb, it)));
+        if let Some(start) = start {
+            facts.push(match teller.item(start, key) {
+                Some(_) => ("existed", "at the start of the period"),
+                None => ("did not exist", "at the start of the period"),
+            });
+        }
+    }
+    for (_, write) in rejected {
+        facts.push(("had a write rejected", ""));
+        facts.extend(how(write).map(|it| ("had a write rejected", it)));
+    }
+    for (position, write) in others {
+        if write.way.twist == Twist::Rejected {
+            continue;
+        }
+        let is_later = position >= state.position;
+        let verb = if is_later {
+            "were written afterwards"
+        } else {
+            "were written"
+        };
+        facts.extend(is_later.then_some((verb, "")));
+        facts.extend(how(write).map(|it| (verb, it)));
+    }
+    if let Some(key) = teller.keys.get(key).filter(|_| !facts.is_empty()) {
+        facts.extend(key.facts.iter().map(|it| (*it, "")));
+    }
+    facts
+}
+
+/// The keys that meet some conditions, which include all wrong ones.
+struct Group {
+    conditions: Vec<Fact>,
+    count: usize,
+    wrong_count: usize,
+}
+
+/// The smallest group around the wrong keys, with as few conditions as it takes.
+fn narrowest(wrong: &BTreeSet<usize>, among: &Facts) -> Group {
+    let mut wrong_facts = wrong.iter().map(|key| among.get(key));
+    let mut common = wrong_facts.next().flatten().cloned().unwrap_or_default();
+    for facts in wrong_facts {
+        common.retain(|fact| facts.is_some_and(|it| it.contains(fact)));
+    }
+    let group = |conditions: Vec<Fact>| {
+        let meets = |facts: &&Vec<Fact>| conditions.iter().all(|it| facts.contains(it));
+        Group {
+            count: among.values().filter(meets).count().max(wrong.len()),
+            wrong_count: wrong.len(),
+            conditions,
+        }
+    };
+    let mut choices = vec![Vec::new()];
+    for fact in common {
+        let open = choices.iter().filter(|it| it.len() < CONDITIONS_MAX);
+        let longer = Vec::from_iter(open.map(|it| [it.as_slice(), &[fact]].concat()));
+        choices.extend(longer);
+    }
+    let groups = choices.into_iter().map(group);
+    let best = groups.min_by_key(|it| (it.count, it.conditions.len()));
+    best.unwrap_or_else(|| group(Vec::new()))
+}
+
+impl Group {
+    fn is_exact(&self) -> bool {
+        self.count == self.wrong_count
+    }
+
+    fn clause(&self, noun: &str, [singular, plural]: [&str; 2]) -> String {
+        let mut conditions = String::new();
+        let mut previous = None;
+        for (verb, phrase) in &self.conditions {
+            let joint = if previous.is_some() { "and" } else { "that" };
+            if previous.replace(verb) != Some(verb) {
+                conditions = format!("{conditions} {joint} {verb}");
+            }
+            conditions = format!("{conditions} {phrase}").trim_end().to_owned();
+        }
+        let (count, wrong_count) = (self.count, self.wrong_count);
+        match (wrong_count, self.is_exact()) {
+            (1, true) => format!("the only one of the {noun}s{conditions} {singular}"),
+            (1, false) => format!("1 of the {count} {noun}s{conditions} {singular}"),
+            (2, true) => format!("both {noun}s{conditions} {plural}"),
+            (_, true) => format!("all {count} {noun}s{conditions} {plural}"),
+            (_, false) => format!("{wrong_count} of the {count} {noun}s{conditions} {plural}"),
+        }
+    }
+}

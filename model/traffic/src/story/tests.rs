@@ -1,0 +1,225 @@
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::teller::{Comparison, Teller};
+use super::{Explanation, STORIES, WrongKeys, explain, plots};
+
+fn expected(comparison: &Comparison) -> Vec<Value> {
+    comparison.expected.values().cloned().collect()
+}
+
+fn name(key: &Value) -> &str {
+    key["pk"]["S"].as_str().unwrap()
+}
+
+/// Explains a comparison in which the keys with such names are wrong, in the way that their expected state allows.
+fn explained(teller: &Teller, comparison: usize, is_wrong: impl Fn(&str) -> bool) -> Explanation {
+    let comparison = &teller.comparisons[comparison];
+    let (mut missing, mut extra) = (Vec::new(), Vec::new());
+    for (number, key) in teller.keys.iter().enumerate() {
+        if is_wrong(name(&key.attributes)) {
+            match comparison.expected.contains_key(&number) {
+                true => missing.push(key.attributes.clone()),
+                false => extra.push(key.attributes.clone()),
+            }
+        }
+    }
+    let wrong = WrongKeys {
+        missing: &missing,
+        extra: &extra,
+        changed: &[],
+    };
+    explain(&comparison.subject, &expected(comparison), wrong).unwrap()
+}
+
+#[test]
+fn keys_are_distinct_and_each_is_written_and_each_story_is_recognised() {
+    for (story, plot) in STORIES {
+        let teller = plot(|_| String::new());
+        let keys = BTreeSet::from_iter(teller.keys.iter().map(|it| it.attributes.to_string()));
+        assert_eq!(keys.len(), teller.keys.len(), "{story}");
+        let written = BTreeSet::from_iter(teller.log.iter().map(|it| it.key));
+        assert_eq!(written.len(), teller.keys.len(), "{story}");
+        // Each explanation tells the stories again, so one for each has to do.
+        let comparison = teller.comparisons.last().unwrap();
+        let key = *comparison.expected.keys().next().unwrap();
+        let missing = [teller.keys[key].attributes.clone()];
+        let wrong = WrongKeys {
+            missing: &missing,
+            ..WrongKeys::default()
+        };
+        let explanation = explain(&comparison.subject, &expected(comparison), wrong).unwrap();
+        assert_eq!(explanation.example, missing[0], "{story}");
+        assert!(!explanation.calls.is_empty(), "{story}");
+    }
+}
+
+#[test]
+fn old_items_are_told_from_the_others() {
+    let teller = plots::point_in_time_long();
+    let comparison = &teller.comparisons[1];
+    // An odd version is the key's own write, and an even one its preparation.
+    let is_old = |(number, item): &(&usize, &Value)| {
+        let key = &teller.keys[**number];
+        let is_own = item["v"]["N"].as_str().unwrap().parse::<u32>().unwrap() % 2 == 1;
+        let when = if is_own {
+            key.when
+        } else {
+            key.prepared.unwrap()
+        };
+        when.0 != "second"
+    };
+    let missing = comparison.expected.iter().filter(is_old);
+    let missing = Vec::from_iter(missing.map(|(_, item)| item.clone()));
+    let wrong = WrongKeys {
+        missing: &missing,
+        ..WrongKeys::default()
+    };
+    assert_eq!(
+        explain(&comparison.subject, &expected(comparison), wrong)
+            .unwrap()
+            .sentence,
+        format!(
+            "all {} items that were last written more than 35 days earlier are missing",
+            missing.len()
+        )
+    );
+}
+
+#[test]
+fn sentences_name_what_the_wrong_keys_share() {
+    let (restore, import) = (
+        plots::point_in_time_short(),
+        super::imports::json(|_| String::new()),
+    );
+    let check = |teller, comparison, is_wrong: fn(&str) -> bool, sentence: &str| {
+        assert_eq!(explained(teller, comparison, is_wrong).sentence, sentence);
+    };
+    check(
+        &restore,
+        1,
+        |key| key.contains("-arn/"),
+        "all 16 items that were last written through the table's ARN are wrong",
+    );
+    check(
+        &restore,
+        1,
+        |key| {
+            key.contains("/batch-delete") && !key.starts_with("former") && !key.starts_with("copy")
+        },
+        "all 5 items that were last written by BatchWriteItem are there but should not be",
+    );
+    check(
+        &restore,
+        0,
+        |key| key.starts_with("former/"),
+        "all 11 items that were written in a former table of the same name are there but should not be",
+    );
+    check(
+        &import,
+        1,
+        |key| key.contains("_1/") && !key.contains("outside"),
+        "all 21 items are missing",
+    );
+    check(
+        &import,
+        0,
+        |key| key.contains("_0/outside"),
+        "all 7 items that are not selected by the request are there but should not be",
+    );
+    check(
+        &import,
+        0,
+        |key| key.contains("_0/first/bytes") || key.contains("_0/nested/bytes"),
+        "2 of the 3 items that hold bytes that are no UTF-8 are missing",
+    );
+}
+
+#[test]
+fn the_example_has_the_calls_of_its_key_and_of_no_other() {
+    let teller = plots::point_in_time_short();
+    let explanation = explained(&teller, 0, |key| key.starts_with("second/transact-nested/"));
+    let operations = explanation.calls.iter().map(|(_, step)| &step["call"]);
+    assert!(operations.eq(["BatchWriteItem", "TransactWriteItems"].iter()));
+    for (_, step) in &explanation.calls {
+        let text = step.to_string();
+        assert_eq!(text.matches("\"pk\"").count(), 1, "{text}");
+        assert!(text.contains(name(&explanation.example)), "{text}");
+    }
+}
+
+#[test]
+fn a_key_is_found_by_its_value_and_a_foreign_one_is_counted() {
+    let teller = plots::backup_short();
+    let extra = [
+        json!({ "pk": { "S": "first/respelled" }, "sk": { "N": "15E-1" } }),
+        json!({ "pk": { "S": "other" } }),
+    ];
+    let wrong = WrongKeys {
+        extra: &extra,
+        ..WrongKeys::default()
+    };
+    assert_eq!(
+        explain(
+            &teller.comparisons[0].subject,
+            &expected(&teller.comparisons[0]),
+            wrong
+        )
+        .unwrap()
+        .sentence,
+        "the only one of the items that have a number key that was spelled in two ways is there but should not be; \
+         1 key was never written"
+    );
+}
+
+#[test]
+fn other_lists_have_no_explanation() {
+    let comparison = plots::backup_short().comparisons.remove(0);
+    let story = expected(&comparison);
+    let others = [json!({ "pk": { "S": "a/b" }, "sk": { "N": "1" } })];
+    for (list, missing) in [
+        (&others[..], &others[..]),
+        (&[], &story),
+        (&story, &others),
+        (&story[1..], &story),
+    ] {
+        let wrong = WrongKeys {
+            missing,
+            ..WrongKeys::default()
+        };
+        assert_eq!(explain(&comparison.subject, list, wrong), None);
+    }
+}
+
+/// A filter on the wrong image, or one that drops every deletion, must change the result.
+#[test]
+fn the_filter_of_changes_meets_every_kind_of_record() {
+    let teller = plots::incremental_filter();
+    let comparison = &teller.comparisons[0];
+    let tiers = |key: &usize| {
+        [comparison.start.as_ref().unwrap(), &comparison.state]
+            .map(|state| teller.item(state, *key).map(|it| it["tier"]["S"] == "gold"))
+    };
+    let selected = BTreeSet::from_iter(comparison.expected.keys().map(tiers));
+    let unselected = BTreeSet::from_iter(comparison.unselected.iter().map(tiers));
+    for (records, is_gold) in [(selected, true), (unselected, false)] {
+        for images in [
+            [Some(!is_gold), Some(is_gold)],
+            [Some(is_gold), None],
+            [None, Some(is_gold)],
+        ] {
+            assert!(records.contains(&images), "{images:?}");
+        }
+    }
+}
+
+#[test]
+fn the_second_comparison_of_a_list_knows_the_writes_since_the_first() {
+    let teller = plots::backup_short();
+    let is_wrong = |key: &str| key.starts_with("copy/") && key.contains("nested/");
+    assert_eq!(
+        explained(&teller, 1, is_wrong).sentence,
+        "both items that were written afterwards by an update inside a map and a list in a restored table are missing"
+    );
+}
