@@ -1,8 +1,9 @@
 //! Moves the wall clock of a process that loads this library through `LD_PRELOAD`.
 //!
 //! Every reading of the wall clock gets an offset, and every absolute deadline on that clock loses it again before the kernel
-//! sees it. Monotonic clocks, sleeps and time-outs stay real, unless `sleeps` skips some. The offset is in a file that is mapped into memory, so all
-//! threads, forks and child processes see a change at once, and a reading costs no system call.
+//! sees it. Monotonic clocks have an offset of their own, which is usually 0. Sleeps and time-outs stay real, unless `sleeps` skips
+//! some. The offsets are in a file that is mapped into memory, so all threads, forks and child processes see a change at once,
+//! and a reading costs no system call.
 //!
 //! The library takes no lock, allocates nothing, and names no version of the C library, so one build serves glibc and musl.
 
@@ -14,6 +15,7 @@
 
 mod sleeps;
 mod syscall;
+mod timers;
 
 use core::ffi::{CStr, c_char, c_int, c_void};
 use core::mem::transmute;
@@ -60,6 +62,7 @@ struct Timer {
 struct OffsetFile {
     offsets_ns: [AtomicI64; 2],
     slot: AtomicU8,
+    monotonic_offsets_ns: [AtomicI64; 2],
 }
 
 static FILE: AtomicPtr<OffsetFile> = AtomicPtr::new(null_mut());
@@ -86,10 +89,15 @@ unsafe extern "C" {
 static INITIALISE: extern "C" fn() = {
     extern "C" fn initialise() {
         NEXT_CLOCK_GETTIME.store(next(c"clock_gettime"), Ordering::Release);
-        let offsets = map(c"LOOKBACK_CLOCK_FILE", O_RDONLY_CLOEXEC, PROT_READ);
-        FILE.store(offsets, Ordering::Release);
-        let sleeps = map(c"LOOKBACK_SLEEPS_FILE", O_RDWR_CLOEXEC, PROT_READ_WRITE);
+        let sleeps: *mut sleeps::SleepsFile =
+            map(c"LOOKBACK_SLEEPS_FILE", O_RDWR_CLOEXEC, PROT_READ_WRITE);
         sleeps::FILE.store(sleeps, Ordering::Release);
+        // Vitest times its tests by the wall clock, so each jump of a rehearsal's server would end one.
+        // SAFETY: the text ends in NUL.
+        if sleeps.is_null() || unsafe { getenv(c"VITEST".as_ptr()) }.is_null() {
+            let offsets = map(c"LOOKBACK_CLOCK_FILE", O_RDONLY_CLOEXEC, PROT_READ);
+            FILE.store(offsets, Ordering::Release);
+        }
     }
     initialise
 };
@@ -131,16 +139,23 @@ fn next(name: &CStr) -> Pointer {
     }
 }
 
-fn offset_ns() -> i64 {
+/// The valid one of a pair of slots.
+fn valid_ns(slots: fn(&OffsetFile) -> &[AtomicI64; 2]) -> i64 {
     // SAFETY: the pointer is null, or a mapping that is never removed. Relaxed loads do not write to it.
     let Some(file) = (unsafe { FILE.load(Ordering::Acquire).as_ref() }) else {
         return 0;
     };
     let slot = file.slot.load(Ordering::Relaxed);
     core::sync::atomic::fence(Ordering::Acquire);
-    file.offsets_ns[usize::from(slot & 1)]
-        .load(Ordering::Relaxed)
-        .saturating_add(sleeps::wall_offset_ns())
+    slots(file)[usize::from(slot & 1)].load(Ordering::Relaxed)
+}
+
+fn offset_ns() -> i64 {
+    valid_ns(|file| &file.offsets_ns).saturating_add(sleeps::wall_offset_ns())
+}
+
+fn monotonic_offset_ns() -> i64 {
+    valid_ns(|file| &file.monotonic_offsets_ns).saturating_add(sleeps::monotonic_offset_ns())
 }
 
 impl Time {
@@ -161,7 +176,7 @@ impl Time {
         if self.seconds >= WALL_CLOCK_S_MIN {
             return self.plus(-offset_ns());
         }
-        let real = self.plus(-sleeps::monotonic_offset_ns());
+        let real = self.plus(-monotonic_offset_ns());
         if real.seconds >= 0 {
             real
         } else {
@@ -178,7 +193,7 @@ impl Time {
         if WALL_CLOCKS.contains(&clock) {
             self.plus(offset_ns())
         } else if sleeps::MONOTONIC_CLOCKS.contains(&clock) {
-            self.plus(sleeps::monotonic_offset_ns())
+            self.plus(monotonic_offset_ns())
         } else {
             self
         }
@@ -297,7 +312,6 @@ with_real_deadline! {
     pthread_timedjoin_np(thread: Pointer, result: Pointer; Time;);
     sem_clockwait(semaphore: Pointer, clock: c_int; Time;);
     sem_timedwait(semaphore: Pointer; Time;);
-    timer_settime(timer: Pointer, flags: c_int; Timer; old: Pointer) unless flags & ABSOLUTE == 0;
     timerfd_settime(timer: c_int, flags: c_int; Timer; old: Pointer) unless flags & ABSOLUTE == 0;
 }
 

@@ -10,6 +10,7 @@ use core::ffi::{c_int, c_long, c_uint};
 use core::ptr::null_mut;
 use core::sync::atomic::{AtomicI64, AtomicPtr, AtomicU8, Ordering};
 
+use crate::timers::Watched;
 use crate::{ABSOLUTE, Pointer, SECOND_NS, Time, WALL_CLOCKS, call_next, clock_gettime, syscall};
 
 /// MONOTONIC, MONOTONIC_RAW, MONOTONIC_COARSE and BOOTTIME.
@@ -24,15 +25,16 @@ const SKIPPED_NS_MAX: i64 = 366 * 86_400 * SECOND_NS;
 #[repr(C)]
 pub(crate) struct SleepsFile {
     /// The sum of all skipped sleeps, which the server adds to its clock.
-    skipped_ns: AtomicI64,
+    pub skipped_ns: AtomicI64,
     /// The server sets this to 1 at each call.
     may_skip: AtomicU8,
+    pub timer: Watched,
 }
 
 pub(crate) static FILE: AtomicPtr<SleepsFile> = AtomicPtr::new(null_mut());
 static SKIPPED_HERE_NS: AtomicI64 = AtomicI64::new(0);
 
-fn file() -> Option<&'static SleepsFile> {
+pub(crate) fn file() -> Option<&'static SleepsFile> {
     // SAFETY: the pointer is null, or a mapping that is never removed.
     unsafe { FILE.load(Ordering::Acquire).as_ref() }
 }
@@ -47,7 +49,7 @@ pub(crate) fn monotonic_offset_ns() -> i64 {
     SKIPPED_HERE_NS.load(Ordering::Relaxed)
 }
 
-fn nanoseconds(time: Time) -> i64 {
+pub(crate) fn nanoseconds(time: Time) -> i64 {
     let whole_ns = time.seconds.saturating_mul(SECOND_NS);
     whole_ns.saturating_add(time.fraction)
 }
@@ -61,7 +63,8 @@ fn skip(length_ns: i64) -> bool {
     if is_skipped {
         // Whole milliseconds, so that the server sees the same times in every run.
         let length_ns = (length_ns + MILLISECOND_NS - 1) / MILLISECOND_NS * MILLISECOND_NS;
-        file.skipped_ns.fetch_add(length_ns, Ordering::Relaxed);
+        let before_ns = file.skipped_ns.fetch_add(length_ns, Ordering::Relaxed);
+        file.timer.note_skipped(before_ns.saturating_add(length_ns));
         SKIPPED_HERE_NS.fetch_add(length_ns, Ordering::Relaxed);
     }
     is_skipped

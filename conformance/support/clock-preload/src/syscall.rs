@@ -13,6 +13,7 @@ const FUTEX_CLOCK_REALTIME: c_int = 256;
 /// LOCK_PI, WAIT_BITSET, WAIT_REQUEUE_PI and LOCK_PI2.
 const FUTEX_DEADLINE_WAITS: [c_int; 4] = [6, 9, 11, 13];
 const GETPID: c_long = if IS_X86_64 { 39 } else { 172 };
+const KILL: c_long = if IS_X86_64 { 62 } else { 129 };
 const GETTID: c_long = if IS_X86_64 { 186 } else { 178 };
 
 unsafe extern "C" {
@@ -46,6 +47,16 @@ unsafe fn real(number: c_long, [a, b, c, d, e, f]: [c_long; 6]) -> c_long {
 pub(crate) unsafe fn real_clock_gettime(clock: c_int, time: *mut Time) -> c_int {
     // SAFETY: by the contract of this function.
     unsafe { real(CLOCK_GETTIME, [clock.into(), time as c_long, 0, 0, 0, 0]) as c_int }
+}
+
+pub(crate) fn process_id() -> i64 {
+    // SAFETY: this call has no arguments.
+    unsafe { real(GETPID, [0; 6]) }
+}
+
+pub(crate) fn is_alive(process_id: i64) -> bool {
+    // SAFETY: the signal 0 is not sent.
+    process_id > 0 && unsafe { real(KILL, [process_id, 0, 0, 0, 0, 0]) } == 0
 }
 
 pub(crate) fn is_main_thread() -> bool {

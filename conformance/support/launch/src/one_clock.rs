@@ -145,7 +145,7 @@ pub(crate) enum NoTimestamp {
     Unanswered(String),
     #[error("CreateTable was rejected ({0})")]
     Rejected(String),
-    #[error("CreateTable returns no CreationDateTime")]
+    #[error("it gives no CreationDateTime, BackupCreationDateTime or Date header")]
     Missing,
 }
 

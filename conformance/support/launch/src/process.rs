@@ -5,7 +5,7 @@ mod supervisor;
 
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
+use std::io::{self, Write};
 use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, Once, PoisonError};
@@ -19,6 +19,7 @@ pub use spec::LaunchSpec;
 const OUTPUT_BYTES_MAX: u64 = 4096;
 /// How much of it is read for an excerpt.
 const EXCERPT_BYTES_MAX: u64 = 64 << 10;
+const REMARK_CHARS_MAX: usize = 300;
 /// How many lines of a service's output an error shows.
 const OUTPUT_LINES_MAX: usize = 10;
 
@@ -121,15 +122,27 @@ impl Process {
         lines.into_iter().map(str::to_owned).collect()
     }
 
+    /// The last `lines_max` of what the service has printed after its first `skipped_bytes`, without its log of HTTP requests.
+    pub(crate) fn remarks(&mut self, skipped_bytes: u64, lines_max: usize) -> Vec<String> {
+        let text = self.output_end(skipped_bytes, EXCERPT_BYTES_MAX);
+        let is_remark = |line: &&str| !line.trim().is_empty() && !line.contains(" HTTP/1.");
+        let lines = Vec::from_iter(text.lines().filter(is_remark));
+        let last = lines.iter().skip(lines.len().saturating_sub(lines_max));
+        last.map(|line| lookback_client::shortened(line, REMARK_CHARS_MAX))
+            .collect()
+    }
+
     /// What the service has printed after its first `skipped_bytes`, or the last `bytes_max` of that.
     fn output_end(&mut self, skipped_bytes: u64, bytes_max: u64) -> String {
-        let mut text = Vec::new();
-        let from = self
-            .output_bytes()
-            .saturating_sub(bytes_max)
-            .max(skipped_bytes);
-        let _ = self.output.seek(SeekFrom::Start(from));
-        let _ = self.output.read_to_end(&mut text);
+        let end = self.output_bytes();
+        let from = end.saturating_sub(bytes_max).max(skipped_bytes);
+        let mut text = vec![0; usize::try_from(end.saturating_sub(from)).unwrap_or_default()];
+        // The service writes through the same file position, which a seek would move.
+        #[cfg(unix)]
+        let read = std::os::unix::fs::FileExt::read_at(&self.output, &mut text, from);
+        #[cfg(windows)]
+        let read = std::os::windows::fs::FileExt::seek_read(&self.output, &mut text, from);
+        text.truncate(read.unwrap_or_default());
         String::from_utf8_lossy(&text).into_owned()
     }
 

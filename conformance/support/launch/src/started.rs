@@ -4,6 +4,7 @@
 //! [`Mover`] that the service's timestamps prove to work, and else it is the real one.
 
 mod instance;
+mod jumps;
 mod proof;
 
 use std::sync::Arc;
@@ -13,7 +14,8 @@ use lookback_client::{ConnectOptions, Need, Target as _};
 use lookback_command::{CommandError, print_diagnostic};
 
 use crate::{LaunchSpec, PreloadedClock};
-pub use instance::{BrokenRequest, Instance};
+pub use instance::{BrokenRequest, Care, Instance, Monotonic};
+pub use jumps::Doubts;
 use proof::Unproved;
 
 /// A start that fails later has not failed because of the library, and is not tried again.
@@ -126,7 +128,9 @@ impl Launcher {
                 self.mover = None;
                 return Ok(Ok(instance));
             }
-            let unproved = match proof::prove(instance.as_ref()).await {
+            let proved = proof::prove(instance.as_ref()).await;
+            let tracer_error = instance.tracer_error().map(Unproved::NotFollowed);
+            let unproved = match tracer_error.map_or(proved, Err) {
                 Ok(lag_s) => {
                     self.lag_s = lag_s;
                     instance.note_proof(lag_s);
@@ -150,6 +154,11 @@ impl Launcher {
 
     fn announce(self, instance: Arc<Instance>) -> (Self, Arc<Instance>) {
         let clock = match self.mover {
+            Some(mover) if instance.monotonic() == Monotonic::Real => format!(
+                "moved by {}, as its timestamps prove; its monotonic clock stays real, so a token or limit that lasts too long is \
+                 not judged",
+                mover.name()
+            ),
             Some(mover) => format!("moved by {}, as its timestamps prove", mover.name()),
             None if instance.describe().movable_clock => {
                 "its own, moved through the clock protocol".to_owned()

@@ -20,7 +20,7 @@ mod tracer;
 use std::ffi::OsString;
 use std::io;
 use std::os::fd::AsFd as _;
-use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
+use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
 
@@ -53,7 +53,7 @@ pub fn main() {
 fn run(program: &OsString, arguments: &[OsString]) -> io::Result<()> {
     let first = spawn(Command::new(program).args(arguments).stdin(Stdio::null()))
         .map_err(|error| cannot_run(program, &error))?;
-    supervise(first.id().cast_signed(), |_, _| None);
+    supervise(first.id().cast_signed(), |_, status| Some(status));
     Ok(())
 }
 
@@ -68,19 +68,16 @@ fn spawn(command: &mut Command) -> io::Result<std::process::Child> {
     command.stderr(output).process_group(0).spawn()
 }
 
-/// Waits until no process is left. `on_stop` resumes a traced thread, and returns its status if it has ended meanwhile.
-fn supervise(first: Pid, mut on_stop: impl FnMut(Pid, ExitStatus) -> Option<ExitStatus>) {
+/// Waits until no process is left. `on_status` resumes a traced thread that has stopped, and returns the status of one that has
+/// ended.
+fn supervise(first: Pid, mut on_status: impl FnMut(Pid, ExitStatus) -> Option<ExitStatus>) {
     std::thread::spawn(|| {
         let is_kill = io::stdin().lines().next().is_some();
         descendants::stop(if is_kill { Duration::ZERO } else { GRACE });
     });
     let mut first = Some(first);
     while let Ok((pid, status)) = sys::wait(sys::ANY_CHILD) {
-        let end = match status.stopped_signal() {
-            Some(_) => on_stop(pid, status),
-            None => Some(status),
-        };
-        if let Some(status) = end
+        if let Some(status) = on_status(pid, status)
             && first.take_if(|first| *first == pid).is_some()
         {
             match status.code() {

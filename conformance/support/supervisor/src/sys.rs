@@ -72,6 +72,8 @@ pub(crate) mod trace {
     const PR_SET_SECCOMP: c_int = 22;
     const PR_SET_NO_NEW_PRIVS: c_int = 38;
     const SECCOMP_MODE_FILTER: c_ulong = 2;
+    const PTRACE_PEEKDATA: c_int = 2;
+    const PTRACE_POKEDATA: c_int = 5;
     const PTRACE_GETREGS: c_int = 12;
     const PTRACE_SETREGS: c_int = 13;
     const PTRACE_SEIZE: c_int = 0x4206;
@@ -83,6 +85,7 @@ pub(crate) mod trace {
     unsafe extern "C" {
         safe fn dup2(from: c_int, to: c_int) -> c_int;
         fn ptrace(request: c_int, ...) -> c_long;
+        fn syscall(number: c_long, ...) -> c_long;
     }
 
     /// `struct user_regs_struct`.
@@ -151,6 +154,21 @@ pub(crate) mod trace {
     pub(crate) fn resume(pid: Pid, how: Resume, signal: c_int) -> io::Result<()> {
         // SAFETY: these requests take no pointer.
         checked(unsafe { ptrace(how as c_int, pid, 0_usize, c_long::from(signal)) })
+    }
+
+    /// Reads a word of a stopped thread's memory.
+    pub(crate) fn peek(pid: Pid, address: u64) -> io::Result<u64> {
+        const SYS_PTRACE: c_long = 101;
+        let (request, pid) = (c_long::from(PTRACE_PEEKDATA), c_long::from(pid));
+        let mut word = 0_u64;
+        // SAFETY: the kernel writes one word. The C library's function would return it, so that -1 looked like an error.
+        checked(unsafe { syscall(SYS_PTRACE, request, pid, address, &raw mut word) })?;
+        Ok(word)
+    }
+
+    pub(crate) fn poke(pid: Pid, address: u64, word: u64) -> io::Result<()> {
+        // SAFETY: the address is one of the other process.
+        checked(unsafe { ptrace(PTRACE_POKEDATA, pid, address, word) })
     }
 
     pub(crate) fn registers(pid: Pid) -> io::Result<Registers> {

@@ -7,6 +7,8 @@
 mod elf;
 mod exec;
 mod filter;
+mod go;
+mod memory;
 mod thread;
 mod vdso;
 
@@ -19,8 +21,9 @@ use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus, Stdio};
 
-use crate::sys::Pid;
 use crate::sys::trace::{self, Resume};
+use crate::sys::{self, Pid};
+use memory::Memory;
 use thread::Thread;
 
 /// The mode in which this program waits to be traced, and then becomes the service.
@@ -33,7 +36,7 @@ const EVENT_EXEC: i32 = 4;
 const EVENT_FILTER: i32 = 7;
 const EVENT_STOP: i32 = 128;
 
-/// The file in which Lookback keeps the clock's offset: see `lookback-clock-preload`.
+/// The file in which Lookback keeps the clock's offset, and the tracer its notes: see `clock.rs` of `lookback-launch`.
 struct OffsetFile {
     path: PathBuf,
     file: File,
@@ -41,6 +44,21 @@ struct OffsetFile {
 
 impl OffsetFile {
     const SLOT_NUMBER_AT: u64 = 16;
+    const IS_GO_AT: u64 = 17;
+    const ERROR_AT: u64 = 40;
+
+    /// Tells Lookback that the service has a Go program, whose monotonic clock moves too.
+    fn note_go(&self) -> io::Result<()> {
+        self.file.write_all_at(&[1], Self::IS_GO_AT)
+    }
+
+    /// Tells Lookback of the first error, after which it judges nothing by this clock.
+    fn note_error(&self, text: &str) -> io::Result<()> {
+        match self.file.metadata()?.len() > Self::ERROR_AT {
+            true => Ok(()),
+            false => self.file.write_all_at(text.as_bytes(), Self::ERROR_AT),
+        }
+    }
 
     fn offset_ns(&self) -> io::Result<i64> {
         let (mut slot, mut offset) = ([0], [0; 8]);
@@ -57,6 +75,8 @@ struct Tracer {
     kernel_function_at: Option<u64>,
     /// For each thread that waits for a converted deadline, the address of its own.
     original_deadlines: BTreeMap<Pid, u64>,
+    /// The address space of each thread.
+    memories: BTreeMap<Pid, Memory>,
 }
 
 /// Runs a command and all its descendants on the clock of the offset file.
@@ -64,10 +84,11 @@ pub(crate) fn run(offset_file: &OsString, command: &[OsString]) -> io::Result<()
     let mut tracer = Tracer {
         offset_file: OffsetFile {
             path: offset_file.into(),
-            file: File::open(offset_file)?,
+            file: File::options().read(true).write(true).open(offset_file)?,
         },
         kernel_function_at: vdso::kernel_function_at(),
         original_deadlines: BTreeMap::new(),
+        memories: BTreeMap::new(),
     };
     let mut traced = Command::new("/proc/self/exe");
     traced.arg(TRACED).arg(offset_file).args(command);
@@ -82,7 +103,7 @@ pub(crate) fn run(offset_file: &OsString, command: &[OsString]) -> io::Result<()
     if let Some(mut input) = first.stdin.take() {
         input.write_all(b"\n")?;
     }
-    crate::supervise(pid, |pid, status| tracer.on_stop(pid, status));
+    crate::supervise(pid, |pid, status| tracer.on_status(pid, status));
     Ok(())
 }
 
@@ -108,17 +129,35 @@ pub(crate) fn become_service(
 }
 
 impl Tracer {
-    /// Handles a stop and resumes the thread. Returns its status if it has ended meanwhile.
-    fn on_stop(&mut self, pid: Pid, status: ExitStatus) -> Option<ExitStatus> {
-        let (event, signal) = (status.into_raw() >> 16, status.stopped_signal()?);
-        let mut thread = Thread::new(pid);
+    /// Resumes a thread that has stopped. Returns its status if it has ended.
+    fn on_status(&mut self, pid: Pid, status: ExitStatus) -> Option<ExitStatus> {
+        let end = match status.stopped_signal() {
+            Some(signal) => self.on_stop(pid, status.into_raw() >> 16, signal),
+            None => Some(status),
+        };
+        if end.is_some() {
+            self.memories.remove(&pid);
+            self.original_deadlines.remove(&pid);
+        }
+        end
+    }
+
+    fn on_stop(&mut self, pid: Pid, event: i32, signal: i32) -> Option<ExitStatus> {
+        if event == EVENT_EXEC {
+            self.memories.insert(pid, Memory::open(pid));
+            self.original_deadlines.remove(&pid);
+        }
+        let mut thread = Thread::new(pid, self.memory(pid));
         let (resume, delivered) = match (event, signal) {
             (EVENT_EXEC, _) => {
-                self.original_deadlines.remove(&pid);
                 if let Err(error) =
                     exec::substitute_vdso(&mut thread, &self.offset_file, self.kernel_function_at)
                 {
-                    thread.abandon(&error);
+                    self.report(&thread, &error);
+                    // Its code may be half changed.
+                    if !thread.is_gone() {
+                        sys::signal(pid, sys::SIGKILL);
+                    }
                 }
                 (Ok(Resume::Freely), 0)
             }
@@ -128,9 +167,43 @@ impl Tracer {
             (0, signal) => (Ok(Resume::Freely), signal),
             _ => (Ok(Resume::Freely), 0),
         };
-        // After an error, the thread has been killed, or has passed an invalid address, which the kernel will tell it.
-        let _ = trace::resume(pid, resume.unwrap_or(Resume::Freely), delivered);
+        let resume = resume.unwrap_or_else(|error| {
+            if !thread.has_passed_invalid_address(&error) {
+                self.report(&thread, &error);
+            }
+            Resume::Freely
+        });
+        if let Err(error) = trace::resume(pid, resume, delivered) {
+            self.report(&thread, &error);
+        }
         thread.end()
+    }
+
+    /// A new thread or process stops before its first instruction, so it cannot have changed its user when this first sees it.
+    fn memory(&mut self, pid: Pid) -> Memory {
+        if let Some(memory) = self.memories.get(&pid) {
+            return memory.clone();
+        }
+        let shared = memory::process_of(pid).and_then(|it| self.memories.get(&it).cloned());
+        let memory = shared.unwrap_or_else(|| Memory::open(pid));
+        self.memories.insert(pid, memory.clone());
+        memory
+    }
+
+    fn report(&self, thread: &Thread, error: &io::Error) {
+        if thread.is_gone() {
+            return;
+        }
+        let text = format!(
+            "process {} cannot be put on the moved clock: {error}",
+            thread.pid
+        );
+        println!("{text}");
+        if let Err(error) = self.offset_file.note_error(&text) {
+            // The service must not be judged on two clocks. The kernel ends it together with its tracer.
+            println!("the tracer cannot report that: {error}");
+            std::process::exit(127);
+        }
     }
 
     fn on_filtered_call(&mut self, thread: &mut Thread) -> io::Result<Resume> {

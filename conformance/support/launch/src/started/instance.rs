@@ -1,5 +1,7 @@
 //! One running process of a started service.
 
+mod clock;
+
 use std::net::TcpStream;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -12,8 +14,10 @@ use lookback_client::{
 };
 use lookback_command::CommandError;
 
-use super::{Launcher, Mover, proof};
+use super::jumps::Jumps;
+use super::{Launcher, Mover};
 use crate::{LaunchSpec, PreloadedClock, Process, free_port};
+pub use clock::{Care, Monotonic};
 
 const S3_PORT: &str = "{s3-port}";
 /// How long a service may take from its start to its first response.
@@ -23,10 +27,6 @@ const START_NOTICE_AFTER: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// How long a port may stay open after the last process of the command has ended, as that of a container does.
 const PORT_CLOSING_TIMEOUT: Duration = Duration::from_secs(2);
-/// An instance whose clock is further ahead is not used for another case: a service need not work after 2038.
-const OFFSET_MAX: Duration = Duration::from_secs(5 * 365 * 86_400);
-/// A smaller advance cannot be told from a slow response, so it is proved together with the next.
-const PROVABLE_ADVANCE_MIN: Duration = Duration::from_secs(60);
 /// How many lines a failed start shows from each end of the output.
 const START_OUTPUT_EDGE_LINES: usize = 6;
 
@@ -40,6 +40,8 @@ pub struct Instance {
     has_moved_clock: bool,
     /// The clock's offset at its last proof, and the lag of the service's timestamps then.
     last_proof: Mutex<(Duration, f64)>,
+    jumps: Mutex<Jumps>,
+    care: Mutex<Care>,
     running: Mutex<Option<Running>>,
     broken_requests: Mutex<Vec<BrokenRequest>>,
 }
@@ -199,6 +201,9 @@ impl Instance {
                 ConnectError::NotDynamoDb(_, why) => {
                     format!("answers, but not as a DynamoDB does ({why})")
                 }
+                ConnectError::KeysRejected(_, why) => {
+                    return ConnectError::KeysRejected(recipe.spec.name.clone(), why).into();
+                }
                 other => return other.into(),
             };
             recipe.failure(&mut running.process, &problem)
@@ -217,6 +222,8 @@ impl Instance {
             recipe,
             has_moved_clock,
             last_proof: Mutex::new((Duration::ZERO, launcher.lag_s)),
+            jumps: Mutex::default(),
+            care: Mutex::default(),
             running: Mutex::new(Some(running)),
             broken_requests: Mutex::default(),
         })
@@ -240,52 +247,6 @@ impl Instance {
             .await?)
     }
 
-    fn moved_clock(&self) -> Option<MutexGuard<'_, PreloadedClock>> {
-        let (_, clock) = self
-            .recipe
-            .clock
-            .as_ref()
-            .filter(|_| self.has_moved_clock)?;
-        Some(lock(clock))
-    }
-
-    /// Whether Lookback moves its clock from outside.
-    pub fn has_moved_clock(&self) -> bool {
-        self.has_moved_clock
-    }
-
-    fn clock_offset(&self) -> Duration {
-        self.moved_clock().map_or(Duration::ZERO, |it| it.offset())
-    }
-
-    pub(super) fn note_proof(&self, lag_s: f64) {
-        *lock(&self.last_proof) = (self.clock_offset(), lag_s);
-    }
-
-    /// Proves that the service has followed the advances since the last proof. It creates a table, so no case may be running.
-    ///
-    /// # Errors
-    /// It has not, so nothing that happened since can be judged. The text says so.
-    pub async fn prove_clock_again(&self) -> Result<(), String> {
-        let (proved_offset, lag_s) = *lock(&self.last_proof);
-        let advanced = self.clock_offset().saturating_sub(proved_offset);
-        if advanced >= PROVABLE_ADVANCE_MIN && !self.has_ended() {
-            let lag_s = proof::prove_again(self, lag_s, advanced).await;
-            self.note_proof(lag_s.map_err(|why| {
-                format!(
-                    "{} has stopped following the moved clock: {why}",
-                    self.description.name
-                )
-            })?);
-        }
-        Ok(())
-    }
-
-    /// Whether its clock has been moved so far that a new instance should take over.
-    pub fn is_too_far_ahead(&self) -> bool {
-        self.clock_offset() > OFFSET_MAX
-    }
-
     fn with_process<T: Default>(&self, read: impl FnOnce(&mut Process) -> T) -> T {
         lock(&self.running)
             .as_mut()
@@ -301,6 +262,16 @@ impl Instance {
     /// The last lines that the process has printed.
     pub fn output_tail(&self) -> String {
         self.with_process(Process::output_tail)
+    }
+
+    /// How many bytes the process has printed.
+    pub fn output_bytes(&self) -> u64 {
+        self.with_process(|it| it.output_bytes())
+    }
+
+    /// The last lines that the process has printed after its first `skipped_bytes`, without its log of HTTP requests.
+    pub fn remarks(&self, skipped_bytes: u64, lines_max: usize) -> Vec<String> {
+        self.with_process(|it| it.remarks(skipped_bytes, lines_max))
     }
 
     /// The requests that broke since the last call of this method, in their order.
@@ -387,8 +358,11 @@ impl lookback_client::wrapper::Wrapper for Instance {
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
-            let output_bytes = self.with_process(|it| it.output_bytes());
+            let output_bytes = self.output_bytes();
             let answer = self.endpoint.call(request).await;
+            if let (Ok(raw), true) = (&answer, self.has_moved_clock) {
+                lock(&self.jumps).note_call(request, raw);
+            }
             if let Err(Unreachable::Broken(_)) = answer {
                 let mut broken = lock(&self.broken_requests);
                 if broken
@@ -407,14 +381,10 @@ impl lookback_client::wrapper::Wrapper for Instance {
 
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
         Box::pin(async move {
-            if let Some(mut clock) = self.moved_clock() {
-                let advanced = clock.advance(time);
-                self.recipe.link.set_clock_offset(clock.offset());
-                return advanced.map_err(|error| {
-                    Unreachable::Clock(format!("the clock cannot be advanced: {error}"))
-                });
+            match self.has_moved_clock {
+                true => self.let_time_pass(time).await,
+                false => self.endpoint.wait(time).await,
             }
-            self.endpoint.wait(time).await
         })
     }
 

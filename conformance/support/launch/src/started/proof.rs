@@ -1,11 +1,13 @@
-//! Proves by the timestamps of new tables that a service follows the clock that Lookback moves for it.
+//! Proves by its timestamps that a service follows the clock that Lookback moves for it.
 
 use std::time::Duration;
 
+use jiff::fmt::rfc2822::DateTimeParser;
 use lookback_client::ledger::Ledger;
 use lookback_client::retry::Backoff;
-use lookback_client::wait::Wait;
-use lookback_client::{Caller, Target};
+use lookback_client::wait::{Wait, is_active};
+use lookback_client::{Answer, Caller, Request, Target, retry};
+use serde_json::{Value, json};
 
 use crate::one_clock::{NoTimestamp, TOLERANCE_S, creation_s};
 
@@ -13,6 +15,19 @@ use crate::one_clock::{NoTimestamp, TOLERANCE_S, creation_s};
 const ADVANCE_S: f64 = 3600.0;
 /// How long the deletion of a table may take in real time. One that stays does no harm: the service ends with the run.
 const DELETION_S_MAX: f64 = 5.0;
+/// How long a new table may take to become ACTIVE, in real time and on the moved clock.
+const CREATION_MAX: Duration = Duration::from_secs(30);
+/// Web servers compute their `Date` header once in a real second.
+const DATE_CACHED_MAX: Duration = Duration::from_millis(1100);
+
+/// A timestamp of the service.
+struct Stamp {
+    /// What has it, such as `CreationDateTime`.
+    source: &'static str,
+    time_s: f64,
+    /// By how much it precedes the clock's time at the request.
+    lag_s: f64,
+}
 
 pub(super) enum Unproved {
     /// The service gives no timestamp on any clock.
@@ -37,16 +52,73 @@ impl<'a> Tables<'a> {
         }
     }
 
-    /// Creates a table. Returns its CreationDateTime, and by how much that precedes the clock's time at the request.
-    async fn create(&mut self, name: &str) -> Result<(f64, f64), NoTimestamp> {
+    /// Creates a table, and returns the first timestamp that the service gives: that of the table, of a backup, or of a response.
+    /// The `Date` header comes last, because it may be that of a web server in front of the service.
+    async fn stamp(&mut self, name: &str) -> Result<Stamp, NoTimestamp> {
         let now_s = self
             .target
             .now()
             .await
             .map_err(|error| NoTimestamp::Unanswered(error.to_string()))?;
         let name = format!("{}-clock-{name}", self.prefix);
-        let created_s = creation_s(self.target, Caller::Own, &name, &mut self.ledger).await?;
-        Ok((created_s, (now_s - created_s).max(0.0)))
+        let stamp = |source, time_s: f64| Stamp {
+            source,
+            time_s,
+            lag_s: (now_s - time_s).max(0.0),
+        };
+        match creation_s(self.target, Caller::Own, &name, &mut self.ledger).await {
+            Err(NoTimestamp::Missing) => {}
+            created => return created.map(|it| stamp("CreationDateTime", it)),
+        }
+        if let Some(time_s) = self.described_creation_s(&name).await {
+            Ok(stamp("CreationDateTime", time_s))
+        } else if let Some(time_s) = self.backup_creation_s(&name).await {
+            Ok(stamp("BackupCreationDateTime", time_s))
+        } else {
+            let time_s = self.date_s(now_s).await.ok_or(NoTimestamp::Missing)?;
+            Ok(stamp("the Date header", time_s))
+        }
+    }
+
+    async fn call(&mut self, operation: &str, input: &Value) -> Option<Answer> {
+        let request = Request::of(operation, input);
+        let answer = retry::call(self.target, &request).await.ok();
+        self.ledger.note(&request, answer.as_ref());
+        answer
+    }
+
+    /// Without a timestamp, it returns when the table can be backed up.
+    async fn described_creation_s(&mut self, table: &str) -> Option<f64> {
+        let mut wait = Wait::new(CREATION_MAX).with_virtual_limit(CREATION_MAX);
+        loop {
+            let answer = self
+                .call("DescribeTable", &json!({ "TableName": table }))
+                .await?;
+            let description = answer.at("/Table")?;
+            let created_s = description.get("CreationDateTime").and_then(Value::as_f64);
+            if created_s.is_some() || is_active(description) {
+                return created_s;
+            }
+            wait.pause(self.target).await.ok()?;
+        }
+    }
+
+    async fn backup_creation_s(&mut self, table: &str) -> Option<f64> {
+        let input = json!({ "TableName": table, "BackupName": table });
+        let answer = self.call("CreateBackup", &input).await?;
+        answer.at("/BackupDetails/BackupCreationDateTime")?.as_f64()
+    }
+
+    async fn date_s(&mut self, now_s: f64) -> Option<f64> {
+        let mut wait = Wait::new(DATE_CACHED_MAX);
+        loop {
+            let answer = self.call("ListTables", &json!({ "Limit": 1 })).await?;
+            let date = DateTimeParser::new().parse_timestamp(answer.header("date")?);
+            let date_s = date.ok()?.as_second() as f64;
+            if now_s - date_s < TOLERANCE_S || wait.sleep().await.is_err() {
+                return Some(date_s);
+            }
+        }
     }
 
     async fn delete(mut self) {
@@ -61,23 +133,24 @@ impl<'a> Tables<'a> {
 /// Returns the lag of the timestamps behind the clock, which is no matter while it stays the same.
 pub(super) async fn prove(target: &dyn Target) -> Result<f64, Unproved> {
     let mut tables = Tables::new(target);
-    let (before_s, _) = tables
-        .create("before")
+    let before = tables
+        .stamp("before")
         .await
         .map_err(|why| Unproved::NoTimestamp(why.to_string()))?;
     let advanced = target.wait(Duration::from_secs_f64(ADVANCE_S)).await;
     advanced.map_err(|error| Unproved::NotFollowed(error.to_string()))?;
-    let after = tables.create("after").await;
-    let (after_s, lag_s) = after
+    let after = tables.stamp("after").await;
+    let after = after
         .map_err(|why| Unproved::NotFollowed(format!("after an advance of {ADVANCE_S} s {why}")))?;
-    let passed_s = after_s - before_s;
+    let passed_s = after.time_s - before.time_s;
     if passed_s < ADVANCE_S - TOLERANCE_S {
         return Err(Unproved::NotFollowed(format!(
-            "an advance of {ADVANCE_S} s moved CreationDateTime by {passed_s:.0} s"
+            "an advance of {ADVANCE_S} s moved {} by {passed_s:.0} s",
+            after.source
         )));
     }
     tables.delete().await;
-    Ok(lag_s)
+    Ok(after.lag_s)
 }
 
 /// Like [`prove`], for a clock that was advanced since its lag was `lag_s`. A service that does not answer proves nothing either
@@ -88,14 +161,14 @@ pub(super) async fn prove_again(
     advanced: Duration,
 ) -> Result<f64, String> {
     let mut tables = Tables::new(target);
-    match tables.create("again").await {
+    match tables.stamp("again").await {
         // A clock that has stopped following misses a whole advance, and less is left to rounding and time zones.
-        Ok((_, now_lag_s)) if now_lag_s - lag_s > advanced.as_secs_f64() / 2.0 => Err(format!(
-            "the CreationDateTime of a new table is {now_lag_s:.0} s behind"
-        )),
-        Ok((_, now_lag_s)) => {
+        Ok(stamp) if stamp.lag_s - lag_s > advanced.as_secs_f64() / 2.0 => {
+            Err(format!("{} is {:.0} s behind", stamp.source, stamp.lag_s))
+        }
+        Ok(stamp) => {
             tables.delete().await;
-            Ok(now_lag_s)
+            Ok(stamp.lag_s)
         }
         Err(NoTimestamp::Unanswered(_)) => Ok(lag_s),
         Err(why) => Err(why.to_string()),

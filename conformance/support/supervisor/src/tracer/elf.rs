@@ -12,7 +12,7 @@ pub(super) struct Elf<'a> {
     base: u64,
 }
 
-pub(super) struct Section {
+struct Section {
     /// Its address as linked.
     address: u64,
     /// Its position in the image.
@@ -53,7 +53,7 @@ impl<'a> Elf<'a> {
         })
     }
 
-    pub fn section(&self, name: &str) -> Option<Section> {
+    fn section(&self, name: &str) -> Option<Section> {
         let (headers, count, names_index) = (
             self.number(40, 8)?,
             self.number(60, 2)?,

@@ -1,27 +1,31 @@
 //! Gives a new program our vDSO before its first instruction.
 
-use std::fs::File;
+use std::collections::BTreeMap;
 use std::io;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::MetadataExt as _;
 
-use super::elf::Elf;
 use super::thread::{Thread, scratch};
 use super::vdso::{self, PAGE_BYTES};
-use super::{OFFSET_DESCRIPTOR, OffsetFile};
+use super::{OFFSET_DESCRIPTOR, OffsetFile, go};
 use crate::sys::trace::{self, Registers};
 
 const CODE_SEGMENT_OF_64_BITS: u64 = 0x33;
 const SYSCALL_INSTRUCTION: u64 = 0x050f;
 const SYS_OPEN: u64 = 2;
 const SYS_CLOSE: u64 = 3;
+const SYS_FSTAT: u64 = 5;
 const SYS_MMAP: u64 = 9;
 const READ: u64 = 0x1;
 const EXECUTE: u64 = 0x4;
 const PRIVATE_ANONYMOUS: u64 = 0x22;
 const SHARED_FIXED: u64 = 0x11;
-/// The key of the auxiliary vector that says to skip an entry.
+/// The keys of the auxiliary vector that say to skip an entry, where the segment headers are, and how many.
 const AT_IGNORE: u64 = 1;
+const AT_PHDR: u64 = 3;
+const AT_PHNUM: u64 = 5;
+/// The size of `struct stat`, which begins with the device and the inode.
+const STAT_BYTES: usize = 144;
 
 /// Points the program's auxiliary vector at our vDSO. If that cannot be mapped, the program gets none, so that the filter sees
 /// every reading, which is slow but right.
@@ -35,8 +39,14 @@ pub(super) fn substitute_vdso(
     if start.cs != CODE_SEGMENT_OF_64_BITS {
         return Err(io::Error::other("it is a 32-bit program"));
     }
-    let is_go = is_go(thread);
-    let entry = vdso_entry(thread, start.rsp)?;
+    let entries = auxiliary_entries(thread, start.rsp)?;
+    let mut value = |key| entries.get(&key).map_or(Ok(0), |at| thread.read(at + 8));
+    let (headers_at, count) = (value(AT_PHDR)?, value(AT_PHNUM)?);
+    let is_go = go::is_go(thread, headers_at, count)?;
+    if is_go {
+        offset_file.note_go()?;
+    }
+    let entry = entries.get(&vdso::AT_SYSINFO_EHDR).copied();
     let substituted = match entry.zip(kernel_function_at) {
         Some((entry, function_at)) => {
             let image = vdso::image(thread.read(entry + 8)? + function_at, is_go);
@@ -50,31 +60,32 @@ pub(super) fn substitute_vdso(
     match (substituted, entry) {
         // The filter does not see the monotonic clock.
         (Err(error), _) if is_go => Err(error),
-        (Err(_), Some(entry)) => thread.write_words(entry, &[AT_IGNORE]),
+        (Err(error), Some(entry)) => {
+            thread.write_words(entry, &[AT_IGNORE])?;
+            println!(
+                "process {} reads the moved clock slowly: {error}",
+                thread.pid
+            );
+            Ok(())
+        }
         _ => Ok(()),
     }
 }
 
-fn is_go(thread: &Thread) -> bool {
-    let program = File::open(format!("/proc/{}/exe", thread.pid));
-    program.is_ok_and(|file| Elf::new(&file, 0).section(".go.buildinfo").is_some())
-}
-
-/// The address of the entry that names the vDSO. A new stack holds the number of arguments, the arguments and the environment,
-/// each ended by 0, and then the pairs of the auxiliary vector.
-fn vdso_entry(thread: &mut Thread, stack: u64) -> io::Result<Option<u64>> {
+/// The addresses of the entries of the auxiliary vector, by their keys. A new stack holds the number of arguments, the arguments
+/// and the environment, each ended by 0, and then these pairs.
+fn auxiliary_entries(thread: &mut Thread, stack: u64) -> io::Result<BTreeMap<u64, u64>> {
     let mut address = stack + 8 * (thread.read(stack)? + 2);
     while thread.read(address)? != 0 {
         address += 8;
     }
     address += 8;
-    loop {
-        match thread.read(address)? {
-            0 => return Ok(None),
-            vdso::AT_SYSINFO_EHDR => return Ok(Some(address)),
-            _ => address += 16,
-        }
+    let mut entries = BTreeMap::new();
+    while let key @ 1.. = thread.read(address)? {
+        entries.insert(key, address);
+        address += 16;
     }
+    Ok(entries)
 }
 
 /// Lets `work` make system calls from the program's first instruction, and then puts everything back.
@@ -115,7 +126,7 @@ fn map(
             [pages, PAGE_BYTES, READ, SHARED_FIXED, descriptor],
         )
     };
-    if is_offset_file(thread, OFFSET_DESCRIPTOR as u64, offset_file) {
+    if is_offset_file(thread, start, OFFSET_DESCRIPTOR as u64, offset_file)? {
         map_file(thread, OFFSET_DESCRIPTOR as u64)?;
     } else {
         let path = [offset_file.path.as_os_str().as_bytes(), b"\0"].concat();
@@ -123,7 +134,7 @@ fn map(
         thread.write(path_at, &path)?;
         let descriptor = thread.call(start, SYS_OPEN, [path_at, 0, 0, 0, 0])?;
         // In another namespace, the path may name another file.
-        let mapped = match is_offset_file(thread, descriptor, offset_file) {
+        let mapped = match is_offset_file(thread, start, descriptor, offset_file)? {
             true => map_file(thread, descriptor),
             false => Err(io::Error::other("it cannot open the clock's file")),
         };
@@ -134,9 +145,18 @@ fn map(
     Ok(pages + PAGE_BYTES)
 }
 
-fn is_offset_file(thread: &Thread, descriptor: u64, offset_file: &OffsetFile) -> bool {
-    let theirs = std::fs::metadata(format!("/proc/{}/fd/{descriptor}", thread.pid));
-    let identities =
-        [theirs, offset_file.file.metadata()].map(|it| it.ok().map(|it| (it.dev(), it.ino())));
-    identities[0].is_some() && identities[0] == identities[1]
+/// The thread is asked itself, because its descriptors in `/proc` are closed to another user.
+fn is_offset_file(
+    thread: &mut Thread,
+    start: &Registers,
+    descriptor: u64,
+    offset_file: &OffsetFile,
+) -> io::Result<bool> {
+    const EBADF: i32 = 9;
+    let (ours, at) = (offset_file.file.metadata()?, scratch(start, STAT_BYTES));
+    match thread.call(start, SYS_FSTAT, [descriptor, at, 0, 0, 0]) {
+        Ok(_) => Ok((thread.read(at)?, thread.read(at + 8)?) == (ours.dev(), ours.ino())),
+        Err(error) if error.raw_os_error() == Some(EBADF) => Ok(false),
+        Err(error) => Err(error),
+    }
 }

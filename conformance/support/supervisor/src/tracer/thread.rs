@@ -1,11 +1,10 @@
-//! The memory of a stopped thread, and system calls in its name.
+//! A stopped thread, and system calls in its name.
 
-use std::fs::File;
 use std::io;
-use std::os::unix::fs::FileExt as _;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::ExitStatus;
 
+use super::memory::Memory;
 use crate::sys::trace::{self, Registers, Resume};
 use crate::sys::{self, Pid};
 
@@ -16,10 +15,11 @@ pub(super) const NOT_YET_RUN: u64 = (-38_i64).cast_unsigned();
 /// A function may keep data in this many bytes below the stack pointer.
 const RED_ZONE_BYTES: u64 = 128;
 const ESRCH: i32 = 3;
+const EIO: i32 = 5;
 
 pub(super) struct Thread {
     pub pid: Pid,
-    memory: Option<File>,
+    memory: Memory,
     end: Option<ExitStatus>,
 }
 
@@ -29,10 +29,10 @@ pub(super) fn scratch(registers: &Registers, bytes: usize) -> u64 {
 }
 
 impl Thread {
-    pub fn new(pid: Pid) -> Self {
+    pub fn new(pid: Pid, memory: Memory) -> Self {
         Self {
             pid,
-            memory: None,
+            memory,
             end: None,
         }
     }
@@ -42,37 +42,31 @@ impl Thread {
         self.end
     }
 
-    /// Kills a process that cannot be put on the moved clock, because the service must not run on two.
-    pub fn abandon(&self, why: &io::Error) {
-        if self.end.is_none() && why.raw_os_error() != Some(ESRCH) {
-            println!(
-                "process {} cannot be put on the moved clock: {why}",
-                self.pid
-            );
-            sys::signal(self.pid, sys::SIGKILL);
-        }
+    /// Whether the thread has been killed, which explains any error.
+    pub fn is_gone(&self) -> bool {
+        self.end.is_some()
+            || trace::registers(self.pid).is_err_and(|it| it.raw_os_error() == Some(ESRCH))
     }
 
-    fn memory(&mut self) -> io::Result<&File> {
-        let file = match self.memory.take() {
-            Some(file) => file,
-            None => File::options()
-                .read(true)
-                .write(true)
-                .open(format!("/proc/{}/mem", self.pid))?,
-        };
-        Ok(self.memory.insert(file))
+    /// Whether an error only says that the thread has passed an invalid address, which the kernel will tell it. Its stack can be
+    /// read then.
+    pub fn has_passed_invalid_address(&mut self, error: &io::Error) -> bool {
+        (error.raw_os_error() == Some(EIO) || error.kind() == io::ErrorKind::InvalidInput)
+            && trace::registers(self.pid).is_ok_and(|it| self.read(it.rsp).is_ok())
     }
 
     pub fn read(&mut self, address: u64) -> io::Result<u64> {
         let mut word = [0; 8];
-        self.memory()?.read_exact_at(&mut word, address)?;
+        self.read_bytes(address, &mut word)?;
         Ok(u64::from_ne_bytes(word))
     }
 
-    /// Writes also to pages that the thread may only read.
+    pub fn read_bytes(&mut self, address: u64, bytes: &mut [u8]) -> io::Result<()> {
+        self.memory.read(self.pid, address, bytes)
+    }
+
     pub fn write(&mut self, address: u64, bytes: &[u8]) -> io::Result<()> {
-        self.memory()?.write_all_at(bytes, address)
+        self.memory.write(self.pid, address, bytes)
     }
 
     pub fn write_words(&mut self, address: u64, words: &[u64]) -> io::Result<()> {
