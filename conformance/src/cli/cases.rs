@@ -1,10 +1,43 @@
-//! `lookback cases`: lists the cases.
+//! `lookback cases`: lists the cases, or prints what one recovery path has to do.
 
+use std::path::PathBuf;
+
+use clap::{Arg, ArgMatches};
 use lookback_runner::check::Selection;
+use lookback_runner::finding::RecoveryPath;
+use lookback_runner::specification;
 
 use super::args::CasesArgs;
 
 use super::{CommandError, load_corpus, print};
+
+pub(super) const EXAMPLES: &str = "Examples:
+  lookback cases --path point-in-time
+  lookback cases --filter 'import/*'";
+
+pub(super) const PATH: &str = "path";
+
+/// `--path`, for which the released [`CasesArgs`] has no room.
+pub(super) fn path_argument() -> Arg {
+    Arg::new(PATH)
+        .long(PATH)
+        .value_name("NAME")
+        .value_parser(RecoveryPath::ALL.map(RecoveryPath::name))
+        .conflicts_with("filters")
+        .help("Print the clauses of this path in the order of building, with their cases and samples of its files")
+}
+
+pub(super) fn print_path(options: &ArgMatches) -> Result<(), CommandError> {
+    let folder = options.get_one::<PathBuf>("corpus");
+    let (source, corpus) = load_corpus(folder.map(PathBuf::as_path))?;
+    let name = options.get_one::<String>(PATH).map(String::as_str);
+    for path in RecoveryPath::ALL {
+        if name == Some(path.name()) {
+            print(&specification::of_path(&source, &corpus, path)?);
+        }
+    }
+    Ok(())
+}
 
 /// Prints each test case's id, the id of the clause that it checks, and its title.
 ///

@@ -13,6 +13,7 @@ use std::time::Instant;
 use lookback_command::{Signals, print_diagnostic};
 use lookback_runner::check::{ExpectationFile, Selection};
 use lookback_runner::recording::Recorder;
+use lookback_runner::specification;
 
 use super::args::CheckArgs;
 use super::owned::Completion;
@@ -23,9 +24,9 @@ use super::{
 use crate::case::Case;
 use crate::corpus::{Corpus, Source};
 use crate::report::paths::TableOfPaths;
-use crate::report::{Report, TargetReport};
+use crate::report::{Judged, TargetReport};
 use crate::resume::{ResumeStore, invocation};
-use crate::run::{CaseRun, Options, PathQuestion, Shared, UnsupportedCapabilities};
+use crate::run::{CaseResult, Options, PathQuestion, Shared, UnsupportedCapabilities};
 use crate::{explain, traces};
 use output::Output;
 
@@ -34,11 +35,15 @@ use output::Output;
 /// # Errors
 /// An option or a file is invalid, or the target is unreachable.
 pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
+    let args = &args.with_files_of_folders()?;
     let (corpus_source, mut corpus) = load_corpus(args.corpus.as_deref())?;
     let selection = args.selection(&corpus_source, &mut corpus)?;
     if let Some(id) = &args.explain {
         let (files, endpoint) = (&args.case_files, args.at.endpoint.as_deref());
-        print(&explain::script_by_name(&mut corpus, id, files, endpoint)?);
+        print(&match specification::of_clause(&corpus, id) {
+            Some(clause) => clause,
+            None => explain::script_by_name(&mut corpus, id, files, endpoint)?,
+        });
         return Ok(0);
     }
     if let Some(path) = &args.replay {
@@ -79,7 +84,7 @@ struct Check<'a> {
 
 /// What running the cases has yielded.
 struct Results {
-    runs: Vec<CaseRun>,
+    runs: Vec<CaseResult>,
     /// The number of cases that this invocation has run.
     case_count: usize,
     completion: Completion,
@@ -149,7 +154,7 @@ impl<'a> Check<'a> {
             return Ok(None);
         };
         print(&notice);
-        let runs = store.verdicts();
+        let runs = invocation::with_earlier_results(store, Vec::new());
         let update_message = self.update_expectations(&runs, &Options::new())?;
         let report = self.report_of(&runs, None, 0.0);
         let outcome = self.output.outcome(&report);
@@ -233,7 +238,7 @@ impl<'a> Check<'a> {
             execute::run_cases(args, setup, &cases, question, &options, signals).await?;
         let took_s = started.elapsed().as_secs_f64();
         if let Some(store) = &self.resume_store {
-            runs = invocation::with_earlier_verdicts(store, runs);
+            runs = invocation::with_earlier_results(store, runs);
         }
         Ok(Results {
             runs,
@@ -257,7 +262,7 @@ impl<'a> Check<'a> {
         if let Some(level) = self.selection.level.filter(|level| level.soak) {
             soak_status = execute::run_soak(self.args).await;
             if matches!(soak_status, Ok(0)) {
-                report.record_passed_soak(level);
+                report = report.edited(|it| it.record_passed_soak(level));
             }
         }
         // A full run also checks that the recorded histories in the corpus still get their known verdicts.
@@ -289,6 +294,16 @@ impl<'a> Check<'a> {
             results.options.shared.throttles() + throttles_on_aws,
         );
 
+        let ids = report.cases.iter().map(|it| it.id.as_str());
+        if self
+            .expectation_file
+            .expectations()
+            .is_some_and(|it| it.is_of_earlier_release(ids))
+        {
+            print(
+                "The expectations are from an earlier release, so only a step down counts. --update-expectations renews them.\n\n",
+            );
+        }
         self.output.print(&report, &outcome, self.corpus);
         self.print_hints(&report, &results);
         print(&update_message);
@@ -318,7 +333,7 @@ impl<'a> Check<'a> {
         Ok(outcome.status)
     }
 
-    fn print_hints(&self, report: &Report, results: &Results) {
+    fn print_hints(&self, report: &Judged, results: &Results) {
         if !report.target.movable_clock && self.resume_store.is_none() {
             print(&clock::unseen(self.args, &self.cases, &results.runs));
         }
@@ -337,22 +352,22 @@ impl<'a> Check<'a> {
         print(
             &self
                 .expectation_file
-                .missing_differences_warning(&results.runs),
+                .missing_differences_warning(&Vec::from_iter(results.runs.iter().map(Into::into))),
         );
     }
 
     fn update_expectations(
         &mut self,
-        runs: &[CaseRun],
+        runs: &[CaseResult],
         options: &Options,
     ) -> Result<String, CommandError> {
         let (versions, cases) = (&self.args.target_version, &self.corpus.cases);
         self.expectation_file
-            .update(versions, runs, cases, &options.prefix)
+            .record(versions, runs, cases, &options.prefix)
     }
 
     /// `setup` is absent if the target was not contacted.
-    fn report_of(&self, runs: &[CaseRun], setup: Option<&TargetSetup>, took_s: f64) -> Report {
+    fn report_of(&self, runs: &[CaseResult], setup: Option<&TargetSetup>, took_s: f64) -> Judged {
         let (args, description) = (self.args, setup.map(|it| &it.description));
         let target = TargetReport {
             name: description.map_or_else(|| args.resumed_target_name(), |it| it.name.clone()),

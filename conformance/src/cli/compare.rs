@@ -41,21 +41,17 @@ pub struct CompareArgs {
 /// # Errors
 /// A report cannot be read or, with `--html`, the corpus cannot be loaded or the page cannot be written.
 pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
-    let newer = ReportFile::read(&args.now)?.report;
-    let older = ReportFile::read_baseline(&args.before, newer.tier())?;
-    // The module `moved` finds the verdicts that have changed.
-    let outcome = changes::outcome(&older, &newer);
+    let newer = ReportFile::read(&args.now)?.judged();
+    let older = ReportFile::read_judged_baseline(&args.before, newer.tier())?;
+    let outcome = changes::outcome_between(&older, &newer);
     print(&format!(
         "{}result: {}\n",
-        changes::text(&older, &newer),
+        changes::render(&older, &newer),
         outcome.text
     ));
     if let Some(path) = &args.html {
         let (_, corpus) = load_corpus(args.corpus.as_deref())?;
-        lookback_command::write(
-            path,
-            &page::with_outcome(&newer, &corpus, Some(&older), &outcome),
-        )?;
+        lookback_command::write(path, &page::render(&newer, &corpus, Some(&older), &outcome))?;
         print(&format!("wrote {}\n", path.display()));
     }
     Ok(outcome.status)

@@ -7,7 +7,7 @@ use std::time::Duration;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use tokio::task::JoinHandle;
 
-use crate::run::{CaseRun, Options, Verdict};
+use crate::run::{CaseResult, Options, Verdict};
 
 /// The time between two lines in a log.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
@@ -36,19 +36,18 @@ impl Progress {
             loop {
                 let position = progress_bar.position();
                 tokio::time::sleep(Duration::from_secs(1)).await;
-                if let Some((lasted, step)) = shared
-                    .longest_step()
-                    .filter(|(lasted, _)| *lasted >= LONG_STEP)
-                    && position == progress_bar.position()
-                {
-                    let message = progress_bar.message();
-                    let failed = message.split(',').next().unwrap_or_default();
-                    let step = lookback_command::sanitised(&step);
-                    progress_bar.set_message(format!(
-                        "{failed}, waiting for {} s at {step}",
-                        lasted.as_secs()
-                    ));
-                }
+                let long_step = shared.longest_step().filter(|(it, _)| *it >= LONG_STEP);
+                let state = match (shared.second_run(), long_step) {
+                    (Some(id), _) => format!("running {id} a second time, alone"),
+                    (_, Some((lasted, step))) if position == progress_bar.position() => {
+                        format!("waiting for {} s at {step}", lasted.as_secs())
+                    }
+                    _ => continue,
+                };
+                let message = progress_bar.message();
+                let failed = message.split(',').next().unwrap_or_default();
+                let state = lookback_command::sanitised(&state);
+                progress_bar.set_message(format!("{failed}, {state}"));
             }
         });
         Self {
@@ -61,17 +60,12 @@ impl Progress {
     }
 
     /// Counts a finished case.
-    pub fn record_finished_case(&mut self, run: &CaseRun) {
+    pub fn record_finished_case(&mut self, run: &CaseResult) {
         self.failed += usize::from(run.verdict == Verdict::Fail);
         self.bar
             .advance(1, format!("{} fail, last {}", self.failed, run.id));
         // A result that needs no rerun, such as an expected verdict, needs no hint either.
-        if self
-            .options
-            .expecting
-            .as_ref()
-            .is_some_and(|rerun_policy| (rerun_policy.expects)(run))
-        {
+        if self.options.expecting.is_some() && self.options.expects(run) {
             return;
         }
         // The hint is printed early, because on a real clock each case may wait a minute for the missing capability.

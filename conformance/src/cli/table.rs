@@ -16,9 +16,9 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
     let (corpus_source, corpus) = load_corpus(args.corpus.as_deref())?;
     let (mut result_columns, mut recovery_rows) = (Vec::new(), Vec::new());
     for path in &args.reports {
-        let report = ReportFile::read(path)?.without_partial_failures();
-        result_columns.push(Column::from(&report));
-        recovery_rows.push(Row::of_report(&corpus, &report));
+        let report = ReportFile::read(path)?.judged_if_complete();
+        result_columns.push(Column::from(&*report));
+        recovery_rows.push(Row::of_judged(&corpus, &report));
     }
     if args.reports.is_empty() {
         for name in Expectations::names(&corpus_source)? {

@@ -10,7 +10,7 @@ use super::check::output::columns;
 use super::{CommandError, print};
 use crate::expectations::{Expectations, Expected, Standing};
 use crate::report::file::ReportFile;
-use crate::report::{CaseReport, causes, terminal};
+use crate::report::{JudgedCase, causes, terminal};
 use crate::run::Verdict;
 
 /// The end of the help text.
@@ -41,23 +41,20 @@ pub struct TriageArgs {
 /// # Errors
 /// A file cannot be read or written.
 pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
-    let ReportFile {
-        report,
-        is_complete,
-        ..
-    } = ReportFile::read(&args.report)?;
+    let file = ReportFile::read(&args.report)?;
+    let (is_complete, report) = (file.is_complete, file.judged());
     // Without `--target`, a report is named after its kind of connection, which is no name for the file.
-    let is_named = |case: &CaseReport| case.repeat.contains(" --target ");
+    let is_named = |case: &JudgedCase| case.repeat.contains(" --target ");
     let name = Some(report.target.name.as_str()).filter(|_| report.cases.iter().any(is_named));
     let mut expectations = Expectations::read(&args.expectations)?
         .unwrap_or_else(|| Expectations::empty(&args.expectations, name));
     // Failure details are compared and saved only if the report is known to have all of them (`is_complete`).
-    let unexpected: Vec<&CaseReport> = report
+    let unexpected: Vec<&JudgedCase> = report
         .cases
         .iter()
         .filter(|case| {
             case.standing == Standing::Unexpected
-                && !expectations.lists(
+                && !expectations.expects(
                     &case.id,
                     case.verdict,
                     case.failure.as_ref().filter(|_| is_complete),
@@ -66,12 +63,12 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
         .collect();
     let mut answers = std::io::stdin().lock().lines();
     let mut unresolved = unexpected.len();
-    let mut groups = causes::triage_groups(&unexpected);
+    let mut groups = causes::for_triage(&unexpected);
     let mut position = 0;
     while let Some((title, cases)) = groups.pop_front() {
         let Some(case) = cases.first() else { continue };
         position += 1;
-        let case_text = terminal::one(case, columns());
+        let case_text = terminal::of_case(case, columns());
         print(&format!(
             "\n[{position} of {}] {title}\n{case_text}",
             position + groups.len()
@@ -112,7 +109,7 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
                         verdict: case.verdict,
                         reason: reason.to_owned(),
                     };
-                    expectations.list(
+                    expectations.expect(
                         &case.id,
                         expected,
                         case.failure.as_ref().filter(|_| is_complete),

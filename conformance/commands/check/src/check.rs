@@ -9,6 +9,9 @@ mod smoke;
 
 pub use expectation_file::{ExpectationFile, ExpectationFileError, ensure_writable};
 #[cfg(feature = "embedded")]
+#[doc(hidden)]
+pub use parallel::judge_on_two_servers;
+#[cfg(feature = "embedded")]
 pub use parallel::run_on_two_servers;
 pub use selection::{
     Selection, SelectionError, add_case_file, case_file_id, filter_matches, find_case,

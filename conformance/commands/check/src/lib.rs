@@ -2,7 +2,7 @@
 //!
 //! - [`check`]: the selection and the files of a run;
 //! - [`report`]: terminal, JSON, JUnit and HTML, starting from [`report::Report::new`];
-//! - [`explain`]: a case as an AWS CLI script;
+//! - [`explain`]: a case as an AWS CLI script; `specification`: a recovery path or a clause as text;
 //! - [`traces`]: recorded histories with known verdicts.
 //!
 //! The other modules are the earlier stages of a run, which `lookback_cases` describes.
@@ -12,9 +12,13 @@ mod command_error;
 mod compat;
 pub mod explain;
 pub mod report;
+#[doc(hidden)]
+pub mod specification;
 pub mod traces;
 
-use lookback_cases::verdict;
 pub use lookback_cases::{
     aws, bind, case, corpus, expectations, pattern, recording, resume, run, target, tier,
 };
+use lookback_cases::{blame, released, verdict};
+#[doc(hidden)]
+pub use lookback_cases::{finding, words};

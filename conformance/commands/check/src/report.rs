@@ -4,7 +4,7 @@
 //! *coverage* the share that pass or fail. They are kept separate, because a single pass rate would rise when a target removes a
 //! faulty feature.
 //!
-//! - [`Report`]: the data; [`figures`]: counts; [`outcome`]: the overall result;
+//! - [`Report`]: the data, and `Judged` the same with its findings; [`figures`]: counts; [`outcome`]: the overall result;
 //! - [`terminal`], [`json`], [`junit`], [`page`] (HTML) and [`actions`] (GitHub Actions): output formats;
 //! - [`levels`]: conformance levels; [`causes`]: failures by cause; [`paths`]: results by kind of backup, export or import;
 //! - [`changes`]: changes between two runs of one target; [`table`]: tables of several targets.
@@ -16,28 +16,31 @@ mod evidence;
 pub mod figures;
 pub mod file;
 pub mod json;
+mod judged;
 pub mod junit;
 pub mod levels;
 mod links;
-mod news;
 pub mod outcome;
 pub mod page;
 pub mod paths;
+mod released;
 pub mod table;
 pub mod terminal;
 
 pub use crate::run::TargetReport;
+pub(crate) use evidence::citation_lines;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::corpus::{Corpus, Strength};
 use crate::expectations::standing::Rules;
 use crate::expectations::{Policy, Standing};
-use crate::run::{CaseRun, Verdict};
+use crate::run::{CaseResult, CaseRun, Verdict};
 use crate::tier::Tier;
 pub use figures::Figures;
+#[doc(hidden)]
+pub use judged::{Found, Judged, JudgedCase};
 pub use levels::LevelReport;
-use news::{FAILURE_CHANGED, NEW_CASE};
 pub use outcome::Outcome;
 
 // Former names, kept for compatibility.
@@ -47,6 +50,10 @@ pub use {changes as moved, table as compare};
 
 /// Separates the profile from the tier in [`Report::profile`].
 const TIER_SEPARATOR: &str = ", tier ";
+
+/// [`CaseReport::expected`] of a case whose verdict does not count yet.
+const NEW_CASE: &str =
+    "this release of Lookback has added or changed the case since the expectations were written";
 
 /// A whole run.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -150,50 +157,7 @@ impl Report {
     /// Like [`Self::new`], but ignores differences that are less severe than the policy requires. Conformance levels are computed
     /// without that filter.
     pub fn judged(corpus: &Corpus, runs: &[CaseRun], policy: &Policy, info: RunInfo) -> Self {
-        let runs = match &policy.rules.expectations {
-            Some(file) => file.without_doubtful_passes(runs, &corpus.cases),
-            None => runs.into(),
-        };
-        let reports = |policy: &Policy| -> Vec<CaseReport> {
-            runs.iter()
-                .filter_map(|run| case_report(corpus, run, policy, &info.repeat))
-                .collect()
-        };
-        let cases = reports(policy);
-        let (levels, profile) = match policy.tier {
-            Tier::Wording => (LevelReport::all(corpus, &cases), info.profile),
-            tier => {
-                let all_tier_reports = reports(&Policy {
-                    tier: Tier::Wording,
-                    ..policy.clone()
-                });
-                (
-                    LevelReport::all(corpus, &all_tier_reports),
-                    format!("{}{TIER_SEPARATOR}{}", info.profile, tier.word()),
-                )
-            }
-        };
-        let mut names: Vec<&str> = cases.iter().map(CaseReport::capability).collect();
-        names.dedup();
-        let capabilities = names
-            .iter()
-            .map(|name| Capability {
-                name: (*name).to_owned(),
-                figures: Figures::of(cases.iter().filter(|case| case.capability() == *name)),
-            })
-            .collect();
-        Self {
-            format: "lookback-report".to_owned(),
-            version: 1,
-            tool: concat!("lookback ", env!("CARGO_PKG_VERSION")).to_owned(),
-            target: info.target,
-            profile,
-            took_s: (info.took_s * 1000.0).round() / 1000.0,
-            figures: Figures::of(&cases),
-            capabilities,
-            levels,
-            cases,
-        }
+        Judged::of_results(corpus, &crate::released::converted(runs), policy, info).into_view()
     }
 
     /// Records that the soak test which this level requires has passed.
@@ -218,7 +182,70 @@ impl Report {
     }
 }
 
+impl Judged {
+    /// Ignores differences that are less severe than the policy requires, except for conformance levels.
+    pub fn of_results(
+        corpus: &Corpus,
+        runs: &[CaseResult],
+        policy: &Policy,
+        info: RunInfo,
+    ) -> Self {
+        let runs = match &policy.rules.expectations {
+            Some(file) => file.without_doubtful_passes(runs, &corpus.cases),
+            None => runs.into(),
+        };
+        let reports = |policy: &Policy| -> Vec<JudgedCase> {
+            runs.iter()
+                .filter_map(|run| case_report(corpus, run, policy, &info.repeat))
+                .collect()
+        };
+        let cases = reports(policy);
+        let (levels, profile) = match policy.tier {
+            Tier::Wording => (LevelReport::of_cases(corpus, &cases), info.profile),
+            tier => {
+                let all_tier_reports = reports(&Policy {
+                    tier: Tier::Wording,
+                    ..policy.clone()
+                });
+                (
+                    LevelReport::of_cases(corpus, &all_tier_reports),
+                    format!("{}{TIER_SEPARATOR}{}", info.profile, tier.word()),
+                )
+            }
+        };
+        let found = judged::found_in(&cases);
+        let cases = Vec::from_iter(cases.into_iter().map(|it| it.view));
+        let mut names: Vec<&str> = cases.iter().map(|it| it.capability()).collect();
+        names.dedup();
+        let capabilities = names
+            .iter()
+            .map(|name| Capability {
+                name: (*name).to_owned(),
+                figures: Figures::of(cases.iter().filter(|case| case.capability() == *name)),
+            })
+            .collect();
+        let view = Report {
+            format: "lookback-report".to_owned(),
+            version: 1,
+            tool: concat!("lookback ", env!("CARGO_PKG_VERSION")).to_owned(),
+            target: info.target,
+            profile,
+            took_s: (info.took_s * 1000.0).round() / 1000.0,
+            figures: Figures::of(&cases),
+            capabilities,
+            levels,
+            cases,
+        };
+        Self::new(view, found)
+    }
+}
+
 impl CaseReport {
+    /// Whether the verdict differs from the expectations, but the case is newer than they are.
+    fn is_new(&self) -> bool {
+        self.expected.as_deref() == Some(NEW_CASE)
+    }
+
     /// The most severe kind of difference (data, behaviour or wording); `None` unless the case failed.
     pub fn tier(&self) -> Option<Tier> {
         self.failure.as_ref().map(Tier::of_failure)
@@ -232,22 +259,23 @@ impl CaseReport {
 
 fn case_report(
     corpus: &Corpus,
-    run: &CaseRun,
+    run: &CaseResult,
     policy: &Policy,
     repeat_command: &str,
-) -> Option<CaseReport> {
+) -> Option<JudgedCase> {
     let case = corpus.cases.iter().find(|case| case.id == run.id)?;
     let (rules, case_evidence) = (&policy.rules, policy.case_evidence.get(&run.id)?);
-    let standing = policy.standing(run);
+    let standing = policy.standing_of(run);
     let expected = match policy.is_excused_as_new(run) {
         true => Some(NEW_CASE),
         false => rules.reason(&run.id),
     };
     let compared = rules.compare_failure(run, policy.tier);
-    let changes = compared.map(|(_, lines)| lines.join("\n"));
-    let changes = changes
-        .filter(|it| !it.is_empty())
-        .map(|it| format!("{FAILURE_CHANGED}{it}"));
+    let changes = compared.map(|(_, changes)| changes).unwrap_or_default();
+    let reason = run
+        .failure
+        .as_ref()
+        .and_then(|it| released::reason_of(it, &changes));
     let run = policy.restricted_to_tiers(run);
     let (strength, clause_id) = case_evidence
         .stronger_clause_for_failure(run.failure.as_ref())
@@ -259,7 +287,7 @@ fn case_report(
         .unwrap_or((case_evidence.case_strength, case.clause()));
     let clause_id = &clause_id.to_owned();
     let clause = corpus.clauses.get(clause_id);
-    Some(CaseReport {
+    let view = CaseReport {
         title: case.title.clone(),
         clause: clause_id.clone(),
         statement: clause
@@ -272,11 +300,16 @@ fn case_report(
         repeat: format!("{repeat_command} --case {}", run.id),
         id: run.id,
         verdict: run.verdict,
-        reason: run.reason.or(changes),
-        failure: run.failure,
+        reason: run.reason.or(reason),
+        failure: run.failure.as_ref().map(Into::into),
         observed: run.observed,
         leftovers: run.leftovers,
         took_s: run.took_s,
+    };
+    Some(JudgedCase {
+        view,
+        failure: run.failure,
+        changes,
     })
 }
 

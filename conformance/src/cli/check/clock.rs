@@ -7,7 +7,7 @@ use lookback_command::counted;
 use crate::case::{Case, Need};
 use crate::cli::args::CheckArgs;
 use crate::expectations::Expectations;
-use crate::run::CaseRun;
+use crate::run::CaseResult;
 
 /// The value of `measured_with` in expectations that were written with `--start-cmd`.
 pub const START_CMD: &str = "start-cmd";
@@ -35,8 +35,8 @@ pub fn is_comparable(args: &CheckArgs, case: &Case, expectations: Option<&Expect
 }
 
 /// One line on the `selected` cases that were not judged for lack of a clock, and on how to get them; empty if there are none.
-pub fn unseen(args: &CheckArgs, selected: &[&Case], runs: &[CaseRun]) -> String {
-    let runs: BTreeMap<&str, &CaseRun> = runs.iter().map(|run| (run.id.as_str(), run)).collect();
+pub fn unseen(args: &CheckArgs, selected: &[&Case], runs: &[CaseResult]) -> String {
+    let runs: BTreeMap<&str, &CaseResult> = runs.iter().map(|run| (run.id.as_str(), run)).collect();
     let is_unseen = |case: &&&Case| match runs.get(case.id.as_str()) {
         Some(run) => run.lacked_a_clock(),
         None => case.waits_s() > args.wait_s_max() || case.needs.contains(&Need::MovableClock),

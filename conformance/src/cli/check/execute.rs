@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use clap::{Args as _, FromArgMatches as _};
-use lookback_runner::check::run_on_two_servers;
+use lookback_runner::check::judge_on_two_servers;
 
 use crate::aws::guard::{RunEnd, run_through};
 use crate::case::Case;
@@ -16,7 +16,7 @@ use crate::cli::setup::TargetSetup;
 use crate::cli::soak::{self, args::SoakArgs};
 use crate::cli::{CommandError, INTERRUPTED};
 use crate::report::outcome::NOT_JUDGED;
-use crate::run::{CaseRun, Options, PathQuestion, run_many, run_on_instances};
+use crate::run::{CaseResult, Options, PathQuestion, judge_many, run_on_instances};
 use crate::signals::Signals;
 use crate::target::Target;
 
@@ -28,7 +28,7 @@ pub async fn run_cases(
     question: Option<&dyn PathQuestion>,
     options: &Options,
     (signals, supervisor_signals): (Signals, Signals),
-) -> Result<(Vec<CaseRun>, Completion), CommandError> {
+) -> Result<(Vec<CaseResult>, Completion), CommandError> {
     let owned = match (&setup.aws, &args.at.endpoint) {
         (Some(aws), _) => Some(OwnedRun::on_aws(
             aws.clone(),
@@ -74,7 +74,7 @@ async fn run_until_signal(
     question: Option<&dyn PathQuestion>,
     options: &Options,
     mut signals: Signals,
-) -> (Vec<CaseRun>, RunEnd) {
+) -> (Vec<CaseResult>, RunEnd) {
     let target = || guarded.clone().unwrap_or_else(|| setup.target());
     // All cases on one process share its movable clock, so concurrent ones would advance it under each other.
     let jobs = if setup.description.movable_clock && setup.started.is_none() {
@@ -83,7 +83,7 @@ async fn run_until_signal(
         args.job_count(setup.description.movable_clock)
     };
     let mut progress = Progress::new(cases.len(), options);
-    let on_case_done = |run: &CaseRun| progress.record_finished_case(run);
+    let on_case_done = |run: &CaseResult| progress.record_finished_case(run);
     if let Some(aws) = &setup.aws {
         let (runs, run_end) = run_through(
             target(),
@@ -123,7 +123,7 @@ async fn run_until_signal(
         .await
     } else if setup.embedded_server.is_some() && cases.len() > 1 {
         // The target is the embedded reference server, so start a second one and split the cases between the two.
-        run_on_two_servers(
+        judge_on_two_servers(
             target(),
             args.model_settings(),
             cases,
@@ -132,7 +132,7 @@ async fn run_until_signal(
         )
         .await
     } else {
-        run_many(target, cases, jobs, options, on_case_done).await
+        judge_many(target, cases, jobs, options, on_case_done).await
     };
     progress.finish();
     interrupt.abort();

@@ -23,7 +23,7 @@ use crate::expectations::standing::Rules;
 use crate::report::file::ReportFile;
 use crate::report::{RunInfo, TargetReport};
 use crate::resume::{ResumeStore, TargetIdentity};
-use crate::run::{Options, UnsupportedCapabilities};
+use crate::run::{Options, UnsupportedCapabilities, Verdict};
 use crate::serve::ChoiceMode;
 
 /// The default number of concurrent cases on a real clock.
@@ -42,6 +42,57 @@ impl CheckArgs {
         self.jobs.map_or(default, usize::from)
     }
 
+    /// These options, with the JSON files of each folder of `--case-file` in its place.
+    pub(super) fn with_files_of_folders(&self) -> Result<Self, CommandError> {
+        let mut case_files = Vec::new();
+        for path in &self.case_files {
+            if !path.is_dir() {
+                case_files.push(path.clone());
+                continue;
+            }
+            let error = |why: &dyn std::fmt::Display| {
+                CommandError(format!("--case-file {}: {why}", path.display()))
+            };
+            let entries = path.read_dir().map_err(|why| error(&why))?;
+            let files = entries.map(|entry| entry.map(|it| it.path()));
+            let mut files: Vec<_> = files.collect::<Result<_, _>>().map_err(|why| error(&why))?;
+            files.retain(|it| it.extension().is_some_and(|it| it == "json"));
+            if files.is_empty() {
+                return Err(error(&"this folder has no JSON file"));
+            }
+            files.sort();
+            case_files.extend(files);
+        }
+        Ok(Self {
+            case_files,
+            ..self.clone()
+        })
+    }
+
+    /// The ids of the cases that fail in the report of `--failed`.
+    fn failed_ids(&self, corpus: &Corpus) -> Result<Vec<String>, CommandError> {
+        let Some(path) = &self.failed else {
+            return Ok(Vec::new());
+        };
+        let (path_text, mut ids) = (path.display(), Vec::new());
+        for case in ReportFile::read(path)?.report.cases {
+            match corpus.cases.iter().any(|it| it.id == case.id) {
+                _ if case.verdict != Verdict::Fail => {}
+                true => ids.push(case.id),
+                false => lookback_command::print_diagnostic(&format!(
+                    "warning: {} of {path_text} is not run: it is not in the catalogue, and no --case-file has it",
+                    case.id
+                )),
+            }
+        }
+        match ids.is_empty() {
+            true => Err(CommandError(format!(
+                "--failed: no case fails in {path_text}; run all again, without this option"
+            ))),
+            false => Ok(ids),
+        }
+    }
+
     /// The requested cases. Those of `--case-file` are added to the corpus.
     pub(super) fn selection(
         &self,
@@ -58,6 +109,7 @@ impl CheckArgs {
         for path in &self.case_files {
             selection.ids.extend(add_case_file(corpus, path)?);
         }
+        selection.ids.extend(self.failed_ids(corpus)?);
         // No profile leaves out a case that is requested by id.
         if self.is_smoke() && selection.ids.is_empty() {
             selection.smoke = Some(SmokeProfile::read(corpus_source)?);
@@ -82,10 +134,10 @@ impl CheckArgs {
         let baseline = self
             .baseline
             .as_deref()
-            .map(|path| ReportFile::read_baseline(path, selection.tier));
+            .map(|path| ReportFile::read_judged_baseline(path, selection.tier));
         let output = Output {
             // A case that is requested by id shows its differences even if they are known.
-            verbose: self.verbose || !selection.ids.is_empty(),
+            verbose: self.verbose || (!selection.ids.is_empty() && self.failed.is_none()),
             baseline: baseline.transpose()?,
             case_files: self.case_files.clone(),
             level: self.level,
@@ -225,6 +277,7 @@ impl CheckArgs {
         Options {
             wait_s_max,
             poll_s_max: self.poll_s_max(),
+            policy: Some(Arc::new(policy.clone())),
             expecting: Some(policy.into_rerun_policy(self.update_expectations)),
             ..store.map_or_else(Options::new, |store| Options::resumable(store, wait_s_max))
         }

@@ -14,11 +14,11 @@ use crate::cli::aws::Location;
 use crate::cli::{CommandError, print};
 use crate::corpus::Corpus;
 use crate::expectations::Policy;
-use crate::report::changes::{self, moves};
+use crate::report::changes;
 use crate::report::levels::Level;
 use crate::report::terminal::{self, Layout};
-use crate::report::{Outcome, Report, RunInfo, actions, json, junit, levels, page};
-use crate::run::CaseRun;
+use crate::report::{Judged, Outcome, RunInfo, actions, json, junit, levels, page};
+use crate::run::CaseResult;
 
 /// The line width in CI logs.
 const LOG_COLUMNS: usize = 120;
@@ -27,7 +27,7 @@ const LOG_COLUMNS: usize = 120;
 pub struct Output {
     pub verbose: bool,
     /// An earlier report to compare with.
-    pub baseline: Option<Report>,
+    pub baseline: Option<Judged>,
     /// The user's own case files, which the printed rerun commands must name.
     pub case_files: Vec<PathBuf>,
     /// The level of `--level`.
@@ -49,30 +49,28 @@ impl Output {
     pub fn report(
         &self,
         corpus: &Corpus,
-        runs: &[CaseRun],
+        runs: &[CaseResult],
         policy: &Policy,
         info: RunInfo,
-    ) -> Report {
+    ) -> Judged {
         // The command line that reruns a case.
         let command = info.repeat.clone();
-        let mut report = Report::judged(corpus, runs, policy, info.clone());
+        let mut report = Judged::of_results(corpus, runs, policy, info.clone());
         if let Some(level) = self
             .level
             .filter(|level| level.soak && !self.gates_on_level)
         {
             // The cases of the levels below count for the level, but not for the exit status.
             let own_runs = Vec::from_iter(runs.iter().filter(|run| level.has(&run.id)).cloned());
-            report = Report {
-                levels: report.levels,
-                ..Report::judged(corpus, &own_runs, policy, info)
-            };
+            let levels = report.levels.clone();
+            report =
+                Judged::of_results(corpus, &own_runs, policy, info).edited(|it| it.levels = levels);
         }
-        super::rerun::add_case_file_options(&command, &self.case_files, &mut report);
-        report
+        report.edited(|it| super::rerun::add_case_file_options(&command, &self.case_files, it))
     }
 
     /// The outcome of the cases.
-    pub fn outcome(&self, report: &Report) -> Outcome {
+    pub fn outcome(&self, report: &Judged) -> Outcome {
         match self.level.filter(|_| self.gates_on_level) {
             Some(level) => Outcome::of_level(report, level),
             None => Outcome::of(report),
@@ -80,10 +78,12 @@ impl Output {
     }
 
     /// The report for people: the target's name, or the versions that a page shows instead, are followed by the location.
-    fn located<'r>(&self, report: &'r Report) -> Cow<'r, Report> {
-        let mut report = Cow::Borrowed(report);
-        if self.location.is_some() {
-            let target = &mut report.to_mut().target;
+    fn located<'r>(&self, report: &'r Judged) -> Cow<'r, Judged> {
+        if self.location.is_none() {
+            return Cow::Borrowed(report);
+        }
+        Cow::Owned(report.clone().edited(|it| {
+            let target = &mut it.target;
             for name in target
                 .versions
                 .last_mut()
@@ -92,12 +92,11 @@ impl Output {
             {
                 *name = Location::add_to_text(self.location.as_ref(), name);
             }
-        }
-        report
+        }))
     }
 
     /// Prints the report.
-    pub fn print(&self, report: &Report, outcome: &Outcome, corpus: &Corpus) {
+    pub fn print(&self, report: &Judged, outcome: &Outcome, corpus: &Corpus) {
         let layout = Layout {
             verbose: self.verbose,
             columns: columns(),
@@ -139,7 +138,7 @@ impl Output {
     /// A file cannot be written.
     pub fn write(
         &self,
-        report: &Report,
+        report: &Judged,
         outcome: &Outcome,
         corpus: &Corpus,
     ) -> Result<(), CommandError> {
@@ -149,35 +148,34 @@ impl Output {
             print(&format!("wrote {}\n", path.display()));
             Ok::<_, CommandError>(())
         };
-        // The module `moved` lists the verdicts that have changed between two reports.
         if let Some(baseline) = baseline {
             print(&format!(
                 "\nsince the baseline\n{}",
-                changes::text(baseline, report)
+                changes::render(baseline, report)
             ));
         }
         if let Some(path) = &self.json {
             let location = self.location.as_ref();
             let region = location.map(|it| it.region.as_str());
             let account = location.and_then(|it| it.account.as_deref());
-            write_report(path, &json::with_location(report, outcome, region, account))?;
+            write_report(path, &json::render(report, outcome, region, account))?;
         }
         let report = &self.located(report);
         if let Some(path) = &self.junit {
-            let text = junit::with_outcome(report, outcome)
+            let text = junit::render(report, outcome)
                 .map_err(|error| CommandError(format!("--junit: {error}")))?;
             write_report(path, &text)?;
         }
         if let Some(path) = &self.html {
-            write_report(path, &page::with_outcome(report, corpus, baseline, outcome))?;
+            write_report(path, &page::render(report, corpus, baseline, outcome))?;
         }
         if let Some(path) = &self.badge {
             write_report(path, &levels::badge(&report.levels))?;
         }
         if is_in_github_actions() {
-            print_verbatim(&actions::annotations(report));
-            let changes = baseline.map(|baseline| moves(baseline, report));
-            append_job_summary(&actions::summary_with_outcome(
+            print_verbatim(&actions::render_annotations(report));
+            let changes = baseline.map(|baseline| changes::between(baseline, report));
+            append_job_summary(&actions::render_summary(
                 report,
                 changes.as_deref(),
                 outcome,

@@ -45,7 +45,7 @@ pub async fn run(
     let (started, options) = (Instant::now(), Options::new());
     let mut progress = Progress::new(cases.len(), &options);
     let replay = recording
-        .replay(&cases, |run| progress.record_finished_case(run))
+        .replay(&cases, |run| progress.record_finished_case(&run.into()))
         .await;
     progress.finish();
     let replay = replay?;
@@ -60,9 +60,9 @@ pub async fn run(
         _ => print(&replay.text),
     }
     if replay.unrecorded == 0 {
-        print(&expectation_file.update(
+        print(&expectation_file.record(
             &args.target_version,
-            &replay.runs,
+            &replay.results,
             &corpus.cases,
             &replay.prefix,
         )?);
@@ -76,7 +76,7 @@ pub async fn run(
     );
     let report = output.report(
         corpus,
-        &replay.runs,
+        &replay.results,
         &args.policy(corpus, &expectation_file, None),
         info,
     );

@@ -11,7 +11,7 @@ use lookback_command::{CommandError, write};
 use crate::case::Case;
 use crate::corpus::{CorpusError, Source};
 use crate::expectations::Expectations;
-use crate::run::CaseRun;
+use crate::run::{CaseResult, CaseRun};
 
 /// How much of the list of cases that do not exist a warning shows, in characters.
 const UNKNOWN_CHARS_MAX: usize = 200;
@@ -157,11 +157,23 @@ impl ExpectationFile {
         cases: &[Case],
         prefix: &str,
     ) -> Result<String, CommandError> {
+        self.record(versions, &crate::released::converted(runs), cases, prefix)
+    }
+
+    /// [`Self::update`] with the findings themselves.
+    #[doc(hidden)]
+    pub fn record(
+        &mut self,
+        versions: &[String],
+        runs: &[CaseResult],
+        cases: &[Case],
+        prefix: &str,
+    ) -> Result<String, CommandError> {
         let (Some(destination), Some(known)) = (&self.destination, &mut self.known) else {
             return Ok(String::new());
         };
         let today = Timestamp::now().strftime("%Y-%m-%d").to_string();
-        known.update(runs, cases, prefix, &today);
+        known.record(runs, cases, prefix, &today);
         if !versions.is_empty() {
             known.versions = versions.to_vec();
         }

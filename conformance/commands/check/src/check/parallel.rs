@@ -6,7 +6,7 @@ use std::sync::Arc;
 use lookback_reference::Settings;
 
 use crate::case::Case;
-use crate::run::{CaseRun, Options, TargetLost, run_many};
+use crate::run::{CaseResult, CaseRun, Options, TargetLost, judge_many};
 use crate::target::{Identities, Target, reference};
 
 /// The typical running time of a case with many or large generated items ("bulk data"), relative to a case without generated
@@ -27,9 +27,22 @@ pub async fn run_on_two_servers(
     options: &Options,
     mut on_result: impl FnMut(&CaseRun),
 ) -> Result<Vec<CaseRun>, TargetLost> {
+    let on_result = |it: &CaseResult| on_result(&it.into());
+    let runs = judge_on_two_servers(first_server, settings, cases, options, on_result).await?;
+    Ok(crate::released::converted(&runs))
+}
+
+/// [`run_on_two_servers`] with the findings themselves.
+pub async fn judge_on_two_servers(
+    first_server: Arc<dyn Target>,
+    settings: Settings,
+    cases: &[&Case],
+    options: &Options,
+    mut on_result: impl FnMut(&CaseResult),
+) -> Result<Vec<CaseResult>, TargetLost> {
     let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
     // Sending cannot fail: the receiver outlives both senders.
-    let send_result = move |run: &CaseRun| drop(sender.send(run.clone()));
+    let send_result = move |run: &CaseResult| drop(sender.send(run.clone()));
     let [first_cases, second_cases] = divide(cases);
     let second_cases: Vec<Case> = second_cases.into_iter().cloned().collect();
     let second_thread = tokio::task::spawn_blocking({
@@ -46,7 +59,7 @@ pub async fn run_on_two_servers(
         }
     };
     let (runs, second_runs, ()) = tokio::join!(
-        run_many(
+        judge_many(
             || first_server.clone(),
             &first_cases,
             1,
@@ -91,8 +104,8 @@ fn run_on_fresh_servers(
     identities: &Identities,
     cases: &[Case],
     options: &Options,
-    mut on_result: impl FnMut(&CaseRun),
-) -> Result<Vec<CaseRun>, TargetLost> {
+    mut on_result: impl FnMut(&CaseResult),
+) -> Result<Vec<CaseResult>, TargetLost> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();
@@ -104,7 +117,9 @@ fn run_on_fresh_servers(
             let server = reference::start(settings.clone(), identities.clone()).await;
             let server = server.map_err(|error| TargetLost(error.to_string()))?;
             let target: Arc<dyn Target> = Arc::new(server.endpoint);
-            runs.extend(run_many(move || target.clone(), batch, 1, options, &mut on_result).await?);
+            runs.extend(
+                judge_many(move || target.clone(), batch, 1, options, &mut on_result).await?,
+            );
             server.running.shutdown().await;
         }
         Ok(runs)

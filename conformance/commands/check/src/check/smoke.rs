@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::case::Case;
 use crate::corpus::{CorpusError, Source};
 
-/// The cheapest cases that together catch the data mutants of every recovery path. The mutation tests compute them.
+/// The stories, and the cheapest cases that catch the data mutants which they leave. The mutation tests compute them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SmokeProfile {

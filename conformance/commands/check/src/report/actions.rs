@@ -3,7 +3,8 @@
 use lookback_command::{counted, sanitised};
 
 use super::changes::CaseChange;
-use super::{CaseReport, Outcome, Report, causes};
+pub use super::released::actions::{annotations, summary, summary_with_outcome};
+use super::{Judged, JudgedCase, Outcome, causes};
 use crate::expectations::Standing;
 use crate::pattern::difference::shortened;
 use crate::run::Verdict;
@@ -19,7 +20,7 @@ const CHANGES_MAX: usize = 50;
 /// How many root causes of failures the summary lists.
 const CAUSES_MAX: usize = 10;
 
-fn unexpected_cases(report: &Report) -> impl Iterator<Item = &CaseReport> {
+fn unexpected_cases(report: &Judged) -> impl Iterator<Item = &JudgedCase> {
     let mut cases = causes::cases_in_fix_order(report);
     cases.sort_by_key(|case| case.is_repair());
     cases
@@ -37,7 +38,8 @@ pub fn group(title: &str, lines: &str) -> String {
 }
 
 /// An `::error` annotation for each unexpected or inconclusive verdict, up to GitHub's limit for one step.
-pub fn annotations(report: &Report) -> String {
+#[doc(hidden)]
+pub fn render_annotations(report: &Judged) -> String {
     let mut text = String::new();
     for case in unexpected_cases(report).take(ANNOTATIONS_MAX) {
         let title = format!("{} {}", verdict_label(case), case.id);
@@ -51,20 +53,20 @@ pub fn annotations(report: &Report) -> String {
     text
 }
 
-fn verdict_label(case: &CaseReport) -> &'static str {
+fn verdict_label(case: &JudgedCase) -> &'static str {
     match case.verdict {
         Verdict::Pass => "passes now",
         verdict => verdict.word(),
     }
 }
 
-fn explanation(case: &CaseReport) -> String {
-    if let Some(changes) = case.changes() {
-        return changes.to_owned();
+fn explanation(case: &JudgedCase) -> String {
+    if !case.changes.is_empty() {
+        return case.change_lines().join("\n");
     }
-    match (&case.failure, &case.reason) {
-        (Some(failure), _) => failure.summary(),
-        (None, Some(reason)) => reason.clone(),
+    match (&case.failure, case.why()) {
+        (Some(failure), _) => crate::words::summary(failure),
+        (None, Some(reason)) => reason,
         (None, None) => {
             "the expectations say that it does not pass; --update-expectations takes it out of them"
                 .to_owned()
@@ -80,13 +82,9 @@ fn escape_workflow_command(text: &str) -> String {
 }
 
 /// The job summary: conformance levels, totals, changes since the baseline, and each unexpected verdict with its rerun command.
-pub fn summary(report: &Report, changes: Option<&[CaseChange]>) -> String {
-    summary_with_outcome(report, changes, &Outcome::of(report))
-}
-
-/// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
-pub fn summary_with_outcome(
-    report: &Report,
+#[doc(hidden)]
+pub fn render_summary(
+    report: &Judged,
     changes: Option<&[CaseChange]>,
     outcome: &Outcome,
 ) -> String {
@@ -113,8 +111,8 @@ pub fn summary_with_outcome(
     }
     // What got worse comes before the known defects.
     let causes = match unexpected.is_empty() {
-        true => causes::group_failures(&report.cases),
-        false => causes::group_by(unexpected.iter().copied(), CaseReport::new_findings),
+        true => causes::of(&report.cases),
+        false => causes::group_by(unexpected.iter().copied(), JudgedCase::new_findings),
     };
     if !causes.is_empty() {
         text.push_str("**Fix first**\n\n");
@@ -151,7 +149,7 @@ pub fn summary_with_outcome(
     sanitised(&text)
 }
 
-fn baseline_changes(changes: &[CaseChange], now: &Report) -> String {
+fn baseline_changes(changes: &[CaseChange], now: &Judged) -> String {
     let mut text = String::new();
     let mut list = |name: &str, listed: Vec<&CaseChange>| {
         if !listed.is_empty() {
@@ -179,7 +177,7 @@ fn baseline_changes(changes: &[CaseChange], now: &Report) -> String {
     }
 }
 
-fn details(case: &CaseReport) -> String {
+fn details(case: &JudgedCase) -> String {
     let why = shortened(&explanation(case), CASE_CHARS_MAX).replace("```", "'''");
     format!(
         "<details><summary><b>{}</b> {}: {}</summary>\n\n{} ({}, {})\n\n```text\n{why}\n```\n\n```sh\n{}\n```\n\n</details>\n\n",

@@ -1,5 +1,5 @@
 //! Groups failing cases by root cause, in the order in which to fix them: wrong data first, then by the number of cases that a
-//! fix would make pass.
+//! fix would make pass. Those on weak evidence come last.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -8,11 +8,12 @@ use lookback_command::counted;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{CaseReport, Report};
-use crate::expectations::known::mask_volatile;
+pub use super::released::causes::{group_failures, triage_groups};
+use super::{Judged, JudgedCase};
+use crate::finding::{Finding, mask_volatile};
 use crate::run::Verdict;
 use crate::tier::Tier;
-use crate::tier::finding::{self, Finding};
+use crate::words;
 
 /// The failing cases whose most important difference is the same.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -26,6 +27,12 @@ pub struct Cause {
     pub cases: Vec<String>,
     /// How many of them show no other difference.
     pub gained: usize,
+    /// Whether nothing but wrong items is known of it, which several defects may have in common.
+    #[serde(skip)]
+    is_symptom: bool,
+    /// Whether all its cases rest on weak evidence.
+    #[serde(skip)]
+    pub(super) is_weak: bool,
 }
 
 impl Cause {
@@ -33,6 +40,9 @@ impl Cause {
     pub fn count_summary(&self) -> String {
         let cases = counted(self.cases.len(), "case");
         match self.gained {
+            _ if self.is_symptom && self.cases.len() > 1 => {
+                format!("{cases}, perhaps for several reasons")
+            }
             gained if gained == self.cases.len() => cases,
             0 => format!("{cases}, with other differences too"),
             gained => format!("{cases}; this fix alone repairs {gained}"),
@@ -41,33 +51,44 @@ impl Cause {
 }
 
 /// Groups the failing cases by their most severe difference. The groups are in the order in which to fix them.
-pub fn group_failures<'a>(cases: impl IntoIterator<Item = &'a CaseReport>) -> Vec<Cause> {
-    group_by(cases, |case| {
-        case.failure.iter().flat_map(finding::all).collect()
-    })
+pub(super) fn of(cases: &[JudgedCase]) -> Vec<Cause> {
+    group_by(cases, JudgedCase::findings)
 }
 
 /// A lower rank is more important: first by severity, then items from a backup, export or import before those of a live table.
-fn rank(finding: &Finding<'_>) -> Option<(Tier, bool)> {
+fn rank(finding: &Finding) -> Option<(Tier, bool)> {
     Some((finding.tier()?, finding.recovery_path().is_none()))
 }
 
 /// The finding that decides the cause.
-pub(super) fn most_important<'f, 'a>(findings: &'f [Finding<'a>]) -> Option<&'f Finding<'a>> {
+pub(super) fn most_important<'a>(findings: &[&'a Finding]) -> Option<&'a Finding> {
     let judged = findings.iter().filter(|it| it.tier().is_some());
-    judged.min_by_key(|it| rank(it)).or(findings.first())
+    judged
+        .min_by_key(|it| rank(it))
+        .or(findings.first())
+        .copied()
 }
 
 /// Like [`group_failures`], by the chosen findings of each case.
 pub(super) fn group_by<'a>(
-    cases: impl IntoIterator<Item = &'a CaseReport>,
-    findings_of: impl Fn(&'a CaseReport) -> Vec<Finding<'a>>,
+    cases: impl IntoIterator<Item = &'a JudgedCase>,
+    findings_of: impl Fn(&'a JudgedCase) -> Vec<&'a Finding>,
 ) -> Vec<Cause> {
     let mut groups = BTreeMap::new();
     for case in cases {
-        let findings = findings_of(case).into_iter();
+        let mut findings = findings_of(case);
+        // The finding with an insight speaks for the other wrong items of its step.
+        let explained = Vec::from_iter(findings.iter().copied().filter(|it| it.insight.is_some()));
+        findings.retain(|it| {
+            it.insight.is_some()
+                || !explained
+                    .iter()
+                    .any(|by| (&by.step, by.blamed) == (&it.step, it.blamed))
+        });
+        let is_symptom = most_important(&findings).is_some_and(words::has_no_known_cause);
+        let findings = findings.into_iter();
         let ranked_titles =
-            findings.filter_map(|it| Some((rank(&it)?, mask_volatile(&it.cause()))));
+            findings.filter_map(|it| Some((rank(it)?, mask_volatile(&words::cause(it)))));
         let ranked_titles: Vec<_> = ranked_titles.collect();
         let Some((rank, title)) = ranked_titles.iter().min_by_key(|(rank, _)| *rank) else {
             continue;
@@ -79,7 +100,10 @@ pub(super) fn group_by<'a>(
                 title: title.clone(),
                 cases: Vec::new(),
                 gained: 0,
+                is_symptom,
+                is_weak: true,
             });
+        cause.is_weak &= case.strength.is_weak();
         cause.cases.push(case.id.clone());
         // `gained` counts the cases that fixing this cause alone would make pass. If items are missing because a request
         // failed, their title ends with the title of that error, so `ends_with` counts the two as one difference.
@@ -90,27 +114,27 @@ pub(super) fn group_by<'a>(
         );
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
-    groups.sort_by_key(|((rank, _), it)| (*rank, Reverse((it.gained, it.cases.len()))));
+    groups.sort_by_key(|((rank, _), it)| (it.is_weak, *rank, Reverse((it.gained, it.cases.len()))));
     groups.into_iter().map(|(_, cause)| cause).collect()
 }
 
 /// All cases of a report: the failing ones in the order of their causes, where a known failure that has changed counts
 /// by what is new, then the others by id.
-pub(super) fn cases_in_fix_order(report: &Report) -> Vec<&CaseReport> {
-    let ids = group_by(&report.cases, CaseReport::new_findings)
+pub(super) fn cases_in_fix_order(report: &Judged) -> Vec<&JudgedCase> {
+    let ids = group_by(&report.cases, JudgedCase::new_findings)
         .into_iter()
         .flat_map(|cause| cause.cases);
     let positions: BTreeMap<String, usize> = ids.zip(0..).collect();
-    let mut cases: Vec<&CaseReport> = report.cases.iter().collect();
+    let mut cases: Vec<&JudgedCase> = report.cases.iter().collect();
     cases.sort_by_key(|case| positions.get(&case.id).copied().unwrap_or(usize::MAX));
     cases
 }
 
 /// Counts the failing cases by their most severe difference, as in `3 data, 5 behaviour`. Excludes cases whose expected behaviour
 /// is only weakly supported by documentation or observation.
-pub(super) fn failure_counts_by_tier(report: &Report) -> String {
+pub(super) fn failure_counts_by_tier(report: &Judged) -> String {
     let well_supported = report.cases.iter().filter(|case| !case.strength.is_weak());
-    let tiers: Vec<Tier> = well_supported.filter_map(CaseReport::tier).collect();
+    let tiers: Vec<Tier> = well_supported.filter_map(JudgedCase::tier).collect();
     let counts = tiers.iter().collect::<BTreeSet<_>>().into_iter();
     let counts = counts.map(|tier| {
         format!(
@@ -124,11 +148,12 @@ pub(super) fn failure_counts_by_tier(report: &Report) -> String {
 
 /// Groups cases for review with `lookback triage`: failures by cause, then the other cases by verdict and reason. Each group
 /// comes with its title.
-pub fn triage_groups<'a>(cases: &[&'a CaseReport]) -> VecDeque<(String, Vec<&'a CaseReport>)> {
-    let mut ungrouped: BTreeMap<&String, &CaseReport> =
+#[doc(hidden)]
+pub fn for_triage<'a>(cases: &[&'a JudgedCase]) -> VecDeque<(String, Vec<&'a JudgedCase>)> {
+    let mut ungrouped: BTreeMap<&String, &JudgedCase> =
         cases.iter().map(|case| (&case.id, *case)).collect();
     let mut groups = VecDeque::new();
-    let causes = group_by(cases.iter().copied(), CaseReport::new_findings);
+    let causes = group_by(cases.iter().copied(), JudgedCase::new_findings);
     for cause in &causes {
         let members = cause.cases.iter().filter_map(|id| ungrouped.remove(id));
         groups.push_back((
@@ -136,9 +161,9 @@ pub fn triage_groups<'a>(cases: &[&'a CaseReport]) -> VecDeque<(String, Vec<&'a 
             members.collect(),
         ));
     }
-    let mut groups_by_verdict: BTreeMap<String, Vec<&CaseReport>> = BTreeMap::new();
+    let mut groups_by_verdict: BTreeMap<String, Vec<&JudgedCase>> = BTreeMap::new();
     for case in ungrouped.into_values() {
-        let title = match (case.verdict, &case.reason) {
+        let title = match (case.verdict, case.why()) {
             (Verdict::Pass, _) => "passes now".to_owned(),
             (verdict, Some(reason)) => format!("{}: {reason}", verdict.word()),
             (verdict, None) => verdict.word().to_owned(),

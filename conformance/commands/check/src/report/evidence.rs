@@ -38,7 +38,7 @@ const CLASSES: [(char, &str); 5] = [
 ];
 
 /// One line for each source of `clause` and each of `records`, each followed by its link, if any.
-pub(super) fn citation_lines(corpus: &Corpus, clause: &str, records: &[String]) -> Vec<String> {
+pub(crate) fn citation_lines(corpus: &Corpus, clause: &str, records: &[String]) -> Vec<String> {
     let clause = corpus.clauses.get(clause).into_iter();
     let record_link = |id: &str| links::source_url(corpus.records.get(id)?.source.as_deref()?);
     let sources = clause

@@ -1,8 +1,9 @@
 //! Reads JSON reports, including those of earlier releases.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::Report;
+use super::{Found, Judged, Report};
 use crate::tier::Tier;
 
 /// Why a report cannot be used.
@@ -32,6 +33,7 @@ pub struct ReportFile {
     pub report: Report,
     /// Whether its failures list every difference. Earlier releases ended a case at its first mismatch.
     pub is_complete: bool,
+    found: BTreeMap<String, Found>,
 }
 
 impl ReportFile {
@@ -51,11 +53,29 @@ impl ReportFile {
             )));
         }
         // Only releases that list every difference write an `outcome` member.
-        let members = serde_json::from_str::<serde_json::Value>(&text);
+        let members: serde_json::Value = text.parse().unwrap_or_default();
+        // Findings of a kind that only a later release knows are read from their `failure`.
+        let found = members
+            .get("found")
+            .and_then(|it| serde::Deserialize::deserialize(it).ok());
         Ok(Self {
             report,
-            is_complete: members.is_ok_and(|it| it.get("outcome").is_some()),
+            is_complete: members.get("outcome").is_some(),
+            found: found.unwrap_or_default(),
         })
+    }
+
+    /// The report with its findings.
+    #[doc(hidden)]
+    pub fn judged(self) -> Judged {
+        Judged::new(self.report, self.found)
+    }
+
+    /// [`Self::without_partial_failures`] with the findings.
+    #[doc(hidden)]
+    pub fn judged_if_complete(mut self) -> Judged {
+        let found = std::mem::take(&mut self.found);
+        Judged::new(self.without_partial_failures(), found)
     }
 
     /// Reads the baseline for a run that counts differences down to the severity `tier`.
@@ -63,7 +83,13 @@ impl ReportFile {
     /// # Errors
     /// The file is not a report, or its run used a different `--tier`.
     pub fn read_baseline(path: &Path, tier: Tier) -> Result<Report, ReportFileError> {
-        let report = Self::read(path)?.without_partial_failures();
+        Self::read_judged_baseline(path, tier).map(Judged::into_view)
+    }
+
+    /// [`Self::read_baseline`] with the findings.
+    #[doc(hidden)]
+    pub fn read_judged_baseline(path: &Path, tier: Tier) -> Result<Judged, ReportFileError> {
+        let report = Self::read(path)?.judged_if_complete();
         if report.tier() != tier {
             return Err(ReportFileError::TierMismatch {
                 path: path.to_owned(),

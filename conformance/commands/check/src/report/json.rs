@@ -1,10 +1,13 @@
 //! The report as JSON. `docs/report.schema.json` is its JSON Schema, `lookback schema report` prints it.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::causes::{self, Cause};
-use super::{Outcome, Report};
+pub use super::released::json::{text, with_outcome};
+use super::{Found, Judged, Outcome, Report};
 
 /// A whole run.
 #[derive(Serialize, JsonSchema)]
@@ -23,22 +26,15 @@ struct Document<'a> {
     /// The failures by cause, in the order in which to fix them.
     #[serde(default)]
     causes: Vec<Cause>,
+    /// For each failing case, its `failure` as data. Reports of earlier releases lack it.
+    #[serde(default)]
+    found: BTreeMap<String, Found>,
 }
 
-/// The whole report.
-pub fn text(report: &Report) -> String {
-    with_outcome(report, &Outcome::of(report))
-}
-
-/// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
-pub fn with_outcome(report: &Report, outcome: &Outcome) -> String {
-    with_location(report, outcome, None, None)
-}
-
-/// Like [`with_outcome`], with the region and the account of a run on AWS.
+/// Renders the report, with the region and the account of a run on AWS.
 #[doc(hidden)]
-pub fn with_location(
-    report: &Report,
+pub fn render(
+    report: &Judged,
     outcome: &Outcome,
     region: Option<&str>,
     account: Option<&str>,
@@ -48,7 +44,8 @@ pub fn with_location(
         region,
         account,
         outcome: Some(outcome),
-        causes: causes::group_failures(&report.cases),
+        causes: causes::of(&report.cases),
+        found: report.found(),
     };
     let mut text = serde_json::to_string_pretty(&document).unwrap_or_default();
     text.push('\n');

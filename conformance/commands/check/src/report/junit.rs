@@ -4,26 +4,17 @@ use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, Report as Document, TestCase, TestCaseStatus, TestSuite};
 
-use super::{CaseReport, Outcome, Report, terminal};
+pub use super::released::junit::{text, with_outcome};
+use super::{Judged, JudgedCase, Outcome, terminal};
 use crate::expectations::Standing;
 use crate::run::Verdict;
-
-/// The whole report.
-///
-/// # Errors
-/// Serialisation fails.
-pub fn text(report: &Report) -> Result<String, quick_junit::SerializeError> {
-    with_outcome(report, &Outcome::of(report))
-}
 
 /// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
 ///
 /// # Errors
 /// Serialisation fails.
-pub fn with_outcome(
-    report: &Report,
-    outcome: &Outcome,
-) -> Result<String, quick_junit::SerializeError> {
+#[doc(hidden)]
+pub fn render(report: &Judged, outcome: &Outcome) -> Result<String, quick_junit::SerializeError> {
     let mut document = Document::new(format!("lookback {}", report.target.name));
     document.set_time(Duration::from_secs_f64(report.took_s.max(0.0)));
     for capability in &report.capabilities {
@@ -50,7 +41,7 @@ pub fn with_outcome(
         .map(|xml| lookback_command::sanitised(&xml))
 }
 
-fn test_case(case: &CaseReport) -> TestCase {
+fn test_case(case: &JudgedCase) -> TestCase {
     let mut status = match (case.standing, case.verdict) {
         (Standing::Unexpected, _) => TestCaseStatus::non_success(NonSuccessKind::Failure),
         (Standing::Unsettled, _) => TestCaseStatus::non_success(NonSuccessKind::Error),
@@ -60,7 +51,7 @@ fn test_case(case: &CaseReport) -> TestCase {
     if !matches!(status, TestCaseStatus::Success { .. }) {
         status.set_type(case.verdict.word());
         status.set_message(terminal::headline(case));
-        status.set_description(terminal::details(case));
+        status.set_description(terminal::details_of(case));
     }
     let mut test = TestCase::new(case.title.as_str(), status);
     test.set_classname(case.id.as_str());

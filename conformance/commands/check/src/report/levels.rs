@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::CaseReport;
+use super::{CaseReport, JudgedCase};
 use crate::case::Case;
 use crate::corpus::Corpus;
 use crate::run::Verdict;
@@ -184,7 +184,11 @@ impl LevelReport {
 
     /// The progress towards every level, given the case results of a run.
     pub fn all(corpus: &Corpus, cases: &[CaseReport]) -> Vec<Self> {
-        let results_by_id: BTreeMap<&str, &CaseReport> =
+        Self::of_cases(corpus, &crate::released::converted(cases))
+    }
+
+    pub(super) fn of_cases(corpus: &Corpus, cases: &[JudgedCase]) -> Vec<Self> {
+        let results_by_id: BTreeMap<&str, &JudgedCase> =
             cases.iter().map(|case| (case.id.as_str(), case)).collect();
         let level_report = |level: Level| {
             let mut report = Self {

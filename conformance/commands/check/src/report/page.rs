@@ -14,28 +14,26 @@ mod matrix;
 pub use lookback_page::document;
 use maud::{PreEscaped, html};
 
-use super::changes::moves;
-use super::{Outcome, Report, causes};
+use super::changes::between;
+use super::paths::Row;
+pub use super::released::page::{text, with_outcome};
+use super::{Judged, Outcome, causes};
 use crate::corpus::Corpus;
 
 /// Renders the page. `before` is an earlier report of the same target.
-pub fn text(report: &Report, corpus: &Corpus, before: Option<&Report>) -> String {
-    with_outcome(report, corpus, before, &Outcome::of(report))
-}
-
-/// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
-pub fn with_outcome(
-    report: &Report,
+#[doc(hidden)]
+pub fn render(
+    report: &Judged,
     corpus: &Corpus,
-    before: Option<&Report>,
+    before: Option<&Judged>,
     outcome: &Outcome,
 ) -> String {
-    let causes = causes::group_failures(&report.cases);
-    let changes = before.map(|before| moves(before, report));
+    let causes = causes::of(&report.cases);
+    let changes = before.map(|before| between(before, report));
     let body = html! {
         a.skip href="#cases" { "Skip to the cases" }
         main {
-            (head::header(report, outcome, before, changes.as_deref()))
+            (head::header(report, &Row::of_judged(corpus, report), outcome, before, changes.as_deref()))
             (head::levels(&report.levels))
             @if let Some(changes) = &changes { (head::baseline_changes(changes, report)) }
             (head::causes(&causes))

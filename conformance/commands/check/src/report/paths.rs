@@ -1,45 +1,56 @@
-//! A table that shows, for each service and recovery path, whether the right data comes back.
+//! A table that shows, for each service, whether its live table is right, and whether each recovery path brings back what the
+//! live table showed.
 //!
 //! The `data-*` cases send generated edge-case items through each path: unusual keys, extreme values and large sizes.
 
+mod proof;
+
 use std::collections::BTreeMap;
 
-use super::Report;
+use lookback_command::counted;
+
 use super::table::title;
+use super::{Judged, Report};
+use crate::blame::strength::CaseEvidence;
 use crate::case::Case;
 use crate::corpus::Corpus;
+use crate::expectations::known::Entry;
 use crate::expectations::{Expectations, KnownDifferences};
-use crate::run::{CaseRun, PathQuestion, Verdict};
-use crate::tier::Tier;
-use crate::tier::finding::{self, NOT_COMPARED, NOT_RETURNED};
-use crate::tier::path::{RecoveryPath, is_data_case_id};
-use crate::tier::strength::CaseEvidence;
+use crate::finding::{Blamed, Kind, RecoveryPath, StepKind, Tier, Verdict};
+use crate::run::{CaseResult, PathQuestion};
+use crate::tier::path::is_data_case_id;
 use crate::verdict::reason::ReasonKind;
 
 /// The opening and closing markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- paths:begin -->\n", "<!-- paths:end -->");
 
-/// What one case shows about the data that its recovery path returns.
+/// What one case shows about the data of the live table, or of its recovery path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum PathResult {
+enum Shows {
     RightData,
     WrongData,
     /// A kind of wrong data: the path has returned no items at all, such as a SYSTEM backup that does not exist.
     NoData,
-    /// Ordinary writes and reads already return wrong items, which says nothing about the path.
-    LiveTableWrong,
+    /// The live table has rejected a valid write or read, or accepted a write that has to fail.
+    WrongResponse,
     NotOffered,
     /// The items were not compared, or their differences rest on weak evidence or belong to another path.
     NotCompared,
-    /// The case was skipped, needed something that the test setup lacks (such as a movable clock or S3), or never reached the
-    /// state under test.
+    /// The case was skipped, needed something that the test setup lacks (such as a movable clock or S3), never reached the
+    /// state under test, or could not fill its live table.
     NotRun,
 }
 
-impl PathResult {
-    fn is_wrong(self) -> bool {
-        matches!(self, Self::WrongData | Self::NoData)
-    }
+/// What the cases show together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Answer {
+    RightData,
+    WrongData,
+    WrongResponses,
+    NotOffered,
+    NotJudged,
+    /// Nothing was wrong, but no case has run that a broken path could not pass. This is what it would have shown.
+    NotProved(&'static str),
 }
 
 /// The table row of one service.
@@ -47,22 +58,31 @@ impl PathResult {
 pub struct Row {
     title: String,
     cells: Vec<Cell>,
+    /// The failing cases that have kept a path from being judged.
+    blocked_ids: Vec<String>,
+    /// The cases that have shown the live table to be wrong.
+    live_ids: Vec<String>,
 }
 
-/// What the cases of one path show together.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Cell {
-    /// The name of the path.
-    pub path: &'static str,
-    pub text: &'static str,
-    /// The number of cases that have shown wrong data from this path.
-    pub wrong_count: usize,
+    /// The name of the path, or `live table`.
+    pub name: &'static str,
+    answer: Answer,
+    /// The number of cases behind a wrong answer.
+    wrong_count: usize,
     /// How many of those got no items at all.
-    pub no_data_count: usize,
-    /// The number of cases that have shown right or wrong data.
-    pub compared_count: usize,
-    /// Whether any case has tried the path.
-    pub was_tried: bool,
+    no_data_count: usize,
+    /// The number of cases that have shown it to be right or wrong.
+    compared_count: usize,
+    was_tried: bool,
+}
+
+/// How a case has ended.
+struct Ending<'a> {
+    verdict: Verdict,
+    reason: &'a str,
+    differences: Option<KnownDifferences>,
 }
 
 /// The columns: each path, then `None` for several paths in one case.
@@ -70,28 +90,33 @@ fn columns() -> impl Iterator<Item = Option<RecoveryPath>> {
     RecoveryPath::ALL.into_iter().map(Some).chain([None])
 }
 
+pub(super) const LIVE_TABLE: &str = "live table";
+
 fn column_name(column: Option<RecoveryPath>) -> &'static str {
     column.map_or("several paths", RecoveryPath::display_name)
 }
 
-/// Whether a case counts towards a column of the table.
-fn belongs_to_column(case: &Case, column: Option<RecoveryPath>) -> bool {
+/// The column in which a case's result counts, if any.
+fn column_of(case: &Case) -> Option<Option<RecoveryPath>> {
+    if !compares_items(case) {
+        return None;
+    }
     if is_data_case_id(&case.id) {
-        return case.capability() == column.map_or("data-chain", RecoveryPath::group);
+        return columns()
+            .find(|it| case.capability() == it.map_or("data-chain", RecoveryPath::group));
     }
     let mut paths = RecoveryPath::all_of(case);
     // An incremental export is applied to a full one, so a case with both counts for incremental exports alone.
     if paths.contains(&RecoveryPath::Incremental) {
         paths.remove(&RecoveryPath::Export);
     }
-    column.map_or(paths.len() > 1, |path| paths == [path].into())
+    paths
+        .first()
+        .map(|path| (paths.len() == 1).then_some(*path))
 }
 
-/// Whether a case's result counts in a column.
-fn decides(case: &Case, column: Option<RecoveryPath>) -> bool {
-    case.unspecified.is_none()
-        && belongs_to_column(case, column)
-        && Tier::of_case(case) == Tier::Data
+fn compares_items(case: &Case) -> bool {
+    case.unspecified.is_none() && Tier::of_case(case) == Tier::Data
 }
 
 /// The question of a run that only has to fill this table.
@@ -100,240 +125,369 @@ pub struct TableOfPaths<'a>(pub &'a Corpus);
 
 impl PathQuestion for TableOfPaths<'_> {
     fn path_of(&self, case: &Case) -> Option<&'static str> {
-        columns().find(|it| decides(case, *it)).map(column_name)
+        column_of(case).map(column_name)
     }
 
-    fn shows_wrong_data(&self, case: &Case, run: &CaseRun) -> bool {
-        let differences = run.failure.as_ref().map(KnownDifferences::of);
-        let result = |column| {
-            path_result(
-                self.0,
-                (case, column),
-                run.verdict,
-                "",
-                differences.as_ref(),
-            )
+    fn shows_wrong_data(&self, case: &Case, run: &CaseResult) -> bool {
+        let ending = Ending {
+            verdict: run.verdict,
+            reason: "",
+            differences: run.failure.as_ref().map(KnownDifferences::of),
         };
-        columns().any(|column| decides(case, column) && result(column).is_wrong())
+        let shown = column_of(case).map(|column| of_path(self.0, case, column, &ending));
+        matches!(shown, Some(Shows::WrongData | Shows::NoData))
     }
 }
 
 impl Row {
     /// The row for a report.
     pub fn of_report(corpus: &Corpus, report: &Report) -> Self {
+        Self::of_judged(corpus, &report.into())
+    }
+
+    #[doc(hidden)]
+    pub fn of_judged(corpus: &Corpus, report: &Judged) -> Self {
         let runs: BTreeMap<_, _> = report.cases.iter().map(|case| (&case.id, case)).collect();
-        Self::new(
-            title(&report.target.name, &report.target.versions),
-            corpus,
-            |case, column| {
-                runs.get(&case.id).map_or(PathResult::NotRun, |run| {
-                    let known_differences = run.failure.as_ref().map(KnownDifferences::of);
-                    path_result(
-                        corpus,
-                        (case, column),
-                        run.verdict,
-                        run.reason.as_deref().unwrap_or_default(),
-                        known_differences.as_ref(),
-                    )
-                })
-            },
-        )
+        let title = title(&report.target.name, &report.target.versions);
+        Self::new(title, corpus, |case| {
+            let run = runs.get(&case.id)?;
+            Some(Ending {
+                verdict: run.verdict,
+                reason: run.reason.as_deref().unwrap_or_default(),
+                differences: run.failure.as_ref().map(KnownDifferences::of),
+            })
+        })
     }
 
     /// The row for a file of expected verdicts. Unlisted cases count as passes, unless the file shows that they have not run.
     pub fn of_expectations(corpus: &Corpus, file: &Expectations) -> Self {
-        Self::new(
-            title(&file.target, &file.versions),
-            corpus,
-            |case, column| {
-                if file.lacks_verdict_of(&case.id) {
-                    return PathResult::NotRun;
-                }
-                file.expectations
-                    .get(&case.id)
-                    .map_or(PathResult::RightData, |listed| {
-                        path_result(
-                            corpus,
-                            (case, column),
-                            listed.verdict,
-                            &listed.reason,
-                            file.differences.get(&case.id),
-                        )
-                    })
-            },
-        )
+        Self::new(title(&file.target, &file.versions), corpus, |case| {
+            let listed = file.expectations.get(&case.id);
+            (!file.lacks_verdict_of(&case.id)).then(|| Ending {
+                verdict: listed.map_or(Verdict::Pass, |it| it.verdict),
+                reason: listed.map_or("", |it| &it.reason),
+                differences: file.differences.get(&case.id).cloned(),
+            })
+        })
+    }
+
+    pub(super) fn blocked_ids(&self) -> &[String] {
+        &self.blocked_ids
+    }
+
+    /// What is wrong with the live table, each with a case that shows it. A path may have more to answer for in that case, so the
+    /// causes of a report need not name it.
+    pub(super) fn live_defects(&self, report: &Judged) -> BTreeMap<String, String> {
+        let mut defects = BTreeMap::new();
+        for case in report
+            .cases
+            .iter()
+            .filter(|it| self.live_ids.contains(&it.id))
+        {
+            let mut findings = case.findings();
+            findings.retain(|it| it.tier().is_some() && it.recovery_path().is_none());
+            let own = findings.iter().min_by_key(|it| {
+                let is_live = it.blamed == Blamed::LiveTable || it.is_wrong_status_or_error();
+                (it.tier(), !is_live)
+            });
+            if let Some(own) = own {
+                let cause = crate::words::cause(own).replace("live table: ", "");
+                defects.entry(cause).or_insert_with(|| case.id.clone());
+            }
+        }
+        defects
     }
 
     pub(super) fn cells(&self) -> &[Cell] {
         &self.cells
     }
 
-    fn new(
+    /// A selection of cases shows only what it has tried, and a run that has tried no path shows nothing.
+    pub(super) fn cells_to_show(&self, report: &Report) -> Vec<Cell> {
+        let has_tried_a_path = self
+            .cells
+            .iter()
+            .any(|it| it.was_tried && it.name != LIVE_TABLE);
+        let is_selection = report.profile.starts_with("selection");
+        let is_shown = |it: &Cell| has_tried_a_path && (it.was_tried || !is_selection);
+        self.cells.iter().copied().filter(is_shown).collect()
+    }
+
+    fn new<'a>(
         title: String,
         corpus: &Corpus,
-        path_result: impl Fn(&Case, Option<RecoveryPath>) -> PathResult,
+        ending: impl Fn(&Case) -> Option<Ending<'a>>,
     ) -> Self {
-        let cells = columns().map(|column| {
-            let cases = corpus.cases.iter().filter(|case| decides(case, column));
-            cell(
-                column,
-                &cases
-                    .map(|case| (is_data_case_id(&case.id), path_result(case, column)))
-                    .collect::<Vec<_>>(),
-            )
-        });
-        let mut cells: Vec<_> = cells.collect();
-        // Cases of incremental exports are skipped without a simulated clock. Both kinds of export use the same operation, so a
-        // service without full exports has no incremental ones either.
-        if cells
-            .get(RecoveryPath::Export as usize)
-            .is_some_and(|cell| cell.text == NOT_OFFERED)
-            && let Some(cell) = cells
-                .get_mut(RecoveryPath::Incremental as usize)
-                .filter(|cell| cell.text == NOT_JUDGED)
-        {
-            cell.text = NOT_OFFERED;
+        let cases = corpus.cases.iter().filter(|it| compares_items(it));
+        let cases = Vec::from_iter(cases.map(|case| (case, column_of(case), ending(case))));
+        let live = Vec::from_iter(cases.iter().map(|(case, _, ending)| {
+            ending
+                .as_ref()
+                .map_or(Shows::NotRun, |it| of_live_table(corpus, case, it))
+        }));
+        let live_ids = (cases.iter().zip(&live))
+            .filter(|(_, it)| matches!(it, Shows::WrongData | Shows::WrongResponse))
+            .map(|((case, ..), _)| case.id.clone())
+            .collect();
+        let (mut cells, mut blocked_ids) = (vec![live_cell(&live)], Vec::new());
+        let mut are_exports_offered = true;
+        for column in columns() {
+            let own = cases.iter().filter(|(_, it, _)| *it == Some(column));
+            let shown = own.clone().map(|(case, _, ending)| {
+                (
+                    *case,
+                    ending
+                        .as_ref()
+                        .map_or(Shows::NotRun, |it| of_path(corpus, case, column, it)),
+                )
+            });
+            let mut cell = path_cell(column, &Vec::from_iter(shown));
+            // Cases of incremental exports are skipped without a simulated clock. Both kinds of export use the same operation,
+            // so a service without full exports has no incremental ones either.
+            match (column, cell.answer) {
+                (Some(RecoveryPath::Export), Answer::NotOffered) => are_exports_offered = false,
+                (Some(RecoveryPath::Incremental), Answer::NotJudged) if !are_exports_offered => {
+                    cell.answer = Answer::NotOffered;
+                }
+                _ => {}
+            }
+            if matches!(cell.answer, Answer::NotJudged | Answer::NotProved(_)) {
+                let has_failed = |it: &Ending<'_>| it.verdict == Verdict::Fail;
+                let failed = own.filter(|(.., ending)| ending.as_ref().is_some_and(has_failed));
+                blocked_ids.extend(failed.map(|(case, ..)| case.id.clone()));
+            }
+            cells.push(cell);
         }
-        Self { title, cells }
+        Self {
+            title,
+            cells,
+            blocked_ids,
+            live_ids,
+        }
     }
 }
 
-pub(super) const WRONG_DATA: &str = "wrong data";
-const LIVE_TABLE_WRONG: &str = "live table wrong";
-const NOT_OFFERED: &str = "not offered";
-const NOT_JUDGED: &str = "not judged";
+impl Cell {
+    fn new(name: &'static str, answer: Answer, shown: &[Shows]) -> Self {
+        let count = |wanted: &[Shows]| shown.iter().filter(|it| wanted.contains(it)).count();
+        let wrong = [Shows::WrongData, Shows::NoData, Shows::WrongResponse];
+        Self {
+            name,
+            answer,
+            wrong_count: match answer {
+                Answer::WrongResponses => count(&[Shows::WrongResponse]),
+                _ => count(&[Shows::WrongData, Shows::NoData]),
+            },
+            no_data_count: count(&[Shows::NoData]),
+            compared_count: count(&wrong) + count(&[Shows::RightData]),
+            was_tried: count(&[Shows::NotRun]) < shown.len(),
+        }
+    }
 
-/// Tells a path that the service does not offer from one that the run could not try.
-fn unsupported_result(reason: &str) -> PathResult {
-    match ReasonKind::parse(reason) {
-        ReasonKind::Missing(_) => PathResult::NotRun,
-        kind if kind.is_state_not_reached() => PathResult::NotRun,
-        _ => PathResult::NotOffered,
+    pub fn has_wrong_data(&self) -> bool {
+        self.answer == Answer::WrongData
+    }
+
+    fn word(&self) -> &'static str {
+        match self.answer {
+            Answer::RightData => "right data",
+            Answer::WrongData => "wrong data",
+            Answer::WrongResponses => "wrong responses",
+            Answer::NotOffered => "not offered",
+            Answer::NotJudged | Answer::NotProved(_) => "not judged",
+        }
+    }
+
+    /// The answer with its counts or its reason.
+    pub fn in_words(&self) -> String {
+        let counts = format!(
+            "{} of {}",
+            self.wrong_count,
+            counted(self.compared_count, "case")
+        );
+        match (self.answer, self.wrong_count) {
+            (Answer::NotProved(missing), _) => format!("{}: no case has {missing}", self.word()),
+            (_, 0) => self.word().to_owned(),
+            (_, count) if count == self.no_data_count => format!("no data in {counts}"),
+            _ => format!("{} in {counts}", self.word()),
+        }
+    }
+
+    /// Its class in a page.
+    pub fn style(&self) -> &'static str {
+        match self.answer {
+            Answer::RightData => "good",
+            Answer::WrongData | Answer::WrongResponses => "bad",
+            _ => "quiet",
+        }
     }
 }
 
-/// Classifies the result of one case. `reason` explains the verdict; `known_differences` are present if the case failed.
-fn path_result(
-    corpus: &Corpus,
-    (case, column): (&Case, Option<RecoveryPath>),
-    verdict: Verdict,
-    reason: &str,
-    known_differences: Option<&KnownDifferences>,
-) -> PathResult {
-    let known_differences = match (verdict, known_differences) {
-        (Verdict::Pass, _) => return PathResult::RightData,
-        (Verdict::Unsupported, _) => return unsupported_result(reason),
-        (Verdict::Fail, Some(known_differences)) => known_differences,
-        _ => return PathResult::NotCompared,
+/// What a case shows unless it has failed in a known way.
+fn without_differences(ending: &Ending<'_>) -> Shows {
+    match (ending.verdict, ReasonKind::parse(ending.reason)) {
+        (Verdict::Pass, _) => Shows::RightData,
+        (Verdict::Unsupported, ReasonKind::Missing(_)) => Shows::NotRun,
+        (Verdict::Unsupported, kind) if kind.is_state_not_reached() => Shows::NotRun,
+        (Verdict::Unsupported, _) => Shows::NotOffered,
+        _ => Shows::NotCompared,
+    }
+}
+
+fn entries<'e>(ending: &'e Ending<'_>) -> Option<Vec<Entry<'e>>> {
+    let differences = ending
+        .differences
+        .as_ref()
+        .filter(|_| ending.verdict == Verdict::Fail);
+    differences.map(|it| it.entries().collect())
+}
+
+fn of_live_table(corpus: &Corpus, case: &Case, ending: &Ending<'_>) -> Shows {
+    let Some(entries) = entries(ending) else {
+        return without_differences(ending);
     };
-    let case_evidence = CaseEvidence::of(corpus, case);
-    let data_differences: Vec<_> = known_differences
-        .entries()
-        .filter(|it| it.tier == Some(Tier::Data))
-        .collect();
-    let has_strong_evidence = !case_evidence.case_strength.is_weak()
-        || data_differences.iter().any(|it| {
-            // A path guarantees the items of a table. Which indexes its copy has is for the case's own evidence to say.
-            let is_about_table = it.location != NOT_RETURNED && !it.step.contains(" by index ");
-            case_evidence
+    let is_strong = !corpus.strength(case).is_weak();
+    let takes_a_path = !RecoveryPath::all_of(case).is_empty();
+    let mut shows = Shows::RightData;
+    for entry in entries {
+        let finding = entry.outline();
+        let is_item_call = match &finding.step.kind {
+            StepKind::Call(operation) => {
+                operation.contains("Item") || ["Scan", "Query"].contains(&&**operation)
+            }
+            StepKind::GeneratedWrites => true,
+            _ => false,
+        };
+        let is_own =
+            finding.blamed == Blamed::LiveTable || (finding.blamed == Blamed::Step && is_strong);
+        let is_rejection = finding.blamed == Blamed::LiveTable
+            || finding.step.kind == StepKind::Preparation
+            || (takes_a_path && is_item_call && finding.is_wrong_status_or_error());
+        match entry.tier {
+            Some(Tier::Data) if is_own && !entry.is_failed_read() => return Shows::WrongData,
+            Some(Tier::Data) if is_own => shows = Shows::WrongResponse,
+            Some(Tier::Behaviour) if is_own && is_rejection => shows = Shows::WrongResponse,
+            // What a path has lost, or nobody has compared, says nothing about the live table.
+            None | Some(Tier::Data) if shows == Shows::RightData => shows = Shows::NotCompared,
+            _ => {}
+        }
+    }
+    shows
+}
+
+fn of_path(
+    corpus: &Corpus,
+    case: &Case,
+    column: Option<RecoveryPath>,
+    ending: &Ending<'_>,
+) -> Shows {
+    let Some(entries) = entries(ending) else {
+        return without_differences(ending);
+    };
+    let data = entries.iter().filter(|it| it.tier == Some(Tier::Data));
+    let of_paths = Vec::from_iter(
+        data.map(Entry::outline)
+            .filter(|it| it.recovery_path().is_some()),
+    );
+    // A case of one path may use another one to fill its table, or to read it.
+    let own = of_paths
+        .iter()
+        .filter(|it| column.is_none() || it.recovery_path() == column);
+    let evidence = CaseEvidence::of(corpus, case);
+    let is_strong = |it: &crate::finding::Finding| {
+        // A path guarantees the items of a table. Which indexes its copy has is for the case's own evidence to say.
+        let is_about_table =
+            it.kind != Kind::NotReturned && it.step.kind != StepKind::Items { reads_index: true };
+        !evidence.case_strength.is_weak()
+            || evidence
                 .stronger_clause_for_wrong_data(it.recovery_path(), is_about_table)
                 .is_some()
-        });
-    // Items that were already wrong in the source table show nothing about the path.
-    let is_live_table_wrong = data_differences
-        .iter()
-        .any(|it| it.recovery_path().is_none());
-    // A case of one path may use another one to fill its table, or to read it.
-    let is_path_wrong = data_differences
-        .iter()
-        .any(|it| column.is_none() || it.recovery_path() == column);
-    let has_entry_at = |location: &str| {
-        known_differences
-            .entries()
-            .any(|it| it.location == location)
     };
-    if is_live_table_wrong && has_strong_evidence {
-        PathResult::LiveTableWrong
-    } else if is_path_wrong && has_strong_evidence {
-        match data_differences
-            .iter()
-            .all(|it| it.location == NOT_RETURNED)
-        {
-            true => PathResult::NoData,
-            false => PathResult::WrongData,
+    let gaps = entries
+        .iter()
+        .filter(|it| it.tier.is_none())
+        .map(Entry::outline);
+    let gaps = Vec::from_iter(gaps);
+    let mut uncompared = gaps
+        .iter()
+        .filter(|it| it.kind == Kind::NotCompared)
+        .peekable();
+    if own.clone().any(is_strong) {
+        match own.clone().all(|it| it.kind == Kind::NotReturned) {
+            true => Shows::NoData,
+            false => Shows::WrongData,
         }
-    } else if has_entry_at(NOT_COMPARED)
-        && has_entry_at(&finding::early_end_location(Verdict::Unsupported))
+    } else if !of_paths.is_empty() {
+        // Where everything was compared and only another path has lost items, the case speaks neither for nor against this one.
+        match own.count() == 0 && uncompared.peek().is_none() {
+            true => Shows::NotRun,
+            false => Shows::NotCompared,
+        }
+    } else if uncompared.peek().is_none() {
+        Shows::RightData
+    } else if gaps
+        .iter()
+        .any(|it| it.kind == Kind::EarlyEnd(Verdict::Unsupported))
     {
-        PathResult::NotOffered
-    } else if has_entry_at(NOT_COMPARED) || !data_differences.is_empty() {
-        PathResult::NotCompared
+        Shows::NotOffered
+    } else if uncompared.all(|it| it.blamed == Blamed::LiveTable) {
+        Shows::NotRun
     } else {
-        PathResult::RightData
+        Shows::NotCompared
     }
 }
 
-/// Combines the results of a path's cases into its cell. The flag is true for `data-*` cases. If the path has
-/// such cases, only they can establish "right data".
-fn cell(column: Option<RecoveryPath>, cases: &[(bool, PathResult)]) -> Cell {
-    let count = |result| cases.iter().filter(|(_, it)| *it == result).count();
-    let any = |result| count(result) > 0;
-    let has_data_case = cases.iter().any(|(is_data_case, _)| *is_data_case);
-    let deciding_case_is = |result| cases.contains(&(has_data_case, result));
-    let wrong_count = cases.iter().filter(|(_, it)| it.is_wrong()).count();
-    let text = if wrong_count > 0 {
-        WRONG_DATA
-    } else if deciding_case_is(PathResult::LiveTableWrong) {
-        LIVE_TABLE_WRONG
-    } else if deciding_case_is(PathResult::RightData) && !deciding_case_is(PathResult::NotCompared)
-    {
-        "right data"
-    } else if any(PathResult::NotOffered) && !any(PathResult::RightData) {
-        NOT_OFFERED
-    } else {
-        NOT_JUDGED
+fn live_cell(shown: &[Shows]) -> Cell {
+    let answers = [
+        (Shows::WrongData, Answer::WrongData),
+        (Shows::WrongResponse, Answer::WrongResponses),
+        (Shows::RightData, Answer::RightData),
+    ];
+    let answer = answers.into_iter().find(|(it, _)| shown.contains(it));
+    Cell::new(
+        LIVE_TABLE,
+        answer.map_or(Answer::NotJudged, |it| it.1),
+        shown,
+    )
+}
+
+/// If the path has `data-*` cases, only they can establish "right data".
+fn path_cell(column: Option<RecoveryPath>, cases: &[(&Case, Shows)]) -> Cell {
+    let shown = Vec::from_iter(cases.iter().map(|(_, it)| *it));
+    let has_data_case = cases.iter().any(|(case, _)| is_data_case_id(&case.id));
+    let deciding_case_shows = |wanted| {
+        let mut cases = cases.iter();
+        cases.any(|(case, it)| *it == wanted && is_data_case_id(&case.id) == has_data_case)
     };
-    Cell {
-        path: column_name(column),
-        text,
-        wrong_count,
-        no_data_count: count(PathResult::NoData),
-        compared_count: wrong_count + count(PathResult::RightData),
-        was_tried: count(PathResult::NotRun) < cases.len(),
-    }
+    let answer = if shown.contains(&Shows::WrongData) || shown.contains(&Shows::NoData) {
+        Answer::WrongData
+    } else if deciding_case_shows(Shows::RightData) && !deciding_case_shows(Shows::NotCompared) {
+        let right = cases.iter().filter(|(_, it)| *it == Shows::RightData);
+        proof::missing(column, right.map(|(case, _)| *case))
+            .map_or(Answer::RightData, Answer::NotProved)
+    } else if shown.contains(&Shows::NotOffered) && !shown.contains(&Shows::RightData) {
+        Answer::NotOffered
+    } else {
+        Answer::NotJudged
+    };
+    Cell::new(column_name(column), answer, &shown)
 }
 
 /// A Markdown table with a row for each service and a column for each path. It shows today's services, so it leaves out a
 /// version that is marked as "no longer measured".
 pub fn markdown(rows: &[Row]) -> String {
     let line = |first: &str, cells: &[&str]| format!("| {first} | {} |\n", cells.join(" | "));
-    let names: Vec<&str> = columns().map(column_name).collect();
+    let names = Vec::from_iter([LIVE_TABLE].into_iter().chain(columns().map(column_name)));
     let mut table = line("service", &names) + &line("---", &vec!["---"; names.len()]);
     let current = rows
         .iter()
         .filter(|row| !row.title.contains("no longer measured"));
-    let marked_up = |cell: &Cell| match cell.text {
-        WRONG_DATA => "**wrong data**",
-        text => text,
+    let marked_up = |cell: &Cell| match cell.answer {
+        Answer::WrongData => "**wrong data**",
+        _ => cell.word(),
     };
     table.extend(
         current.map(|row| line(&row.title, &Vec::from_iter(row.cells.iter().map(marked_up)))),
     );
     table
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::verdict::reason::Prerequisite;
-
-    #[test]
-    fn a_shared_bucket_does_not_make_a_path_count_as_not_offered() {
-        let reason = Prerequisite::DedicatedBucket.reason();
-        assert_eq!(unsupported_result(&reason), PathResult::NotRun);
-        assert_eq!(
-            unsupported_result("ImportTable: HTTP 501"),
-            PathResult::NotOffered
-        );
-    }
 }

@@ -11,13 +11,14 @@ use comfy_table::{CellAlignment, Table, presets};
 use lookback_command::{counted, sanitised};
 
 use super::paths::Row;
-use super::{CaseReport, Figures, Outcome, Report, actions, causes};
+pub use super::released::terminal::{details, one, text, with_layout, with_outcome};
+use super::{Figures, Judged, JudgedCase, Outcome, actions, causes};
 use crate::corpus::Corpus;
 use crate::expectations::Standing;
 use crate::run::Verdict;
 use crate::tier::Tier;
-pub(super) use case::got_in_words;
-pub use case::{details, headline};
+pub(super) use case::details_of;
+pub use case::headline;
 use lines::Lines;
 pub(super) use summary::repairs;
 
@@ -31,6 +32,8 @@ const SHOWN_CHARS_MAX: usize = 240;
 const IDS_MAX: usize = 20;
 /// How many root causes of failures are listed. Causes of wrong data are always listed, and a verbose report lists all.
 const CAUSES_MAX: usize = 15;
+/// How many defects of the live table stand below its row.
+const LIVE_DEFECTS_MAX: usize = 3;
 
 /// Up to this many cases are shown in full. More are shown by cause.
 #[doc(hidden)]
@@ -60,41 +63,21 @@ pub struct Layout {
     pub groups: bool,
 }
 
-/// Renders the report without wrapping. `verbose` also shows expected failures in full.
-pub fn text(report: &Report, verbose: bool) -> String {
-    let layout = Layout {
-        verbose,
-        ..Layout::default()
-    };
-    with_layout(report, layout)
-}
-
-/// Renders the report with a layout.
-pub fn with_layout(report: &Report, layout: Layout) -> String {
-    with_outcome(report, layout, &Outcome::of(report))
-}
-
-/// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
-pub fn with_outcome(report: &Report, layout: Layout, outcome: &Outcome) -> String {
-    let is_gate = report.cases.iter().any(|case| case.expected.is_some());
-    render(report, layout, outcome, is_gate, None)
-}
-
-/// Like [`with_outcome`], with the table of paths. `is_gate`: expectations decide the outcome.
+/// Renders the report with the table of paths. `is_gate`: expectations decide the outcome.
 #[doc(hidden)]
 pub fn of_run(
-    report: &Report,
+    report: &Judged,
     layout: Layout,
     outcome: &Outcome,
     is_gate: bool,
     corpus: &Corpus,
 ) -> String {
-    let paths = Row::of_report(corpus, report);
+    let paths = Row::of_judged(corpus, report);
     render(report, layout, outcome, is_gate, Some(&paths))
 }
 
-fn render(
-    report: &Report,
+pub(super) fn render(
+    report: &Judged,
     layout: Layout,
     outcome: &Outcome,
     is_gate: bool,
@@ -119,7 +102,7 @@ fn render(
     let head = match form {
         Form::Gate => what_got_worse(report, &cases, layout),
         Form::Full if is_selection || is_gate => String::new(),
-        _ => paths.map_or_else(String::new, |it| table_of_paths(it, is_selection)),
+        _ => paths.map_or_else(String::new, |it| table_of_paths(it, report)),
     };
     let mut foot = summary::render(report, outcome, layout, form, paths);
     if form == Form::Full {
@@ -135,15 +118,17 @@ fn render(
         false => {
             let lines_max =
                 LINES_MAX.saturating_sub(head.lines().count() + foot.lines().count() + 1);
-            "fix first\n".to_owned() + &by_cause::render(&cases, lines_max, layout.columns)
+            let blocked_ids = paths.map(Row::blocked_ids).unwrap_or_default();
+            let causes = by_cause::render(&cases, blocked_ids, lines_max, layout.columns);
+            format!("fix first\n{causes}")
         }
     };
     head + &body + &foot
 }
 
-fn in_full(case: &CaseReport, layout: Layout) -> String {
-    let rendered = match case.changes() {
-        Some(_) if !layout.verbose => case::render_changes(case, layout.columns),
+fn in_full(case: &JudgedCase, layout: Layout) -> String {
+    let rendered = match case.changes.is_empty() {
+        false if !layout.verbose => case::render_changes(case, layout.columns),
         _ => case::render(case, SHOWN_CHARS_MAX, layout.columns),
     };
     match layout.groups {
@@ -152,36 +137,29 @@ fn in_full(case: &CaseReport, layout: Layout) -> String {
     }
 }
 
-/// For each recovery path, whether the right data comes back. A selection of cases shows only the paths that it has tried.
-fn table_of_paths(paths: &Row, is_selection: bool) -> String {
-    if !paths.cells().iter().any(|cell| cell.was_tried) {
-        return String::new();
-    }
+/// For the live table and each recovery path, whether the right data comes back.
+fn table_of_paths(paths: &Row, report: &Judged) -> String {
     let mut lines = Lines::new(2, 19, None);
-    for cell in paths
-        .cells()
-        .iter()
-        .filter(|it| it.was_tried || !is_selection)
-    {
-        let counts = match cell.wrong_count {
-            0 => String::new(),
-            count => format!(" in {count} of {}", counted(cell.compared_count, "case")),
-        };
-        let text = match cell.no_data_count {
-            count @ 1.. if count == cell.wrong_count => "no data",
-            _ => cell.text,
-        };
-        lines.line(cell.path, &format!("{text}{counts}"));
+    for cell in paths.cells_to_show(report) {
+        lines.line(cell.name, &cell.in_words());
+        if cell.name == super::paths::LIVE_TABLE {
+            for (cause, id) in paths.live_defects(report).iter().take(LIVE_DEFECTS_MAX) {
+                lines.line("", &format!("  {cause} (--case {id})"));
+            }
+        }
     }
-    format!("what comes back\n{}\n", lines.text())
+    match lines.text() {
+        text if text.is_empty() => text,
+        text => format!("what comes back\n{text}\n"),
+    }
 }
 
 /// Counts the `cases` that are worse than the expectations say.
-fn what_got_worse(report: &Report, cases: &[&CaseReport], layout: Layout) -> String {
+fn what_got_worse(report: &Judged, cases: &[&JudgedCase], layout: Layout) -> String {
     let unexpected = cases
         .iter()
         .filter(|it| it.standing == Standing::Unexpected);
-    let (listed, unlisted): (Vec<&&CaseReport>, Vec<_>) =
+    let (listed, unlisted): (Vec<&&JudgedCase>, Vec<_>) =
         unexpected.partition(|it| it.expected.is_some());
     let mut lines = Lines::new(0, 11, layout.columns);
     let mut label = "got worse";
@@ -209,13 +187,14 @@ fn what_got_worse(report: &Report, cases: &[&CaseReport], layout: Layout) -> Str
 }
 
 /// Renders the headline and details of a single case, wrapped at `columns`. Long requests and responses are truncated.
-pub fn one(case: &CaseReport, columns: Option<usize>) -> String {
+#[doc(hidden)]
+pub fn of_case(case: &JudgedCase, columns: Option<usize>) -> String {
     let rendered = case::render(case, SHOWN_CHARS_MAX, columns);
     lines::wrapped(&headline(case), 6, columns) + &rendered
 }
 
 /// The table of capabilities by verdict, within 80 columns. Verdicts that do not occur are omitted.
-pub fn table(report: &Report) -> Table {
+pub fn table(report: &super::Report) -> Table {
     let counts = |figures: &Figures| {
         [
             ("pass", figures.pass),
@@ -258,8 +237,8 @@ pub fn table(report: &Report) -> Table {
 }
 
 /// The causes of the failures, known ones included, each with one of its cases; `None` if fewer than two cases fail.
-fn causes_section(report: &Report, layout: Layout) -> Option<String> {
-    let causes = causes::group_failures(&report.cases);
+fn causes_section(report: &Judged, layout: Layout) -> Option<String> {
+    let causes = causes::of(&report.cases);
     let data_causes = causes
         .iter()
         .filter(|cause| cause.tier == Tier::Data)
@@ -291,7 +270,7 @@ fn causes_section(report: &Report, layout: Layout) -> Option<String> {
 }
 
 /// Lists the cases that caused a non-zero exit status, other than repairs.
-fn list_failing_ids(report: &Report) -> String {
+fn list_failing_ids(report: &Judged) -> String {
     let mut lines = Vec::new();
     for standing in [Standing::Unexpected, Standing::Unsettled] {
         let cases = causes::cases_in_fix_order(report).into_iter();

@@ -274,8 +274,10 @@ fn repairs_are_counted_and_regressions_shown_in_full() {
 #[test]
 fn an_example_of_generated_data_says_what_its_numbers_count() {
     let mut case = report(&Rules::default()).cases.remove(0);
-    case.failure.as_mut().unwrap().differences[0].got =
-        "nothing (54 changed, 301 expected in all)".to_owned();
-    let words = "no such attribute (an example; changed items: 54, expected items: 301)";
+    let failure = case.failure.as_mut().unwrap();
+    failure.step = "steps/3 items of ${case}-copy (backup)".to_owned();
+    let got = "nothing (54 missing, 301 expected in all)";
+    failure.differences = vec![Difference::words("/Items/missing", "the item a", got)];
+    let words = "steps/3 items of copy (backup)\n  expected  the item a\n  got       no such item (54 missing; 301 expected)";
     assert!(terminal::details(&case).contains(words));
 }

@@ -4,11 +4,12 @@
 
 use super::Level;
 use crate::case::{Case, Need};
-use crate::report::CaseReport;
+use crate::finding::Finding;
+use crate::report::JudgedCase;
 use crate::run::Verdict;
 use crate::tier::Tier;
-use crate::tier::finding::{self, Finding};
 use crate::tier::path::is_data_case_id;
+use crate::verdict::counting_only;
 use crate::verdict::reason::ReasonKind;
 
 /// A case that waits longer than this, in seconds, is optional for the `restores` level. The limit leaves room to wait out the
@@ -36,13 +37,13 @@ const KMS_MARKERS: [&str; 2] = [r#""S3SseAlgorithm":"KMS""#, r#""KMSMasterKeyId"
 impl Level {
     /// How a case counts towards this level: as a pass, as a failure, as not attempted (any other verdict), or not at all
     /// (`None`). `run` is `None` if the case was not run.
-    pub(crate) fn verdict(&self, case: &Case, run: Option<&CaseReport>) -> Option<Verdict> {
+    pub(crate) fn verdict(&self, case: &Case, run: Option<&JudgedCase>) -> Option<Verdict> {
         let (verdict, reason) = match run {
             None => (Verdict::Unsupported, None),
-            Some(CaseReport {
+            Some(JudgedCase {
                 failure: Some(failure),
                 ..
-            }) => finding::verdict_counting_only(failure, |it| is_essential(case, it)),
+            }) => counting_only(failure, |it| is_essential(case, it)),
             Some(run) => (run.verdict, run.reason.clone()),
         };
         let is_weak = run.is_some_and(|run| run.verdict == Verdict::Fail && run.strength.is_weak());
@@ -87,22 +88,20 @@ fn sends_any(case: &Case, markers: &[&str]) -> bool {
 }
 
 /// Whether a difference counts against the case's conformance level.
-fn is_essential(case: &Case, finding: &Finding<'_>) -> bool {
+fn is_essential(case: &Case, finding: &Finding) -> bool {
     match finding.tier() {
         Some(Tier::Data) => true,
         Some(Tier::Behaviour) => {
             // Accepting a malformed request harms no correct client; accepting a restore onto an existing table does.
-            let is_malformed = ["ValidationException", "SerializationException"]
-                .iter()
-                .any(|it| finding.expected.contains(it));
+            let is_malformed = finding.wanted.is_error_of_malformed_request();
             finding.is_wrong_rejection()
                 || (finding.is_wrong_acceptance() && !is_malformed)
                 // The case failed outside its steps, as when its tables could not be set up.
-                || !finding.step.starts_with("steps/")
+                || !finding.step.is_listed()
                 || SETTINGS_CAPABILITIES.contains(&case.capability())
                 || ESSENTIAL_POINTERS
                     .iter()
-                    .any(|pointer| finding.pointer().starts_with(pointer))
+                    .any(|pointer| finding.pointer().is_some_and(|it| it.starts_with(pointer)))
         }
         _ => false,
     }

@@ -3,22 +3,16 @@
 use maud::{Markup, html};
 use serde_json::Value;
 
-use crate::pattern::Difference;
-
 /// Renders a response of the form `HTTP 200 {...}`. Truncated or invalid JSON is shown verbatim.
-pub fn marked(answer: &str, differences: &[Difference]) -> Markup {
+pub fn marked(answer: &str, marked_pointers: &[&str]) -> Markup {
     let (status, body) = match answer.find('{') {
         Some(begin) => answer.split_at(begin),
         None => (answer, ""),
     };
-    let marked_pointers: Vec<&str> = differences
-        .iter()
-        .map(|difference| difference.at.as_str())
-        .collect();
     html! {
         pre tabindex="0" { code {
             @match serde_json::from_str::<Value>(body) {
-                Ok(value) => { (status) (render_value(&value, "", &marked_pointers, 0)) }
+                Ok(value) => { (status) (render_value(&value, "", marked_pointers, 0)) }
                 Err(_) => (answer),
             }
         } }
@@ -64,7 +58,7 @@ mod tests {
 
     #[test]
     fn the_member_that_differs_is_marked_and_nothing_else() {
-        let differences = [Difference::words("/a/b~1c", "1", "2")];
+        let differences = ["/a/b~1c"];
         let page = marked(r#"HTTP 200 {"a":{"b/c":2,"d":2}}"#, &differences).into_string();
         assert!(page.contains("&quot;b/c&quot;: <mark>2</mark>"), "{page}");
         assert_eq!(page.matches("<mark>").count(), 1);

@@ -10,19 +10,18 @@ use crate::case::Case;
 use crate::corpus::Corpus;
 use crate::expectations::Standing;
 use crate::explain;
+use crate::finding::{Finding, Tier, Verdict};
 use crate::pattern::difference::shortened;
 use crate::report::causes::Cause;
 use crate::report::levels::{LEVELS, Level};
-use crate::report::terminal::got_in_words;
-use crate::report::{CaseReport, Report, links};
-use crate::run::{Failure, Verdict};
-use crate::tier::{Tier, finding};
+use crate::report::{Judged, JudgedCase, links};
+use crate::words;
 
 /// The length limit of the difference in a collapsed case, in characters.
 const SHORT_REASON_CHARS_MAX: usize = 160;
 
 /// The filters and the cases, unexpected ones first.
-pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Markup {
+pub fn render(report: &Judged, corpus: &Corpus, causes: &[Cause]) -> Markup {
     let numbered_causes = causes.iter().zip(1..);
     let cause_numbers: BTreeMap<&String, usize> = numbered_causes
         .clone()
@@ -33,7 +32,7 @@ pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Markup {
         .iter()
         .map(|case| (case.id.as_str(), case))
         .collect();
-    let mut cases: Vec<&CaseReport> = report.cases.iter().collect();
+    let mut cases: Vec<&JudgedCase> = report.cases.iter().collect();
     cases.sort_by_key(|case| {
         let rank = match (case.standing, case.verdict) {
             (Standing::Unexpected, _) => 0,
@@ -96,7 +95,7 @@ fn filter_select(label: &str, name: &str, values: &[&str]) -> Markup {
 }
 
 /// The name of the verdict category under which the case is counted.
-fn verdict_label(case: &CaseReport) -> &'static str {
+fn verdict_label(case: &JudgedCase) -> &'static str {
     match case.verdict {
         Verdict::Fail if case.strength.is_weak() => "weak fail",
         verdict => verdict.word(),
@@ -104,10 +103,10 @@ fn verdict_label(case: &CaseReport) -> &'static str {
 }
 
 fn case_entry(
-    case: &CaseReport,
+    case: &JudgedCase,
     definition: Option<&Case>,
     cause: Option<&usize>,
-    report: &Report,
+    report: &Judged,
 ) -> Markup {
     let level = definition.and_then(Level::of);
     let level_verdict = level
@@ -135,19 +134,16 @@ fn case_entry(
             }
             (copyable("Repeat it", &format!("Copy the command that repeats {}", case.id), &case.repeat))
             @if let Some(reason) = &case.expected { p { b { "Known as " } (reason) } }
-            @if let Some(reason) = &case.reason { p { b { "Because " } (reason) } }
-            @if let Some(failure) = &case.failure { (differences(failure)) }
+            @if let Some(reason) = case.why() { p { b { "Because " } (reason) } }
+            @for change in case.change_lines() { p { b { "Changed " } (change) } }
+            (differences(&case.findings()))
             h3 { "Evidence" }
             p { (case.statement) " " span.quiet { (case.clause) ", " (case.strength.words()) } }
             @if !case.evidence.is_empty() { ul.quiet { @for source in &case.evidence {
                 @if links::is_link(source) { li.link { a href=(source) rel="noreferrer" { (source) } } } @else { li { (source) } }
             } } }
-            @if let Some(failure) = &case.failure {
-                @if let Some(request) = &failure.request { h3 { "Request" } pre tabindex="0" { code { (request) } } }
-                @if let Some(text) = &failure.answer { h3 { "Answer" } (answer::marked(text, &failure.differences)) }
-            }
             @for observed in &case.observed {
-                h3 { "Recorded: " (observed.step) } (answer::marked(&observed.answer, &[]))
+                h3 { "Recorded: " (words::plain_names(&observed.step)) } (answer::marked(&observed.answer, &[]))
             }
             @if !case.leftovers.is_empty() {
                 h3 { "Could not be deleted" }
@@ -165,30 +161,36 @@ fn case_entry(
 }
 
 /// The first difference, or the reason for the verdict, for a collapsed case.
-fn short_reason(case: &CaseReport) -> Option<String> {
-    let first = case
-        .failure
-        .as_ref()
-        .and_then(|it| it.differences.first())
-        .map(ToString::to_string);
-    let change = case.changes().and_then(|it| it.lines().next());
-    change
-        .map(str::to_owned)
-        .or(first)
-        .or_else(|| case.reason.clone())
-        .map(|why| shortened(&why, SHORT_REASON_CHARS_MAX))
+fn short_reason(case: &JudgedCase) -> Option<String> {
+    let first = case.findings().first().map(|it| words::difference(it));
+    let change = case.change_lines().into_iter().next();
+    let why = change.or(first).or_else(|| case.why());
+    why.map(|why| shortened(&why, SHORT_REASON_CHARS_MAX))
 }
 
-fn differences(failure: &Failure) -> Markup {
-    let findings = finding::all(failure);
+fn differences(findings: &[&Finding]) -> Markup {
     html! {
-        @for step in findings.chunk_by(|a, b| a.step == b.step) {
-            @if let Some(first) = step.first() { h3 { "Difference in " (first.step) } }
-            @for difference in step {
+        @for step in findings.chunk_by(|a, b| (&a.step, a.blamed) == (&b.step, b.blamed)) {
+            @if let Some(first) = step.first() {
+                h3 { "Difference in " (words::step(first)) }
+                @if let Some(why) = words::insight(first) { p { b { "Why " } (why) } }
+                @for write in words::writes(first) { p.quiet { "Written " code { (words::plain_names(write)) } } }
+            }
+            @for finding in step {
                 dl.difference {
-                    @if !difference.location.is_empty() { dt { "at" } dd { code { (difference.location) } } }
-                    dt { "expected" } dd { code.good { (difference.expected) } }
-                    dt { "got" } dd { code.bad { (got_in_words(difference)) } }
+                    @let place = words::place(finding);
+                    @if !place.is_empty() { dt { "at" } dd { code { (place) } } }
+                    dt { "expected" } dd { code.good { (words::wanted(finding)) } }
+                    dt { "got" } dd { code.bad { (words::got(finding)) } }
+                }
+            }
+            @if let Some(first) = step.first() {
+                @if let Some(request) = &first.request { h3 { "Request" } pre tabindex="0" { code { (request) } } }
+                @if let Some(text) = &first.response {
+                    h3 { "Answer" } (answer::marked(text, &Vec::from_iter(step.iter().filter_map(|it| it.pointer()))))
+                }
+                @if !first.printed.is_empty() {
+                    h3 { "What the service printed" } pre tabindex="0" { code { (first.printed.join("\n")) } }
                 }
             }
         }

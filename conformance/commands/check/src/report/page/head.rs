@@ -9,7 +9,8 @@ use crate::expectations::Standing;
 use crate::report::causes::{Cause, failure_counts_by_tier};
 use crate::report::changes::{self, CaseChange};
 use crate::report::levels::LevelReport;
-use crate::report::{Figures, Outcome, Report, TargetReport};
+use crate::report::paths::Row;
+use crate::report::{Figures, Judged, Outcome, TargetReport};
 
 /// How many causes or changed cases are visible; the rest are collapsed.
 const LISTED_MAX: usize = 8;
@@ -22,11 +23,12 @@ pub fn name(target: &TargetReport) -> String {
     }
 }
 
-/// The page header: the target and four summary figures.
+/// The page header: the target, the table of paths, and four summary figures.
 pub fn header(
-    report: &Report,
+    report: &Judged,
+    paths: &Row,
     outcome: &Outcome,
-    before: Option<&Report>,
+    before: Option<&Judged>,
     changes: Option<&[CaseChange]>,
 ) -> Markup {
     let (target, figures) = (&report.target, &report.figures);
@@ -48,6 +50,7 @@ pub fn header(
                 @if let Some(url) = &target.url { ", " (url) }
                 ", " (report.tool)
             }
+            (what_comes_back(report, paths))
             dl.figures {
                 div {
                     dt { "Result" }
@@ -85,7 +88,21 @@ pub fn header(
     }
 }
 
-fn change_counts(changes: &[CaseChange], now: &Report) -> Markup {
+fn what_comes_back(report: &Judged, paths: &Row) -> Markup {
+    let cells = paths.cells_to_show(report);
+    html! {
+        @if !cells.is_empty() {
+            h2 { "What comes back" }
+            table.paths {
+                @for cell in cells {
+                    tr { th scope="row" { (cell.name) } td class=(cell.style()) { (cell.in_words()) } }
+                }
+            }
+        }
+    }
+}
+
+fn change_counts(changes: &[CaseChange], now: &Judged) -> Markup {
     let regressions = changes.iter().filter(|change| change.is_worse(now)).count();
     let new_passes = changes.iter().filter(|change| change.is_gain()).count();
     html! {
@@ -156,7 +173,7 @@ pub fn causes(causes: &[Cause]) -> Markup {
 }
 
 /// The regressions and the new passes.
-pub fn baseline_changes(changes: &[CaseChange], now: &Report) -> Markup {
+pub fn baseline_changes(changes: &[CaseChange], now: &Judged) -> Markup {
     let regressions: Vec<&CaseChange> = changes
         .iter()
         .filter(|change| change.is_worse(now))

@@ -6,20 +6,27 @@ use lookback_command::counted;
 
 use super::case;
 use super::lines::wrapped;
-use crate::report::CaseReport;
+use crate::report::JudgedCase;
 use crate::report::causes::{self, Cause};
 use crate::run::Verdict;
 use crate::tier::Tier;
 use crate::tier::path::is_data_case_id;
 
-/// Renders as many causes as fit into `lines_max` lines, and counts the others.
-pub(super) fn render(cases: &[&CaseReport], lines_max: usize, columns: Option<usize>) -> String {
-    let causes = causes::group_by(cases.iter().copied(), CaseReport::new_findings);
+/// Renders as many causes as fit into `lines_max` lines, and counts the others. A cause that keeps a path from being judged, in
+/// one of `blocked_ids`, comes first.
+pub(super) fn render(
+    cases: &[&JudgedCase],
+    blocked_ids: &[String],
+    lines_max: usize,
+    columns: Option<usize>,
+) -> String {
+    let mut causes = causes::group_by(cases.iter().copied(), JudgedCase::new_findings);
+    causes.sort_by_key(|it| it.is_weak || !it.cases.iter().any(|id| blocked_ids.contains(id)));
     let without_cause = cases.iter().filter(|case| {
         let mut grouped = causes.iter().flat_map(|cause| &cause.cases);
         !grouped.any(|id| *id == case.id)
     });
-    let mut by_verdict = BTreeMap::<Verdict, Vec<&CaseReport>>::new();
+    let mut by_verdict = BTreeMap::<Verdict, Vec<&JudgedCase>>::new();
     for case in without_cause {
         by_verdict.entry(case.verdict).or_default().push(case);
     }
@@ -52,7 +59,7 @@ pub(super) fn render(cases: &[&CaseReport], lines_max: usize, columns: Option<us
 }
 
 /// A title, and the smallest of its cases.
-fn block(title: &str, cases: &[&CaseReport], columns: Option<usize>) -> String {
+fn block(title: &str, cases: &[&JudgedCase], columns: Option<usize>) -> String {
     let example = cases.iter().min_by_key(|case| size(case));
     let example = example.map(|case| case::example(case, columns));
     wrapped(title, 3, columns) + &example.unwrap_or_default() + "\n"
@@ -60,14 +67,11 @@ fn block(title: &str, cases: &[&CaseReport], columns: Option<usize>) -> String {
 
 /// Orders cases by how much a reader has to take in. The best example has strong evidence, lists its few items, shows no other
 /// defect, and fails early.
-fn size(case: &CaseReport) -> impl Ord + '_ {
+fn size(case: &JudgedCase) -> impl Ord + '_ {
     let findings = case.new_findings();
     let judged = findings.iter().filter(|it| it.tier().is_some());
-    let cause_count = BTreeSet::from_iter(judged.map(|it| it.cause())).len();
-    let step_index = causes::most_important(&findings).and_then(|it| {
-        // A step label has the form `steps/2 CreateBackup`.
-        it.step.split(['/', ' ']).nth(1)?.parse::<usize>().ok()
-    });
+    let cause_count = BTreeSet::from_iter(judged.map(|it| crate::words::cause(it))).len();
+    let step_index = causes::most_important(&findings).and_then(|it| it.step.index);
     (
         case.strength.is_weak(),
         is_data_case_id(&case.id),

@@ -2,12 +2,12 @@
 
 use super::lines::{Lines, wrapped};
 use crate::expectations::Standing;
-use crate::expectations::changes::GONE;
+use crate::finding::{Finding, Kind};
 use crate::pattern::difference::shortened;
-use crate::report::{CaseReport, causes, links};
+use crate::report::{JudgedCase, causes, links};
 use crate::run::Verdict;
 use crate::tier::Tier;
-use crate::tier::finding::{self, Finding, NOT_RETURNED};
+use crate::words;
 
 /// How many differences of a case the terminal shows; the HTML and JSON reports list all.
 const DIFFERENCES_MAX: usize = 12;
@@ -16,9 +16,11 @@ const ALIKE_MAX: usize = 3;
 const DIFFERENCE_CHARS_MAX: usize = 600;
 /// The length limit of each text of an example, in characters.
 const EXAMPLE_CHARS_MAX: usize = 200;
+/// A traceback ends with its place, its code and its message.
+const EXAMPLE_PRINTED_LINES_MAX: usize = 3;
 
 /// The verdict, id and title on one line.
-pub fn headline(case: &CaseReport) -> String {
+pub fn headline(case: &crate::report::CaseReport) -> String {
     let label = match (case.standing, case.verdict) {
         (Standing::Weak, _) => "WEAK FAIL",
         (Standing::Unexpected, Verdict::Pass) => "UNEXPECTED PASS",
@@ -33,15 +35,15 @@ pub fn headline(case: &CaseReport) -> String {
 }
 
 /// The violated clause, what was expected and why, what came back, and how to repeat it.
-pub fn details(case: &CaseReport) -> String {
+pub fn details_of(case: &JudgedCase) -> String {
     render(case, usize::MAX, None)
 }
 
-/// Like [`details`], with lines wrapped at `columns`, and requests, responses and sources truncated to `chars_max`.
-pub fn render(case: &CaseReport, chars_max: usize, columns: Option<usize>) -> String {
+/// Like [`details_of`], with lines wrapped at `columns`, and requests, responses and sources truncated to `chars_max`.
+pub fn render(case: &JudgedCase, chars_max: usize, columns: Option<usize>) -> String {
     let mut lines = Lines::new(2, 9, columns);
     // What has changed in a known failure comes before its old defects.
-    let is_changed = case.changes().is_some();
+    let is_changed = !case.changes.is_empty();
     if is_changed {
         changes(&mut lines, case);
     }
@@ -56,24 +58,20 @@ pub fn render(case: &CaseReport, chars_max: usize, columns: Option<usize>) -> St
     if let Some(reason) = &case.expected {
         lines.line("known as", reason);
     }
-    if let Some(reason) = case.reason.as_ref().filter(|_| !is_changed) {
-        lines.line("because", reason);
+    if let Some(reason) = case.why() {
+        lines.line("because", &reason);
     }
     if let Some(failure) = &case.failure {
-        lines.line("tier", Tier::of_failure(failure).word());
-        let findings = finding::all(failure).into_iter();
-        let (main_step_findings, other_findings): (Vec<_>, Vec<_>) =
-            findings.partition(|it| it.step == failure.step);
-        differences(&mut lines, &main_step_findings, |_| None);
-        for (name, text) in [("request", &failure.request), ("answer", &failure.answer)] {
-            let text = text.as_deref().unwrap_or_default();
-            lines.line(name, &shortened(text, chars_max));
-        }
-        differences(&mut lines, &other_findings, |_| None);
+        lines.line("tier", failure.tier().word());
+        differences(&mut lines, &failure.counted(), |_| None, chars_max);
     }
+    printed(&mut lines, case, usize::MAX);
     for observed in &case.observed {
         let answer = shortened(&observed.answer, chars_max);
-        lines.line("observed", &format!("{}: {answer}", observed.step));
+        lines.line(
+            "observed",
+            &format!("{}: {answer}", words::plain_names(&observed.step)),
+        );
     }
     lines.command("repeat", &case.repeat);
     if (case.standing, case.verdict) == (Standing::Unexpected, Verdict::Pass) {
@@ -84,8 +82,17 @@ pub fn render(case: &CaseReport, chars_max: usize, columns: Option<usize>) -> St
     lines.text()
 }
 
+/// The last lines that the service has printed during the case.
+fn printed(lines: &mut Lines, case: &JudgedCase, lines_max: usize) {
+    let all = case.printed();
+    let last = all.iter().skip(all.len().saturating_sub(lines_max));
+    for (index, line) in last.enumerate() {
+        lines.command(if index == 0 { "printed" } else { "" }, line);
+    }
+}
+
 /// The headline of a case, its most important new difference, and how to repeat it.
-pub fn example(case: &CaseReport, columns: Option<usize>) -> String {
+pub fn example(case: &JudgedCase, columns: Option<usize>) -> String {
     let mut lines = Lines::new(2, 9, columns);
     let mut line = |name, text: &str| {
         lines.line(
@@ -96,102 +103,99 @@ pub fn example(case: &CaseReport, columns: Option<usize>) -> String {
     let findings = case.new_findings();
     if let Some(mut finding) = causes::most_important(&findings) {
         // Where no items came back, the response that prevented them says more.
-        let main_step = case.failure.as_ref().map(|it| it.step.as_str());
+        let main_step = case.failure.as_ref().and_then(|it| Some(&it.first()?.step));
         let is_blocking =
-            |it: &&Finding<'_>| Some(it.step) == main_step && it.tier() > Some(Tier::Data);
-        if finding.location == NOT_RETURNED {
-            finding = findings.iter().find(is_blocking).unwrap_or(finding);
+            |it: &&Finding| Some(&it.step) == main_step && it.tier() > Some(Tier::Data);
+        if finding.kind == Kind::NotReturned {
+            finding = findings
+                .iter()
+                .copied()
+                .find(is_blocking)
+                .unwrap_or(finding);
         }
         // The clause of a known failure is that of its old defect.
-        match case.changes() {
-            Some(_) => line("new at", finding.step),
-            None => line("clause", &format!("{}: {}", case.clause, case.statement)),
+        match case.changes.is_empty() {
+            false => line("new at", &words::step(finding)),
+            true => line("clause", &format!("{}: {}", case.clause, case.statement)),
         }
-        line("expected", &expected_in_words(finding));
-        line("got", &got_in_words(finding));
-        line("count", case.counts_of(finding).unwrap_or_default());
+        line("why", &words::insight(finding).unwrap_or_default());
+        // The request of a comparison of items is only the Scan that has read them.
+        let of_step = case.findings().into_iter();
+        let mut calls = of_step.filter(|it| it.step == finding.step && it.is_of_call());
+        let request = calls.find_map(|it| it.request.as_deref());
+        line("request", request.unwrap_or_default());
+        line("expected", &words::wanted_at_place(finding));
+        line("got", &words::got(finding));
+        line("count", &case.counts_of(finding).unwrap_or_default());
+        printed(&mut lines, case, EXAMPLE_PRINTED_LINES_MAX);
     } else {
-        line("because", case.reason.as_deref().unwrap_or_default());
+        line("because", &case.why().unwrap_or_default());
     }
     lines.command("repeat", &case.repeat);
     wrapped(&headline(case), 6, columns) + &lines.text()
 }
 
 /// Only what has changed in a known failure, and how to repeat it.
-pub fn render_changes(case: &CaseReport, columns: Option<usize>) -> String {
+pub fn render_changes(case: &JudgedCase, columns: Option<usize>) -> String {
     let mut lines = Lines::new(2, 9, columns);
     changes(&mut lines, case);
+    printed(&mut lines, case, EXAMPLE_PRINTED_LINES_MAX);
     lines.command("repeat", &case.repeat);
     lines.text()
 }
 
-fn changes(lines: &mut Lines, case: &CaseReport) {
+fn changes(lines: &mut Lines, case: &JudgedCase) {
     if !case.is_repair() {
         lines.line("changed", "this known failure has new differences:");
-        differences(lines, &case.new_findings(), |it| case.counts_of(it));
+        differences(lines, &case.new_findings(), |it| case.counts_of(it), 0);
     }
-    let changes = case.changes().unwrap_or_default().lines();
-    for gone in changes
-        .filter_map(|it| it.strip_prefix(GONE))
-        .take(ALIKE_MAX)
-    {
-        lines.line("gone", gone);
+    for gone in case.gone().take(ALIKE_MAX) {
+        lines.line("gone", &gone);
     }
 }
 
-fn expected_in_words(finding: &Finding<'_>) -> String {
-    match finding.location {
-        "" => finding.expected.to_owned(),
-        location => format!("{location}: {}", finding.expected),
-    }
-}
-
-/// What a finding got. A difference in generated data is stored as one example with counts, `nothing (2 changed, 30 expected in
-/// all)`, a form that other releases parse; here that becomes a sentence.
-pub(in crate::report) fn got_in_words(finding: &Finding<'_>) -> String {
-    let reworded = || {
-        let (example, counts) = finding
-            .got
-            .strip_suffix(" expected in all)")?
-            .rsplit_once(" (")?;
-        let (count_and_kind, total) = counts.split_once(", ")?;
-        let (count, kind) = count_and_kind.split_once(' ')?;
-        let example = match (example, kind) {
-            ("nothing", "changed") => "no such attribute",
-            ("nothing", _) => "no such item",
-            _ => example,
-        };
-        Some(format!(
-            "{example} (an example; {kind} items: {count}, expected items: {total})"
-        ))
-    };
-    reworded().unwrap_or_else(|| finding.got_without_checksums().to_owned())
-}
-
-fn differences<'c>(
+/// Each step's findings, followed by its request and response if `exchange_chars_max` leaves room.
+fn differences(
     lines: &mut Lines,
-    findings: &[Finding<'_>],
-    counts_of: impl Fn(&Finding<'_>) -> Option<&'c str>,
+    findings: &[&Finding],
+    counts_of: impl Fn(&Finding) -> Option<String>,
+    exchange_chars_max: usize,
 ) {
-    let is_alike = |a: &Finding<'_>, b: &Finding<'_>| {
-        a.step == b.step && a.wildcard_pointer() == b.wildcard_pointer()
-    };
     let examples = findings
-        .chunk_by(is_alike)
+        .chunk_by(|a, b| (&a.step, a.blamed) == (&b.step, b.blamed) && a.has_place_of(b))
         .flat_map(|alike| alike.iter().take(ALIKE_MAX));
     let shown = Vec::from_iter(examples.take(DIFFERENCES_MAX));
-    let mut step = None;
-    for finding in &shown {
-        if step.replace(finding.step) != Some(finding.step) {
-            lines.line("step", finding.step);
+    for of_step in shown.chunk_by(|a, b| (&a.step, a.blamed) == (&b.step, b.blamed)) {
+        let Some(first) = of_step.first() else {
+            continue;
+        };
+        lines.line("step", &words::step(first));
+        lines.line("why", &words::insight(first).unwrap_or_default());
+        for write in words::writes(first) {
+            lines.line("written", &words::plain_names(write));
         }
-        let expected = expected_in_words(finding);
-        lines.line("expected", &shortened(&expected, DIFFERENCE_CHARS_MAX));
-        lines.line(
-            "got",
-            &shortened(&got_in_words(finding), DIFFERENCE_CHARS_MAX),
+        let mut texts = Vec::from_iter(
+            (of_step.iter()).map(|it| (words::wanted_at_place(it), words::got(it), counts_of(it))),
         );
-        lines.line("count", counts_of(finding).unwrap_or_default());
+        // Several writes of one step may be rejected alike.
+        texts.dedup();
+        let mut counts_to_come = Vec::from_iter(texts.iter().skip(1).map(|it| it.2.clone()));
+        counts_to_come.push(None);
+        for ((wanted, got, counts), next_counts) in texts.into_iter().zip(counts_to_come) {
+            lines.line("expected", &shortened(&wanted, DIFFERENCE_CHARS_MAX));
+            lines.line("got", &shortened(&got, DIFFERENCE_CHARS_MAX));
+            lines.line(
+                "count",
+                &counts
+                    .filter(|it| Some(it) != next_counts.as_ref())
+                    .unwrap_or_default(),
+            );
+        }
+        for (name, text) in [("request", &first.request), ("answer", &first.response)] {
+            if let Some(text) = text.as_ref().filter(|_| exchange_chars_max > 0) {
+                lines.line(name, &shortened(text, exchange_chars_max));
+            }
+        }
     }
     if let Some(more @ 1..) = findings.len().checked_sub(shown.len()) {
         lines.line("", &format!("and {more} more; --html and --json list all"));

@@ -8,8 +8,8 @@ use super::lines::Lines;
 use super::{Form, IDS_MAX, Layout};
 use crate::expectations::Standing;
 use crate::pattern::difference::shortened;
-use crate::report::paths::{Row, WRONG_DATA};
-use crate::report::{CaseReport, Outcome, Report, causes};
+use crate::report::paths::Row;
+use crate::report::{Judged, JudgedCase, Outcome, causes};
 use crate::run::Verdict;
 use crate::run::verdict::NOT_SHOWN;
 
@@ -19,7 +19,7 @@ const NAMED_MAX: usize = 2;
 const REASON_CHARS_MAX: usize = 100;
 
 /// Counts the cases that are better than their expectations, by capability, and says what to do.
-pub(in crate::report) fn repairs(cases: &[&CaseReport]) -> String {
+pub(in crate::report) fn repairs(cases: &[&JudgedCase]) -> String {
     let mut counts = BTreeMap::<_, usize>::new();
     for case in cases {
         *counts.entry(case.capability()).or_default() += 1;
@@ -41,7 +41,7 @@ pub(in crate::report) fn repairs(cases: &[&CaseReport]) -> String {
 }
 
 /// Writes each measured level, and in a full report the cases that keep it from being reached.
-fn write_levels(lines: &mut Lines, report: &Report, form: Form, is_verbose: bool) {
+fn write_levels(lines: &mut Lines, report: &Judged, form: Form, is_verbose: bool) {
     let levels = Vec::from_iter(report.levels.iter().filter(|level| level.is_measured()));
     if form == Form::Gate && !levels.is_empty() {
         let reached = levels.iter().filter(|level| level.is_reached());
@@ -93,7 +93,7 @@ fn some_of<'a>(names: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// Counts the unsupported cases, and gives their most frequent reason. Empty if there are none.
-fn why_unsupported(report: &Report) -> String {
+fn why_unsupported(report: &Judged) -> String {
     let mut counts = BTreeMap::<&str, usize>::new();
     for case in report
         .cases
@@ -108,20 +108,41 @@ fn why_unsupported(report: &Report) -> String {
     let Some((reason, count)) = counts.iter().max_by_key(|(_, count)| **count) else {
         return String::new();
     };
-    let reason = shortened(reason, REASON_CHARS_MAX);
+    let reason = shortened(&crate::words::plain_names(reason), REASON_CHARS_MAX);
     match counts.values().sum::<usize>() {
         all if all == *count => format!("{all} unsupported: {reason}"),
         all => format!("{all} unsupported; {count} of them: {reason}"),
     }
 }
 
+/// Names every case that has passed only in its second run, since that may hide a race of the service.
+fn write_second_runs(lines: &mut Lines, report: &Judged) {
+    let passes = report.cases.iter().filter(|it| it.verdict == Verdict::Pass);
+    let ids = Vec::from_iter(passes.filter(|it| it.reason.is_some()).map(|it| &*it.id));
+    if !ids.is_empty() {
+        let advice = "passed only in a second run; --json has the first result as the reason";
+        lines.line("unsteady", &format!("{}: {advice}", ids.join(", ")));
+    }
+}
+
+/// Points to the specification of a path that is wrong.
+fn write_specification(lines: &mut Lines, report: &Judged) {
+    let cases = causes::cases_in_fix_order(report).into_iter();
+    let mut findings = cases.flat_map(JudgedCase::findings);
+    if let Some(path) = findings.find_map(|it| it.recovery_path()) {
+        let command = format!("lookback cases --path {}", path.name());
+        let advice = "prints what that path has to do; --explain takes a clause or a case, and --failed REPORT runs the failures of --json REPORT";
+        lines.line("to fix", &format!("{command} {advice}"));
+    }
+}
+
 /// Writes what a gate lets pass: known wrong data, and the verdicts that do not count.
-fn write_tolerated(lines: &mut Lines, report: &Report, paths: Option<&Row>) {
+fn write_tolerated(lines: &mut Lines, report: &Judged, paths: Option<&Row>) {
     let cells = paths.into_iter().flat_map(Row::cells);
-    let wrong = cells.filter(|cell| cell.text == WRONG_DATA);
+    let wrong = cells.filter(|cell| cell.has_wrong_data());
     lines.line(
-        WRONG_DATA,
-        &Vec::from_iter(wrong.map(|cell| cell.path)).join(", "),
+        "wrong data",
+        &Vec::from_iter(wrong.map(|cell| cell.name)).join(", "),
     );
     let weak = report
         .cases
@@ -134,7 +155,7 @@ fn write_tolerated(lines: &mut Lines, report: &Report, paths: Option<&Row>) {
 }
 
 pub(super) fn render(
-    report: &Report,
+    report: &Judged,
     outcome: &Outcome,
     layout: Layout,
     form: Form,
@@ -216,6 +237,7 @@ pub(super) fn render(
             _ => lines.line("", &some_of(leftovers.iter().map(|it| it.as_str()))),
         }
     }
+    write_second_runs(&mut lines, report);
     let new = report.cases.iter().filter(|case| case.is_new());
     let new = some_of(new.map(|case| case.id.as_str()));
     if !new.is_empty() {
@@ -227,6 +249,7 @@ pub(super) fn render(
         lines.line("repaired", &repairs(&repaired));
     }
     if form == Form::Short && report.figures.fail > 0 {
+        write_specification(&mut lines, report);
         let advice = "every failure is unexpected until --expectations FILE --update-expectations records it; then only a change fails";
         lines.line("for CI", advice);
     }

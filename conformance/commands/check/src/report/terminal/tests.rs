@@ -9,7 +9,6 @@ use crate::pattern::Difference;
 use crate::report::tests::{corpus as small_corpus, run};
 use crate::report::{Outcome, Report, RunInfo, TargetReport};
 use crate::run::{CaseRun, Failure, Verdict};
-use crate::tier::path::SAME_ON_LIVE_TABLE;
 
 const GROUPS: [&str; 6] = [
     "data-backup",
@@ -58,7 +57,9 @@ fn runs() -> Vec<CaseRun> {
         .enumerate()
         .map(|(index, case)| match case.capability() {
             "data-pitr" => lost_items(&case.id, " (point in time)", 3),
-            "data-system-backup" => lost_items(&case.id, SAME_ON_LIVE_TABLE, 1),
+            "data-system-backup" => {
+                lost_items(&case.id, " (a live table shows the same difference)", 1)
+            }
             "data-import" => run(&case.id, Verdict::Unsupported),
             "wire" => {
                 let difference =
@@ -94,7 +95,13 @@ fn text(runs: Vec<CaseRun>, expectations: Option<Expectations>, layout: Layout) 
         ..Rules::default()
     };
     let report = Report::new(&corpus, runs, &rules, info);
-    of_run(&report, layout, &Outcome::of(&report), is_gate, &corpus)
+    of_run(
+        &(&report).into(),
+        layout,
+        &Outcome::of(&report),
+        is_gate,
+        &corpus,
+    )
 }
 
 /// The runs in which the first `count` cases of two groups are worse.

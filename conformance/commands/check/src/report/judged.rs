@@ -1,0 +1,189 @@
+//! A report with the findings themselves, of which every output format is a view.
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{CaseReport, Report};
+use crate::expectations::Standing;
+use crate::expectations::changes::{Change, CountsAtPlace};
+use crate::finding::{Finding, Findings, Tier};
+use crate::run::Verdict;
+use crate::words;
+
+/// What a failing case has found.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Found {
+    pub findings: Findings,
+    /// How that differs from its known failure.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<Change>,
+}
+
+/// One case, with its released view.
+#[derive(Clone, Debug)]
+pub struct JudgedCase {
+    pub view: CaseReport,
+    pub failure: Option<Findings>,
+    pub changes: Vec<Change>,
+}
+
+/// A whole run, with its released view.
+#[derive(Clone, Debug)]
+pub struct Judged {
+    view: Report,
+    pub cases: Vec<JudgedCase>,
+}
+
+impl Deref for JudgedCase {
+    type Target = CaseReport;
+
+    fn deref(&self) -> &CaseReport {
+        &self.view
+    }
+}
+
+impl Deref for Judged {
+    type Target = Report;
+
+    fn deref(&self) -> &Report {
+        &self.view
+    }
+}
+
+impl Judged {
+    /// A case that `found` lacks is read from its released view.
+    pub fn new(view: Report, mut found: BTreeMap<String, Found>) -> Self {
+        let cases = view.cases.iter().map(|case| match found.remove(&case.id) {
+            Some(Found { findings, changes }) => JudgedCase {
+                failure: case.failure.is_some().then_some(findings),
+                view: case.clone(),
+                changes,
+            },
+            None => case.into(),
+        });
+        let cases = cases.collect();
+        Self { view, cases }
+    }
+
+    /// What the failing cases have found, by id.
+    pub fn found(&self) -> BTreeMap<String, Found> {
+        found_in(&self.cases)
+    }
+
+    /// Changes the released view.
+    #[must_use]
+    pub fn edited(self, edit: impl FnOnce(&mut Report)) -> Self {
+        let (found, mut view) = (self.found(), self.view);
+        edit(&mut view);
+        Self::new(view, found)
+    }
+
+    pub fn into_view(self) -> Report {
+        self.view
+    }
+}
+
+pub(super) fn found_in(cases: &[JudgedCase]) -> BTreeMap<String, Found> {
+    let found = cases.iter().filter_map(|case| {
+        let (findings, changes) = (case.failure.clone()?, case.changes.clone());
+        Some((case.id.clone(), Found { findings, changes }))
+    });
+    found.collect()
+}
+
+impl JudgedCase {
+    /// The most severe kind of difference; `None` unless the case failed.
+    pub fn tier(&self) -> Option<Tier> {
+        self.failure.as_ref().map(Findings::tier)
+    }
+
+    /// Whether the case is better than its expectation: it passes, or only known differences are gone.
+    pub(super) fn is_repair(&self) -> bool {
+        let is_gone = |it: &Change| matches!(it, Change::Gone { .. });
+        let are_only_gone = !self.changes.is_empty() && self.changes.iter().all(is_gone);
+        self.standing == Standing::Unexpected && (self.verdict == Verdict::Pass || are_only_gone)
+    }
+
+    /// Whether the user has to look at the case: it is not as expected, and no repair.
+    pub(super) fn needs_attention(&self) -> bool {
+        self.standing != Standing::Expected && !self.is_repair()
+    }
+
+    pub(super) fn findings(&self) -> Vec<&Finding> {
+        self.failure.iter().flat_map(Findings::counted).collect()
+    }
+
+    /// The last lines that the service has printed during the case.
+    pub(super) fn printed(&self) -> &[String] {
+        let first = self.failure.as_ref().and_then(Findings::first);
+        first.map_or(&[], |it| &it.printed)
+    }
+
+    fn news(&self) -> impl Iterator<Item = (&Finding, Option<CountsAtPlace>)> {
+        self.changes.iter().filter_map(|change| match change {
+            Change::New { position, counts } => {
+                Some((self.failure.as_ref()?.0.get(*position)?, *counts))
+            }
+            Change::Gone { .. } => None,
+        })
+    }
+
+    /// The findings that the expectations do not know. Of a failure that has not changed, these are all.
+    pub(super) fn new_findings(&self) -> Vec<&Finding> {
+        match Vec::from_iter(self.news().map(|(it, _)| it)) {
+            new if new.is_empty() => self.findings(),
+            new => new,
+        }
+    }
+
+    /// For a new finding of a known failure: how many differences its place had and has, as in `3 before, 5 now`.
+    pub(super) fn counts_of(&self, finding: &Finding) -> Option<String> {
+        let (_, counts) = self.news().find(|(it, _)| *it == finding)?;
+        counts.map(counts_in_words)
+    }
+
+    /// The known differences in the data that no longer occur.
+    pub(super) fn gone(&self) -> impl Iterator<Item = String> {
+        self.changes.iter().filter_map(|change| match change {
+            Change::Gone { step, .. } => Some(format!("{}: wrong items", words::plain_names(step))),
+            Change::New { .. } => None,
+        })
+    }
+
+    /// One line for each change of a known failure.
+    pub(super) fn change_lines(&self) -> Vec<String> {
+        let new = self.news().map(|(it, counts)| {
+            let counts = counts.map(|it| format!("; differences here: {}", counts_in_words(it)));
+            let (step, difference) = (words::step(it), words::difference(it));
+            format!("new: {step}: {difference}{}", counts.unwrap_or_default())
+                .replace(['\n', '\r'], " ")
+        });
+        new.chain(self.gone().map(|it| format!("gone: {it}")))
+            .collect()
+    }
+
+    /// Why there is neither pass nor fail, or what else happened to the case.
+    pub(super) fn why(&self) -> Option<String> {
+        let reason = self.reason.as_ref().filter(|_| self.changes.is_empty());
+        reason.map(|it| words::plain_names(it))
+    }
+}
+
+fn counts_in_words(
+    CountsAtPlace {
+        before,
+        is_rounded,
+        now,
+    }: CountsAtPlace,
+) -> String {
+    let bound = if is_rounded { "at most " } else { "" };
+    let others = if before == now {
+        ", but other ones"
+    } else {
+        ""
+    };
+    format!("{bound}{before} before, {now} now{others}")
+}

@@ -1,0 +1,68 @@
+//! The least that a path has to bring back for "right data": a state that its table is no longer in.
+//!
+//! Without that, a service that copies the live table whenever it is asked for the past would pass.
+
+use crate::case::{CallStep, Case, Step};
+use crate::finding::RecoveryPath;
+use crate::tier::path::flattened;
+
+/// What none of the cases that found right data has done, if anything.
+pub fn missing<'c>(
+    path: Option<RecoveryPath>,
+    mut right: impl Iterator<Item = &'c Case>,
+) -> Option<&'static str> {
+    let (proves, words): (fn(&Case) -> bool, _) = match path? {
+        RecoveryPath::Backup => (
+            restores_after_a_change,
+            "restored a backup after its table had changed",
+        ),
+        RecoveryPath::PointInTime => (
+            |it| asks_for_the_past(it, "RestoreDateTime"),
+            "restored an earlier state",
+        ),
+        RecoveryPath::Export => (
+            |it| asks_for_the_past(it, "ExportTime"),
+            "exported an earlier state",
+        ),
+        // The table of a SYSTEM backup is gone, a period has two states, and an import has no live table to copy.
+        RecoveryPath::SystemBackup | RecoveryPath::Incremental | RecoveryPath::Import => {
+            return None;
+        }
+    };
+    (!right.any(proves)).then_some(words)
+}
+
+/// Whether steps of these kinds occur in this order.
+fn has_in_order(case: &Case, kinds: [&dyn Fn(&Step) -> bool; 3]) -> bool {
+    let mut steps = flattened(&case.steps).into_iter();
+    kinds.into_iter().all(|is_of_kind| steps.any(is_of_kind))
+}
+
+fn is_call(step: &Step, is_wanted: impl Fn(&CallStep) -> bool) -> bool {
+    matches!(step, Step::Call(it) if is_wanted(it) && !it.expect.iter().any(|it| it.wants_error()))
+}
+
+fn changes_items(step: &Step) -> bool {
+    let writes = [
+        "$write",
+        "PutItem",
+        "UpdateItem",
+        "DeleteItem",
+        "BatchWriteItem",
+        "TransactWriteItems",
+    ];
+    is_call(step, |it| writes.contains(&it.call.as_str()))
+}
+
+fn restores_after_a_change(case: &Case) -> bool {
+    let backs_up = |step: &Step| is_call(step, |it| it.call == "CreateBackup");
+    let restores = |step: &Step| is_call(step, |it| it.call == "RestoreTableFromBackup");
+    has_in_order(case, [&backs_up, &changes_items, &restores])
+}
+
+/// Whether a case notes the time, writes, and then asks for a time by this member.
+fn asks_for_the_past(case: &Case, member: &str) -> bool {
+    let notes_time = |step: &Step| matches!(step, Step::Let(it) if it.values.values().any(|it| it.to_string().contains("${now}")));
+    let asks = |step: &Step| is_call(step, |it| it.input.get(member).is_some());
+    has_in_order(case, [&notes_time, &changes_items, &asks])
+}
