@@ -12,14 +12,17 @@ use comfy_table::{CellAlignment, Table, presets};
 use indicatif::{ProgressBar, ProgressStyle};
 use jiff::Timestamp;
 use lookback_bench::field::ACCESS_KEY;
+use lookback_bench::gate::{self, Gate, GateReport};
 use lookback_bench::report::{Report, VERSION};
 use lookback_bench::run::{Measurements, Plan, measure};
 use lookback_bench::service::Service;
+use lookback_bench::table::Section;
 use lookback_bench::{table, usage};
 use lookback_client::ledger::Resource;
 use lookback_command::replace_section;
 use lookback_command::{INTERRUPTED, Signals, read, write};
 
+use super::check::output::check_report_paths;
 use super::connection::{At, REGION};
 use super::owned::{OwnedRun, supervise};
 use super::{CommandError, listen, print};
@@ -36,27 +39,46 @@ const HEADLINE_MARKERS: (&str, &str) = ("<!-- speed:begin -->\n", "<!-- speed:en
 /// # Errors
 /// There is nothing to compare, a service does not respond, or a file cannot be read or written.
 pub async fn run(args: &BenchArgs) -> Result<u8, CommandError> {
-    let report = match &args.report {
+    check_report_paths(args.json.iter().chain(&args.html), None)?;
+    for path in &args.into {
+        with_tables(path, "", "")?;
+        check_report_paths([path].into_iter(), None)?;
+    }
+    let outcome = match &args.report {
         Some(path) => read_report(path)?,
         None => match run_benchmark(args).await? {
-            Some(report) => report,
+            Some(outcome) => outcome,
             None => return Ok(INTERRUPTED),
         },
     };
-    if let Some(path) = &args.json {
-        write(path, &report.json())?;
-    }
-    if let Some(path) = &args.html {
-        write(path, &report.html())?;
+    let (json, html, text, status) = match &outcome {
+        Outcome::Figures(report) => (report.json(), report.html(), text(report), 0),
+        Outcome::Gate(it) => (it.json(), it.html(), gate_text(it), it.gate.exit_status()),
+    };
+    // Minutes of measuring are not lost if a file cannot be written after all.
+    print(&text);
+    for (path, content) in [(&args.json, json), (&args.html, html)] {
+        path.iter().try_for_each(|path| write(path, &content))?;
     }
     for path in &args.into {
-        update_tables(path, &report)?;
+        let Outcome::Figures(report) = &outcome else {
+            return Err(CommandError(
+                "the report of a gate has no tables for --into".to_owned(),
+            ));
+        };
+        let (full, headline) = (table::markdown(report), table::headline(report));
+        write(path, &with_tables(path, &full, &headline)?)?;
     }
-    print(&text(&report));
-    Ok(0)
+    Ok(status)
 }
 
-fn read_report(path: &Path) -> Result<Report, CommandError> {
+/// What a run has found, without or with `--max-slowdown`.
+enum Outcome {
+    Figures(Report),
+    Gate(GateReport),
+}
+
+fn read_report(path: &Path) -> Result<Outcome, CommandError> {
     let to_error = |reason: String| {
         CommandError(format!(
             "{}: {reason}; give what --json wrote",
@@ -64,17 +86,27 @@ fn read_report(path: &Path) -> Result<Report, CommandError> {
         ))
     };
     let text = read(path).map_err(|error| to_error(error.to_string()))?;
-    Report::read(&text).map_err(|error| to_error(error.to_string()))
+    let outcome = GateReport::read(&text).and_then(|gate| match gate {
+        Some(gate) => Ok(Outcome::Gate(gate)),
+        None => Report::read(&text).map(Outcome::Figures),
+    });
+    outcome.map_err(|error| to_error(error.to_string()))
 }
 
 /// Runs the comparison. `None` if it is interrupted.
-async fn run_benchmark(args: &BenchArgs) -> Result<Option<Report>, CommandError> {
+async fn run_benchmark(args: &BenchArgs) -> Result<Option<Outcome>, CommandError> {
     let (mut signals, supervisor_signals) = (listen()?, listen()?);
     let plan = Plan {
         limit: Duration::from_secs_f64(args.minutes * 60.0),
         connections: args.connections.iter().copied().map(usize::from).collect(),
         only: args.only.clone(),
     };
+    if args.max_slowdown.is_some() && !plan.selects_any() {
+        return Err(CommandError(
+            "--only selects no operation; give a part of a name, such as PutItem or Restore"
+                .to_owned(),
+        ));
+    }
     let started = Instant::now();
     let (bar, prefix) = (progress_bar(), Options::new().prefix);
     let mut progress = |line: &str| show_progress(&bar, line);
@@ -98,10 +130,15 @@ async fn run_benchmark(args: &BenchArgs) -> Result<Option<Report>, CommandError>
         owned.push(OwnedRun::on_endpoint(Arc::new(endpoint), &prefix, &connection).searching());
     }
     let work = async {
-        let (measurements, remaining) =
-            measure_until_signal(services, prefix, plan, &bar, &mut signals)
-                .await?
-                .unzip();
+        let (measurements, remaining) = measure_until_signal(
+            services,
+            prefix,
+            (plan, args.max_slowdown),
+            &bar,
+            &mut signals,
+        )
+        .await?
+        .unzip();
         for (run, remaining) in owned.iter().zip(remaining.into_iter().flatten()) {
             remaining
                 .into_iter()
@@ -111,8 +148,10 @@ async fn run_benchmark(args: &BenchArgs) -> Result<Option<Report>, CommandError>
         Ok::<_, CommandError>(measurements)
     };
     let (measurements, _) = supervise(&Vec::from_iter(&owned), supervisor_signals, work).await;
-    let measurements = measurements.transpose()?.flatten();
-    Ok(measurements.map(|measurements| Report {
+    let Some((measurements, gate)) = measurements.transpose()?.flatten() else {
+        return Ok(None);
+    };
+    let report = Report {
         version: VERSION,
         tool: format!("lookback {}", env!("CARGO_PKG_VERSION")),
         day: Timestamp::now().strftime("%Y-%m-%d").to_string(),
@@ -125,17 +164,27 @@ async fn run_benchmark(args: &BenchArgs) -> Result<Option<Report>, CommandError>
         services: measurements.subjects,
         rows: measurements.rows,
         curves: measurements.curves,
+    };
+    Ok(Some(match gate {
+        Some(gate) => Outcome::Gate(GateReport {
+            conditions: report,
+            gate,
+        }),
+        None => Outcome::Figures(report),
     }))
 }
+
+/// The measurements, with the gate if there is one.
+type Measured = (Measurements, Option<Gate>);
 
 /// The measurements, and what remains in each service that the run has not started. `None` after a signal.
 async fn measure_until_signal(
     services: Vec<Service>,
     prefix: String,
-    plan: Plan,
+    (plan, slowdown_pct_max): (Plan, Option<f64>),
     bar: &ProgressBar,
     signals: &mut Signals,
-) -> Result<Option<(Measurements, Vec<Vec<Resource>>)>, CommandError> {
+) -> Result<Option<(Measured, Vec<Vec<Resource>>)>, CommandError> {
     let (bar, (stop, stopped)) = (bar.clone(), tokio::sync::oneshot::channel::<()>());
     let mut work = tokio::task::spawn_blocking(move || {
         // A single-threaded runtime: waking worker threads would take CPU time from the services.
@@ -144,9 +193,23 @@ async fn measure_until_signal(
             .build();
         let runtime = runtime.map_err(|error| CommandError(format!("cannot start: {error}")))?;
         let mut progress = |line: &str| show_progress(&bar, line);
+        let measuring = async {
+            let (measurements, participants) = match (slowdown_pct_max, services.try_into()) {
+                (Some(pct), Ok(pair)) => {
+                    let (gate, measurements, participants) =
+                        gate::measure(pair, &prefix, &plan, pct, &mut progress).await;
+                    return ((measurements, Some(gate)), participants);
+                }
+                (_, pair) => {
+                    let services = pair.map_or_else(|all| all, Vec::from);
+                    measure(services, &prefix, &plan, &mut progress).await
+                }
+            };
+            ((measurements, None), participants)
+        };
         Ok(runtime.block_on(async {
             tokio::select! {
-                (measurements, participants) = measure(services, &prefix, &plan, &mut progress) => {
+                (measurements, participants) = measuring => {
                     let outliving = participants.iter().filter(|it| it.service.process.is_none());
                     Some((measurements, outliving.map(|it| it.ledger.remaining().cloned().collect()).collect()))
                 }
@@ -195,41 +258,52 @@ fn command_line() -> String {
     kept_arguments.join(" ")
 }
 
-/// Replaces the tables between a file's markers.
-fn update_tables(path: &Path, report: &Report) -> Result<(), CommandError> {
+/// The text of a file, with these tables between its markers.
+fn with_tables(path: &Path, full: &str, headline: &str) -> Result<String, CommandError> {
     let to_error = |reason: String| CommandError(format!("{}: {reason}", path.display()));
     let text = read(path).map_err(|error| to_error(error.to_string()))?;
-    let with_full_tables = replace_section(&text, FULL_MARKERS, &table::markdown(report));
+    let with_full_tables = replace_section(&text, FULL_MARKERS, full);
     let with_headline = replace_section(
         with_full_tables.as_deref().unwrap_or(&text),
         HEADLINE_MARKERS,
-        &table::headline(report),
+        headline,
     );
-    let text = with_headline.or(with_full_tables).ok_or_else(|| {
+    with_headline.or(with_full_tables).ok_or_else(|| {
         to_error("has no place for a table; put <!-- bench:begin --> and <!-- bench:end --> on lines of their own".to_owned())
-    })?;
-    write(path, &text)
+    })
 }
 
 /// The report as tables for the terminal.
 fn text(report: &Report) -> String {
-    let mut text = String::new();
-    for section in table::sections(report) {
-        let mut table = Table::new();
-        table.load_style(presets::UTF8_HORIZONTAL_ONLY);
-        table.set_header(section.head);
-        for row in section.rows {
-            table.add_row(row);
-        }
-        for column in table.column_iter_mut().skip(1) {
-            column.set_cell_alignment(CellAlignment::Right);
-        }
-        text.push_str(&format!(
-            "{}\n{}\n{table}\n\n",
-            section.title, section.about
-        ));
+    let sections = table::sections(report).into_iter().map(section_text);
+    format!(
+        "{}{}\n",
+        String::from_iter(sections),
+        table::measured(report)
+    )
+}
+
+/// The report of a gate for the terminal, which begins with its conclusion.
+fn gate_text(report: &GateReport) -> String {
+    let problems = report.problems().into_iter().map(|it| format!("  {it}\n"));
+    format!(
+        "{}\n{}\n{}{}\n",
+        report.conclusion(),
+        String::from_iter(problems),
+        section_text(report.section()),
+        table::measured(&report.conditions)
+    )
+}
+
+fn section_text(section: Section) -> String {
+    let mut table = Table::new();
+    table.load_style(presets::UTF8_HORIZONTAL_ONLY);
+    table.set_header(section.head);
+    for row in section.rows {
+        table.add_row(row);
     }
-    text.push_str(&table::measured(report));
-    text.push('\n');
-    text
+    for column in table.column_iter_mut().skip(1) {
+        column.set_cell_alignment(CellAlignment::Right);
+    }
+    format!("{}\n{}\n{table}\n\n", section.title, section.about)
 }

@@ -8,12 +8,15 @@ use lookback_client::s3::S3Error;
 use serde_json::{Value, json};
 
 use crate::call::{Caller, Failure};
-use crate::field::{Participant, timed_wait};
+use crate::field::{POLL, Participant, timed_wait};
 use crate::report::Duration;
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::taken;
+
+/// For how long an eager caller polls without pauses. After that, a pause is too small a part of the time to change a verdict.
+const EAGER_TIME: std::time::Duration = POLL.saturating_mul(100);
 
 /// The operation to time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,7 +104,7 @@ pub(crate) async fn wait_for_status(
     (operation, body, pointer): (&str, &Value, &str),
     final_status: &str,
 ) -> Result<(), Failure> {
-    let mut wait = timed_wait();
+    let (mut wait, begun) = (timed_wait(), Instant::now());
     loop {
         let answer = caller.call(operation, body).await?;
         let status = string_at(&answer, pointer)?;
@@ -110,6 +113,9 @@ pub(crate) async fn wait_for_status(
         }
         if !["CREATING", "IN_PROGRESS"].contains(&status.as_str()) {
             return Err(Failure::Other(format!("ended as {status}")));
+        }
+        if caller.is_eager && begun.elapsed() < EAGER_TIME {
+            continue;
         }
         let paused = wait.sleep().await;
         paused.map_err(|timed_out| {
@@ -156,7 +162,12 @@ async fn time_restore(
     participant.wait_until_active(&target).await?;
     let took_ms = elapsed_ms(started);
     participant.delete(&target).await;
-    participant.wait_until_deleted(&target).await;
+    participant.deleting.push_back(target);
+    if participant.deleting.len() > participant.deleting_max
+        && let Some(oldest) = participant.deleting.pop_front()
+    {
+        participant.wait_until_deleted(&oldest).await;
+    }
     Ok(took_ms)
 }
 
@@ -168,16 +179,18 @@ async fn export(participant: &mut Participant, table: &str) -> Result<f64, Failu
         .await?;
     let arn = string_at(&description, "/Table/TableArn")?;
     let (endpoint, bucket) = (participant.endpoint().await?, participant.table("exports"));
-    let no_s3 = || Failure::Other("no S3".to_owned());
     let (buckets, resource) = (
-        endpoint.buckets().ok_or_else(no_s3)?,
+        endpoint.buckets().ok_or(Failure::Lacks)?,
         Resource::Bucket(bucket.clone()),
     );
     let created = buckets.create(&bucket).await;
     if !matches!(created, Err(S3Error::NoS3(_))) {
         participant.ledger.note_possible(resource.clone());
     }
-    created.map_err(|_| no_s3())?;
+    created.map_err(|error| match error {
+        S3Error::NoS3(_) => Failure::Lacks,
+        _ => Failure::Other(format!("no bucket: {error}")),
+    })?;
     let started = Instant::now();
     // The prefix is optional, but moto fails without one.
     let body = json!({"TableArn": arn, "S3Bucket": bucket, "S3Prefix": "bench", "ExportFormat": "DYNAMODB_JSON"});

@@ -32,6 +32,8 @@ pub enum Failure {
 pub struct Caller {
     host: String,
     connection: Connection,
+    /// Whether a short wait polls without pauses, whose length would round its time up.
+    pub(crate) is_eager: bool,
 }
 
 impl Caller {
@@ -40,6 +42,7 @@ impl Caller {
         Self {
             host: service.host(),
             connection: Connection::new(service.address),
+            is_eager: false,
         }
     }
 

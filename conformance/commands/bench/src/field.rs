@@ -1,6 +1,6 @@
 //! The services of a comparison, each with its tables and connections.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use lookback_client::endpoint::Endpoint;
@@ -56,6 +56,10 @@ pub struct Participant {
     pub ledger: Ledger,
     /// The number of restores so far. Each has a name of its own, because an earlier one may still be running.
     pub(crate) restores: usize,
+    /// The restored tables that may still be DELETING, the oldest first.
+    pub(crate) deleting: VecDeque<String>,
+    /// How many of those a restore may leave behind without waiting.
+    pub(crate) deleting_max: usize,
 }
 
 /// A wait in real time whose pauses are short enough for a measurement.
@@ -77,7 +81,22 @@ impl Participant {
             prefix: prefix.to_owned(),
             ledger: Ledger::new(prefix),
             restores: 0,
+            deleting: VecDeque::new(),
+            deleting_max: 0,
         }
+    }
+
+    /// A participant whose names begin with `run_prefix`.
+    pub(crate) fn of_run(service: Service, run_prefix: &str) -> Self {
+        // `lookback sweep` recognises a run's names by the number after the prefix.
+        Self::new(service, &format!("{run_prefix}-0"))
+    }
+
+    /// Advances the clock, if the service is Lookback's own server, because its latest restorable time lags by some minutes.
+    pub(crate) async fn pass_the_lag(&mut self) {
+        let (host, body) = (self.service.host(), br#"{"advance_s":600}"#);
+        let request = wire::request("POST", "/_lookback/clock", &host, "dynamodb", "", body);
+        let _ = self.caller.send(&request).await;
     }
 
     /// The full name of a table: `name` with this run's prefix.

@@ -7,6 +7,7 @@
 //! - [`artefacts`] times backups, restores and exports, which it requests through [`call`].
 //! - [`ratio`] computes throughput ratios with confidence intervals.
 //! - [`run`] runs a whole comparison, [`report`] holds the results, and [`table`] formats them.
+//! - `gate` instead decides whether one service is slower than another by more than is tolerated.
 //!
 //! Create each [`service::Service`], pass them to [`run::compare`], and render a [`report::Report`] with [`table`] or
 //! [`report::Report::html`]. The load generator uses one thread, to leave as much CPU as possible to the services.
@@ -15,6 +16,8 @@ pub mod artefacts;
 pub mod call;
 mod compat;
 pub mod field;
+#[doc(hidden)]
+pub mod gate;
 pub mod item;
 pub mod load;
 mod page;

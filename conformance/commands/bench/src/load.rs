@@ -13,7 +13,7 @@ use crate::wire::Connection;
 const REPEATS_MAX: u32 = 8;
 
 /// The response timeout. A service that exceeds it is excluded from the rest of the measurement.
-const TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
 /// How much longer to wait for a request that has timed out. If the request were abandoned, the service would keep working
 /// on it and distort the next measurement.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(120);

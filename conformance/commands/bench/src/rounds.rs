@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use crate::call::Failure;
 use crate::field::Participant;
 use crate::load::{self, Slice};
 use crate::ratio::{PAIRS_MIN, Ratio, median};
@@ -13,7 +14,7 @@ use crate::work::Workload;
 /// machine's conditions similar within a round.
 const SLICE: Duration = Duration::from_millis(200);
 /// The duration of the unmeasured load that warms up JIT compilers.
-const WARM_UP: Duration = Duration::from_millis(300);
+pub(crate) const WARM_UP: Duration = Duration::from_millis(300);
 /// Extra time for completing the minimum number of rounds.
 const GRACE_PERIOD: Duration = Duration::from_secs(10);
 /// Measuring stops when both ends of every interval are within this fraction of the median.
@@ -174,31 +175,16 @@ async fn prepare(
         samples.excluded = Some("too slow with fewer connections".to_owned());
         return samples;
     }
-    // Both tables hold 10,000 items. Only the one named "10000" has point-in-time recovery enabled.
-    let needs_recovery = workload.recovers;
-    let table = participant.table(if needs_recovery { "10000" } else { "items" });
-    let host = participant.service.host();
-    let bodies = workload.bodies(&table);
-    if let Some(body) = bodies.first() {
-        let request = wire::operation(&host, workload.operation, body);
-        if let Err(failure) = participant
-            .caller
-            .succeed(workload.operation, &request)
-            .await
-        {
-            samples.excluded = Some(failure.to_string());
-            return samples;
+    match requests(participant, workload).await {
+        Err(failure) => samples.excluded = Some(failure.to_string()),
+        Ok(_) if workload.recovers && !participant.recovers => {
+            samples.excluded = Some("no recovery".to_owned());
         }
+        Ok(requests) => samples.requests = requests,
     }
-    // The workload needs point-in-time recovery, but the service did not enable it.
-    if needs_recovery && !participant.recovers {
-        samples.excluded = Some("no recovery".to_owned());
+    if samples.excluded.is_some() {
         return samples;
     }
-    let requests = bodies
-        .iter()
-        .map(|body| wire::operation(&host, workload.operation, body));
-    samples.requests = requests.collect();
     let warm_up = load::run(
         &participant.service,
         &mut participant.pool,
@@ -214,6 +200,27 @@ async fn prepare(
         samples.excluded = warm_up.failure;
     }
     samples
+}
+
+/// Builds the requests of a workload, and checks that the first succeeds.
+pub(crate) async fn requests(
+    participant: &mut Participant,
+    workload: &Workload,
+) -> Result<Vec<Vec<u8>>, Failure> {
+    let (table, host) = (
+        participant.table(workload.table()),
+        participant.service.host(),
+    );
+    let bodies = workload.bodies(&table).into_iter();
+    let requests =
+        Vec::from_iter(bodies.map(|body| wire::operation(&host, workload.operation, &body)));
+    if let Some(request) = requests.first() {
+        participant
+            .caller
+            .succeed(workload.operation, request)
+            .await?;
+    }
+    Ok(requests)
 }
 
 async fn run_slice(

@@ -11,7 +11,6 @@ use crate::report::{Curve, Memory, Point, Row, ServiceSummary};
 use crate::rounds;
 use crate::service::Service;
 use crate::usage;
-use crate::wire;
 use crate::work::{self, Workload};
 
 // Former names, kept for compatibility.
@@ -32,10 +31,7 @@ const REPEAT_BELOW_MS: f64 = 1_000.0;
 const FILL_SHARE: f64 = 0.35;
 /// The share of the time budget for backups, restores and exports.
 const BACKUP_SHARE: f64 = 0.25;
-const SMALL_FILL_TIMEOUT: Duration = Duration::from_secs(60);
-/// The request body that advances the clock of Lookback's own server. It is sent after the tables are filled, because the
-/// latest restorable time lags by some minutes.
-const ADVANCE_CLOCK: &[u8] = br#"{"advance_s":600}"#;
+pub(crate) const SMALL_FILL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The scope of a comparison.
 #[derive(Clone, Debug)]
@@ -70,8 +66,14 @@ impl Plan {
         self.only.is_empty() || words.any(|word| name.contains(&word.to_ascii_lowercase()))
     }
 
+    /// Whether any operation is selected.
+    #[doc(hidden)]
+    pub fn selects_any(&self) -> bool {
+        !self.workloads().is_empty() || !self.backup_operations().is_empty()
+    }
+
     /// Each selected workload, paired with each number of connections.
-    fn workloads(&self) -> Vec<(Workload, usize)> {
+    pub(crate) fn workloads(&self) -> Vec<(Workload, usize)> {
         let workloads = work::ALL
             .iter()
             .filter(|workload| self.selects(workload.name));
@@ -85,7 +87,7 @@ impl Plan {
     }
 
     /// The selected backup, restore and export operations.
-    fn backup_operations(&self) -> Vec<Kind> {
+    pub(crate) fn backup_operations(&self) -> Vec<Kind> {
         let backup_operations = artefacts::ALL.into_iter();
         backup_operations
             .filter(|kind| self.selects(kind.name()))
@@ -116,11 +118,9 @@ pub async fn measure(
     progress: &mut dyn FnMut(&str),
 ) -> (Measurements, Vec<Participant>) {
     let begun = Instant::now();
-    // `lookback sweep` recognises a run's names by the number after the prefix.
-    let prefix = format!("{run_prefix}-0");
     let mut participants: Vec<Participant> = services
         .into_iter()
-        .map(|service| Participant::new(service, &prefix))
+        .map(|service| Participant::of_run(service, run_prefix))
         .collect();
     let mut measurements = Measurements::default();
     // Time left over from filling and from backups, restores and exports goes to the throughput measurements.
@@ -219,15 +219,7 @@ async fn fill(
         for size in SIZES {
             let _ = participant.enable_recovery(&size.to_string()).await;
         }
-        let advance_clock = wire::request(
-            "POST",
-            "/_lookback/clock",
-            &participant.service.host(),
-            "dynamodb",
-            "",
-            ADVANCE_CLOCK,
-        );
-        let _ = participant.caller.send(&advance_clock).await;
+        participant.pass_the_lag().await;
         summaries.push(ServiceSummary {
             name: participant.service.name.clone(),
             start_ms: participant.service.start_ms,
@@ -346,7 +338,7 @@ async fn measure_interleaved(
 }
 
 /// A snapshot of CPU usage counters.
-struct CpuMeter {
+pub(crate) struct CpuMeter {
     begun: Instant,
     load_generator_ms: Option<u64>,
     machine_ms: Option<u64>,
@@ -354,7 +346,7 @@ struct CpuMeter {
 }
 
 impl CpuMeter {
-    fn start(participants: &[Participant]) -> Self {
+    pub(crate) fn start(participants: &[Participant]) -> Self {
         Self {
             begun: Instant::now(),
             load_generator_ms: usage::own_cpu_ms(),
@@ -368,7 +360,7 @@ impl CpuMeter {
 
     /// The usage since the snapshot: the load generator's in percent of one core, and that of unrelated processes in
     /// percent of all cores.
-    fn read(&self, participants: &[Participant]) -> (Option<f64>, Option<f64>) {
+    pub(crate) fn read(&self, participants: &[Participant]) -> (Option<f64>, Option<f64>) {
         let now = Self::start(participants);
         let took_ms = self.begun.elapsed().as_secs_f64() * 1e3;
         let delta_ms =

@@ -88,6 +88,11 @@ pub const ALL: [Workload; 7] = [
 ];
 
 impl Workload {
+    /// The name of its table, without the run's prefix. Both hold [`ITEMS`] items, and only one has point-in-time recovery.
+    pub(crate) fn table(&self) -> &'static str {
+        if self.recovers { "10000" } else { "items" }
+    }
+
     /// The bodies of its requests on this table.
     pub fn bodies(&self, table: &str) -> Vec<Vec<u8>> {
         let mut rng = Rand64::new(SEED);

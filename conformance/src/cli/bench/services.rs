@@ -34,6 +34,13 @@ pub async fn services(
     args: &BenchArgs,
     progress: &mut dyn FnMut(&str),
 ) -> Result<Vec<Service>, CommandError> {
+    let is_gate = args.max_slowdown.is_some();
+    // The order of two different options is not known here.
+    if is_gate && !matches!((args.endpoints.len(), args.commands.len()), (2, 0) | (0, 2)) {
+        return Err(CommandError(
+            "--max-slowdown compares two services: give --start-cmd twice or --endpoint twice, the baseline first".to_owned(),
+        ));
+    }
     let mut launch_specs = Vec::new();
     if args.peers {
         launch_specs.push(reference_launch_spec()?);
@@ -50,7 +57,7 @@ pub async fn services(
     }
     for spec in launch_specs {
         progress(&format!("starting {}", spec.name));
-        services.push(Service::start(&spec, TIMED_STARTS).await?);
+        services.push(Service::start(&spec, if is_gate { 1 } else { TIMED_STARTS }).await?);
     }
     disambiguate_names(&mut services);
     match services.is_empty() {
