@@ -17,6 +17,9 @@ if (!binary || !folder) {
 const here = dirname(fileURLToPath(import.meta.url));
 const manifest = JSON.parse(readFileSync(join(here, "package.json"), "utf8"));
 const { name, version, license } = manifest;
+// Only a packed release depends on the programs: an installation from the folder must not ask a registry for them.
+const MACHINES = ["darwin-arm64", "darwin-x64", "linux-arm64", "linux-x64", "win32-x64"];
+const optionalDependencies = Object.fromEntries(MACHINES.map((it) => [`${name}-${it}`, version]));
 const [os, cpu] = machine.split("-");
 // `npm publish --provenance` requires the repository whose workflow publishes.
 const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: path } = process.env;
@@ -56,4 +59,4 @@ const description = `The command lookback for ${machine}`;
 mkdirSync(folder, { recursive: true });
 npm("run build", here);
 pack({ name: `${name}-${machine}`, version, description, license, os: [os], cpu: [cpu] }, programs, 0o755);
-pack({ ...manifest, scripts: undefined }, { dist: join(here, "dist"), "README.md": join(here, "README.md") });
+pack({ ...manifest, scripts: undefined, optionalDependencies }, { dist: join(here, "dist"), "README.md": join(here, "README.md") });

@@ -21,8 +21,8 @@ def build(checkout: Path) -> Path:
     command += ["--package", "lookback-conformance"]
     environment = dict(os.environ)
     if "lookback-simulate" in PROGRAMS:
-        # The simulation needs this flag and `lookback` ignores it, so what they share is compiled once.
-        command += ["--package", "lookback-simulate", "--target-dir", "target/simulate"]
+        # The checkout's configuration has this flag, but the user's own flags would replace it.
+        command += ["--package", "lookback-simulate"]
         environment["RUSTFLAGS"] = "--cfg madsim"
         environment.pop("CARGO_ENCODED_RUSTFLAGS", None)
     messages = map(json.loads, subprocess.check_output(command, cwd=checkout, env=environment).splitlines())

@@ -117,6 +117,9 @@ impl BackendState {
         let service = &mut self.service;
         // A fault may have only `Part` of a batch executed, and the rest returned as unprocessed.
         let mut execute = |extent| match extent {
+            _ if fault == Some(Fault::StaleRead) => {
+                service.answer_stale(now_us, &caller, target_header, body)
+            }
             Extent::Whole => service.answer(now_us, &caller, target_header, body),
             Extent::Part => service.answer_in_part(now_us, &caller, target_header, body),
         };

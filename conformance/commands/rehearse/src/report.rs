@@ -5,7 +5,6 @@ use std::fmt::{self, Display, Formatter};
 use lookback_command::{INTERRUPTED, counted};
 use lookback_faults::{Fault, PlacedFault};
 use lookback_reference_server::scenario::Scenario;
-use lookback_reference_server::server::clock::ClockKind;
 
 use crate::{Ending, Run, Totals, Verdict};
 
@@ -19,6 +18,7 @@ impl Verdict {
             Self::Passed(_) => 0,
             Self::Failed(_) | Self::ReplayFailed(_) => 1,
             Self::FailsWithoutFaults(_)
+            | Self::OnAnotherClock(_)
             | Self::NotRepeatable(_)
             | Self::NoCalls(_)
             | Self::FaultsNotReached(_) => 3,
@@ -30,7 +30,9 @@ impl Verdict {
     pub fn scenario(&self) -> Option<&Scenario> {
         match self {
             Self::Failed(finding) => Some(&finding.run.activity.scenario),
-            Self::NotRepeatable(run) | Self::Interrupted(_, Some(run)) => {
+            Self::NotRepeatable(run)
+            | Self::OnAnotherClock(run)
+            | Self::Interrupted(_, Some(run)) => {
                 Some(&run.activity.scenario).filter(|it| it.size() > 0)
             }
             _ => None,
@@ -43,15 +45,7 @@ impl Display for Verdict {
         match self {
             Self::Passed(totals) => {
                 writeln!(f, "PASS  {totals}")?;
-                let untested = [
-                    "long_waits: the command waited in real time, so it may still give up too early on AWS",
-                    "only sleeps of a second or more are skipped (`Patience` in docs/rehearse.md)",
-                ];
-                write_field(
-                    f,
-                    "not tried",
-                    untested.iter().filter(|_| totals.is_wait_cut_short),
-                )
+                write_field(f, "not tried", untried(totals))
             }
             Self::Failed(finding) => {
                 write_failure(f, &finding.run)?;
@@ -80,6 +74,15 @@ impl Display for Verdict {
                 )?;
                 write_output_and_hints(f, run)?;
                 write_field(f, "hint", hints_without_faults(run))
+            }
+            Self::OnAnotherClock(run) => {
+                writeln!(
+                    f,
+                    "NOT JUDGED  the command's clock does not follow the server's, and it {}",
+                    run.ending
+                )?;
+                write_field(f, "when", run.activity.scenario.describe())?;
+                write_output_and_hints(f, run)
             }
             Self::NotRepeatable(run) => {
                 writeln!(
@@ -163,6 +166,41 @@ impl Display for Ending {
     }
 }
 
+/// What the seeds that passed have not shown.
+fn untried(totals: &Totals) -> impl Iterator<Item = &'static str> {
+    let notes = [
+        (
+            totals.is_wait_cut_short,
+            [
+                "long_waits: the command waited in real time, so it may still give up too early on AWS",
+                "only sleeps of a second or more are skipped (`Patience` in docs/rehearse.md)",
+            ],
+        ),
+        (
+            totals.is_wait_skipped,
+            [
+                "long_waits: the command polled without sleeping, so the server skipped the wait",
+                "if that loop has a limit, it may still give up too early on AWS",
+            ],
+        ),
+        (
+            totals.is_timer_outlasted,
+            [
+                "a timer, as of `timeout` or `alarm`, would have fired during the sleeps that were skipped",
+                "if it also runs on AWS, the command gives up too early there",
+            ],
+        ),
+        (
+            totals.has_unmarked_set_up,
+            [
+                "faults before the command's last set-up, because it did not say where that began",
+                "POST to /_lookback/faults/stop before each set-up (`Set-ups` in docs/rehearse.md)",
+            ],
+        ),
+    ];
+    notes.into_iter().filter(|it| it.0).flat_map(|it| it.1)
+}
+
 /// The ways in which a rehearsal differs from the command's usual surroundings, as far as this run has met them.
 fn hints_without_faults(run: &Run) -> impl Iterator<Item = &'static str> {
     let activity = &run.activity;
@@ -174,7 +212,7 @@ fn hints_without_faults(run: &Run) -> impl Iterator<Item = &'static str> {
         ),
         (
             rejection.starts_with("CreateTable: ResourceInUseException"),
-            "all tests of one command share a server: rehearse one test at a time",
+            "tests without a fixture share a server: give them different table names",
         ),
         (
             !activity.skipped.is_zero(),
@@ -236,13 +274,10 @@ fn write_output_and_hints(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {
     if matches!(run.ending, Ending::TimedOut(_)) {
         write_field(f, "hint", ["if the command is only slow, raise --timeout"])?;
     }
-    if run.clock != ClockKind::Real
-        && run.activity.sent_machine_time
-        && !run.activity.used_server_clock
-    {
+    if run.is_on_machine_clock() {
         let hint = [
             "the command sent a point in time. If it comes from this machine's clock, it is behind the server's:",
-            "read $AWS_ENDPOINT_URL/_lookback/clock instead, or use --clock real",
+            "read $AWS_ENDPOINT_URL/_lookback/clock instead, give a fixture sync_clock, or use --clock real",
         ];
         write_field(f, "hint", hint)?;
     }

@@ -47,6 +47,13 @@ impl Run {
     pub(crate) fn passed(&self) -> bool {
         self.succeeded() && self.activity.calls > 0
     }
+
+    /// Whether the command seems to have taken a time from this machine's clock, which was behind the server's.
+    pub(crate) fn is_on_machine_clock(&self) -> bool {
+        self.clock != ClockKind::Real
+            && self.activity.sent_machine_time
+            && !self.activity.used_server_clock
+    }
 }
 
 impl Runner {
@@ -87,12 +94,13 @@ impl Runner {
         environment::isolate(&mut command, &server.url());
         // Without the clock library, sleeps are real, and the session notices that.
         let library = (self.clock == ClockKind::Auto).then(PreloadedClock::new);
-        if let Some(Ok(library)) = &library
-            && let Ok(file) = session.skip_sleeps()
-        {
-            command
-                .envs(library.environment())
-                .env("LOOKBACK_SLEEPS_FILE", file);
+        if let Some(Ok(mut library)) = library {
+            let variables = library.environment();
+            // A clock that stays behind is noticed by the times that the command sends.
+            let show_lead = move |lead_us| drop(library.show_offset(lead_us));
+            if let Ok(file) = session.share_clock(show_lead) {
+                command.envs(variables).env("LOOKBACK_SLEEPS_FILE", file);
+            }
         }
         if self.captures_output {
             command.stdout(Stdio::piped()).stderr(Stdio::piped());

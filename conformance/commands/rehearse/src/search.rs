@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use futures::{StreamExt, stream};
 use lookback_command::CommandError;
-use lookback_reference_server::scenario::{Exclusion, Scenario, Session};
+use lookback_reference_server::scenario::{Activity, Exclusion, Scenario, Session};
 use lookback_reference_server::server::clock::ClockKind;
 use tokio::runtime::Handle;
 
@@ -62,6 +62,10 @@ pub struct Totals {
     pub faults: u64,
     /// Whether the command has waited in real time, after which the seeds had no long waits.
     pub(crate) is_wait_cut_short: bool,
+    /// These three are as in [`Activity`], for any seed.
+    pub(crate) is_wait_skipped: bool,
+    pub(crate) is_timer_outlasted: bool,
+    pub(crate) has_unmarked_set_up: bool,
 }
 
 /// A failure of the command, with the smallest scenario found that causes it.
@@ -90,6 +94,8 @@ pub enum Verdict {
     ReplayFailed(Run),
     /// The command fails even without faults or adversarial choices.
     FailsWithoutFaults(Run),
+    /// The command fails under choices alone, and has sent a time from a clock that does not follow the server's.
+    OnAnotherClock(Run),
     /// The same scenario gave different results. This is the first failing run.
     NotRepeatable(Run),
     /// The command succeeded without calling the server.
@@ -116,8 +122,8 @@ impl Search {
         let (totals, not_passed) = if baseline_did_not_pass {
             (Totals::default(), Some(first))
         } else {
-            let spares_set_up = first.activity.has_ended_set_up;
-            self.try_seeds(runner, spares_set_up, &on_progress).await?
+            self.try_seeds(runner, &first.activity, &on_progress)
+                .await?
         };
         let run = match not_passed {
             None => return Ok(Verdict::Passed(totals)),
@@ -140,10 +146,14 @@ impl Search {
         let is_confirmed = confirm(runner, &finding.run, &baseline).await?;
         Ok(if runner.is_interrupted() {
             Verdict::Interrupted(totals, Some(finding.run))
-        } else if is_confirmed {
-            Verdict::Failed(finding)
-        } else {
+        } else if !is_confirmed {
             Verdict::NotRepeatable(run)
+        } else if finding.run.is_on_machine_clock()
+            && finding.run.activity.scenario.faults.is_empty()
+        {
+            Verdict::OnAnotherClock(finding.run)
+        } else {
+            Verdict::Failed(finding)
         })
     }
 
@@ -151,7 +161,7 @@ impl Search {
     async fn try_seeds(
         &self,
         runner: &Runner,
-        spares_set_up: bool,
+        first: &Activity,
         on_progress: &impl Fn(Event<'_>),
     ) -> Result<(Totals, Option<Run>), CommandError> {
         let should_stop = Cell::new(false);
@@ -163,9 +173,7 @@ impl Search {
                 without.push(Exclusion::long_waits());
             }
             let session = Session::random(seed, &without);
-            if spares_set_up {
-                session.spare_set_up();
-            }
+            session.spare_set_ups(first);
             session
         };
         let try_seed = async |seed| {
@@ -238,6 +246,9 @@ impl Totals {
         self.seeds += 1;
         self.calls += run.activity.calls;
         self.faults += run.activity.scenario.faults.len() as u64;
+        self.is_wait_skipped |= run.activity.is_wait_skipped;
+        self.is_timer_outlasted |= run.activity.is_timer_outlasted;
+        self.has_unmarked_set_up |= run.activity.has_unmarked_set_up;
     }
 }
 

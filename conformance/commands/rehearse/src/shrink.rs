@@ -1,5 +1,6 @@
 //! Shrinks a failing scenario until no single fault or choice can be removed.
 
+use lookback_faults::PlacedFault;
 use lookback_reference_server::scenario::Scenario;
 use lookback_traffic::shrink::remove_chunks;
 
@@ -51,9 +52,11 @@ pub(crate) fn shrink(
 ///
 /// A fault or a choice may be needed only because it causes a retry, which shifts the numbers of the later calls.
 fn renumbered_candidates(scenario: &Scenario) -> Vec<Scenario> {
-    let shift_faults_earlier = |mut candidate: Scenario, operation: &str, after_nth: u64| {
+    let is_counted_with =
+        |a: &PlacedFault, b: &PlacedFault| a.operation == b.operation && a.test == b.test;
+    let shift_faults_earlier = |mut candidate: Scenario, like: &PlacedFault, after_nth: u64| {
         for fault in &mut candidate.faults {
-            fault.nth -= u64::from(fault.operation == operation && fault.nth > after_nth);
+            fault.nth -= u64::from(is_counted_with(fault, like) && fault.nth > after_nth);
         }
         candidate
     };
@@ -61,17 +64,17 @@ fn renumbered_candidates(scenario: &Scenario) -> Vec<Scenario> {
     for (position, fault) in scenario.faults.iter().enumerate() {
         let mut candidate = scenario.clone();
         candidate.faults.remove(position);
-        candidates.push(shift_faults_earlier(candidate, &fault.operation, fault.nth));
+        candidates.push(shift_faults_earlier(candidate, fault, fault.nth));
         let previous = fault.nth.saturating_sub(1);
         let previous_call_has_no_fault = !scenario
             .faults
             .iter()
-            .any(|it| it.operation == fault.operation && it.nth == previous);
+            .any(|it| is_counted_with(it, fault) && it.nth == previous);
         if previous > 0 && previous_call_has_no_fault {
             for position in 0..scenario.choices.len() {
                 let mut candidate = scenario.clone();
                 candidate.choices.remove(position);
-                candidates.push(shift_faults_earlier(candidate, &fault.operation, previous));
+                candidates.push(shift_faults_earlier(candidate, fault, previous));
             }
         }
     }
@@ -80,7 +83,7 @@ fn renumbered_candidates(scenario: &Scenario) -> Vec<Scenario> {
 
 #[cfg(test)]
 mod tests {
-    use lookback_faults::{Fault, PlacedFault};
+    use lookback_faults::Fault;
     use lookback_reference_server::scenario::Session;
 
     use super::*;

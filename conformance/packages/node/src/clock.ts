@@ -104,7 +104,8 @@ export class ApplicationClock {
     return () => this.reach(deadlineMs);
   }
 
-  private reach(epochMs: number): void {
+  /** Moves `Date` forward. The server follows at the next call. */
+  reach(epochMs: number): void {
     if (this.installed && epochMs > Date.now()) this.timers.set(epochMs);
   }
 }

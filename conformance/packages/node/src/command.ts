@@ -6,7 +6,8 @@ import { isatty } from "node:tty";
 import { program } from "./program";
 
 function fail(cause: string): never {
-  console.error(`error: cannot start lookback (${cause}): install lookback-dynamodb-${process.platform}-${process.arch}`);
+  const programs = `lookback-dynamodb-${process.platform}-${process.arch}`;
+  console.error(`error: cannot start lookback (${cause}): install ${programs}, or put the program on the PATH`);
   process.exit(2);
 }
 

@@ -1,4 +1,6 @@
 // The fixture, independent of the test runner.
+import { relative } from "node:path";
+
 import type { Timers } from "./clock";
 import { ACCOUNT, type Options } from "./options";
 import { Server } from "./server";
@@ -12,6 +14,7 @@ export interface FixtureOptions extends Options {
 
 export interface Runner extends Record<`${"before" | "after"}${"All" | "Each"}`, (hook: () => unknown) => void> {
   timers: Timers;
+  expect?: { getState?(): { testPath?: string; currentTestName?: string } };
   afterStop?(server: Server): void;
 }
 
@@ -37,26 +40,28 @@ export function fixture(runner: Runner, { syncClock, scope = "test", ...options 
   let running = 0;
 
   // A server stays active until the next one is, so that no call escapes between tests.
-  async function renew() {
+  async function renew(isForTest: boolean) {
     await server?.stop();
-    server = await Server.start({ account: ACCOUNT, ...options });
+    const { testPath, currentTestName } = runner.expect?.getState?.() ?? {};
+    const parts = [testPath && relative("", testPath), isForTest && currentTestName];
+    server = await Server.start({ account: ACCOUNT, name: parts.filter(Boolean).join(" > "), ...options });
     const previous = deactivate;
     const onShared = "account" in options || options.singleAccount ? undefined : sharedKeysWarning();
     deactivate = await server.activate(syncClock ? runner.timers : undefined, onShared);
     previous?.();
   }
 
-  runner.beforeAll(renew);
-  if (scope === "test") {
-    runner.beforeEach(async () => {
-      if (running++ > 0) throw new Error('concurrent tests cannot each have a server: pass scope: "suite"');
-      await renew();
-    });
-    runner.afterEach(async () => {
-      running = Math.max(0, running - 1);
-      await server?.checkReplay();
-    });
-  }
+  runner.beforeAll(() => renew(false));
+  runner.beforeEach(async () => {
+    if (scope === "suite") return server?.beginTest();
+    if (running++ > 0) throw new Error('concurrent tests cannot each have a server: pass scope: "suite"');
+    await renew(true);
+  });
+  runner.afterEach(async () => {
+    running = Math.max(0, running - 1);
+    await server?.endTest();
+    if (scope === "test") await server?.checkReplay();
+  });
   runner.afterAll(async () => {
     try {
       if (scope === "suite") await server?.checkReplay();

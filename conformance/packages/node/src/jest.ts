@@ -1,4 +1,4 @@
-import { afterAll, afterEach, beforeAll, beforeEach, jest } from "@jest/globals";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, jest } from "@jest/globals";
 
 import type { Timers } from "./clock";
 import { fixture, type FixtureOptions } from "./fixture";
@@ -26,5 +26,5 @@ function afterStop(server: Server) {
 
 /** Gives each test of this file or `describe` block a server. Clients without an explicit endpoint reach it. */
 export function useLookback(options: FixtureOptions = {}): Server {
-  return fixture({ beforeAll, beforeEach, afterEach, afterAll, timers, afterStop }, options);
+  return fixture({ beforeAll, beforeEach, afterEach, afterAll, expect, timers, afterStop }, options);
 }

@@ -12,6 +12,7 @@ export interface Fault {
     | "unprocessed"
     | "short_page"
     | "access_denied"
+    | "stale_read"
     | "delay";
   /** Such as `PutItem`; default: any operation. */
   operation?: string;
@@ -21,7 +22,7 @@ export interface Fault {
   delay_ms?: number;
 }
 
-/** The options of `lookback serve` in camel case, and `faults` and `region`. */
+/** The options of `lookback serve` in camel case, and `faults`, `region` and `name`. */
 export interface Options {
   /** How the model decides what DynamoDB's documentation leaves open; default `exact`. */
   choices?: "exact" | "typical" | "adversarial";
@@ -52,11 +53,13 @@ export interface Options {
   faults?: Fault[];
   /** The default region of clients; default `us-east-1`. */
   region?: string;
+  /** What the report of `lookback rehearse` calls this server; default: the fixture's test. */
+  name?: string;
 }
 
 /** The arguments of `lookback serve`. */
 export function flags(options: Options): string[] {
-  const given = { ...options, faults: undefined, region: undefined, untilEof: true };
+  const given = { ...options, faults: undefined, region: undefined, name: undefined, untilEof: true };
   if (!given.listen) given.port ??= 0;
   if (!given.replay && (given.clock ??= "auto") !== "real") {
     // A whole second, so that timestamps are rounded alike in every run. `Date` may be fake.

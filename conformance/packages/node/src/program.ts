@@ -1,5 +1,5 @@
-import { existsSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { existsSync, realpathSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
 
 /** The path of the command `lookback`: that of the package for this machine, else whatever the PATH has. */
 export function program(): string {
@@ -11,5 +11,7 @@ export function program(): string {
   } catch {
     // No package for this machine was installed.
   }
-  return name;
+  // npm puts this package's own script of that name first.
+  const paths = (process.env.PATH ?? "").split(delimiter).flatMap((folder) => (folder ? [join(folder, name)] : []));
+  return paths.find((path) => existsSync(path) && !realpathSync(path).endsWith(".js")) ?? name;
 }

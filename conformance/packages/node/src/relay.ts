@@ -12,6 +12,11 @@ export const directAgent = new http.Agent();
 /** A poll, and a response on which a waiter sleeps. */
 const POLL = /\.(Describe|List)/;
 const UNFINISHED = /Status":"(CREATING|UPDATING|DELETING|IN_PROGRESS|ENABLING|DISABLING)"|#ResourceNotFoundException/;
+/** A poll for LatestRestorableDateTime, which has no status to say that it is unfinished. */
+const WINDOW_POLL = /\.DescribeContinuousBackups$/;
+/** After this many in a row, each takes a longer time, so that minutes of short sleeps fit into a test's time limit. */
+const WINDOW_POLLS_MAX = 30;
+const WINDOW_POLL_MS = 30_000;
 
 export interface Target {
   endpoint: string;
@@ -27,7 +32,12 @@ export interface Relay {
 
 /** `bucketOf` returns the bucket that a virtual host names. */
 export async function startRelay(target: Target, bucketOf: (host: string) => string | undefined): Promise<Relay> {
+  let windowPolls = 0;
+
   async function forward(request: http.IncomingMessage, response: http.ServerResponse) {
+    const isWindowPoll = WINDOW_POLL.test(String(request.headers["x-amz-target"]));
+    windowPolls = isWindowPoll ? windowPolls + 1 : 0;
+    if (windowPolls > WINDOW_POLLS_MAX) target.clock?.reach(Date.now() + WINDOW_POLL_MS);
     await target.clock?.push();
     const bucket = bucketOf(request.headers.host ?? "");
     // A client with a proxy sends an absolute URL.
@@ -40,7 +50,9 @@ export async function startRelay(target: Target, bucketOf: (host: string) => str
     request.on("error", () => upstream.destroy()).pipe(upstream);
     const [answer] = (await once(upstream, "response").finally(() => target.clock?.sync())) as [http.IncomingMessage];
     response.writeHead(answer.statusCode ?? 500, answer.rawHeaders);
-    if (POLL.test(String(headers["x-amz-target"]))) {
+    if (isWindowPoll) {
+      target.clock?.sleeps.noteUnfinishedPoll(windowPolls > 1);
+    } else if (POLL.test(String(headers["x-amz-target"]))) {
       answer.on("data", (chunk) => UNFINISHED.test(String(chunk)) && target.clock?.sleeps.noteUnfinishedPoll());
     }
     pipeline(answer, response, () => undefined);

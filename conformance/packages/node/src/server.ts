@@ -40,9 +40,21 @@ async function serve(options: Options): Promise<[endpoint: string, child: ChildP
   return [endpoint, child];
 }
 
+// Not `fetch`: tests often mock it, and it depends on timers.
+async function control(endpoint: string, method: string, route: string, body?: object) {
+  const request = http.request(`${endpoint}/_lookback/${route}`, { method, agent: directAgent });
+  const [response] = (await once(request.end(JSON.stringify(body)), "response")) as [http.IncomingMessage];
+  const answer = JSON.parse(await text(response));
+  if (response.statusCode !== 200) throw new Error(answer.error ?? `HTTP ${response.statusCode}`);
+  return answer;
+}
+
 /** A reference server on a free loopback port: everything is in memory, and gone at the end. */
 export class Server {
   private clock?: ApplicationClock;
+  /** Under `lookback rehearse`, until `stop`: whether other tests use this server too. */
+  private rehearsal?: "own" | "shared";
+  private hasStartedFaults = false;
 
   private constructor(
     private readonly options: Options,
@@ -51,16 +63,23 @@ export class Server {
     private readonly child?: ChildProcess,
   ) {}
 
-  /** Starts a server, or uses the one that `lookback rehearse` provides. */
+  /** Starts a server, or gets one from `lookback rehearse`. */
   static async start(options: Options = {}): Promise<Server> {
     const rehearsal = rehearsalEndpoint();
-    const server = rehearsal ? new Server(options, rehearsal) : new Server(options, ...(await serve(options)));
+    const server = rehearsal ? await Server.join(rehearsal, options) : new Server(options, ...(await serve(options)));
     try {
       if (options.faults) await server.addFaults(...options.faults);
     } catch (error) {
       await server.stop();
       throw error;
     }
+    return server;
+  }
+
+  private static async join(rehearsal: string, options: Options): Promise<Server> {
+    const { endpoint } = await control(rehearsal, "POST", "server", { test: options.name ?? "a Server" });
+    const server = new Server(options, endpoint ?? rehearsal);
+    server.rehearsal = endpoint ? "own" : "shared";
     return server;
   }
 
@@ -137,9 +156,27 @@ export class Server {
     await this.control("POST", "faults", faults);
   }
 
-  /** Says that the set-up is complete. `lookback rehearse` then injects no fault before this point. */
+  /** Says that the set-up is complete. `lookback rehearse` then injects no fault into it. */
   async startFaults(): Promise<void> {
     await this.control("POST", "faults/start");
+    this.hasStartedFaults = true;
+  }
+
+  /** Says that a clean-up or another set-up begins, into which `lookback rehearse` injects no fault. */
+  async stopFaults(): Promise<void> {
+    await this.control("POST", "faults/stop");
+    this.hasStartedFaults = false;
+  }
+
+  /** @internal Tells a rehearsal that another test uses this server. */
+  async beginTest(): Promise<void> {
+    this.hasStartedFaults = false;
+    if (this.rehearsal) await this.control("POST", "faults/test");
+  }
+
+  /** @internal Spares the clean-up of a test whose set-up was spared. */
+  async endTest(): Promise<void> {
+    if (this.rehearsal && this.hasStartedFaults) await this.stopFaults();
   }
 
   /** Removes all pending faults. */
@@ -158,8 +195,11 @@ export class Server {
     );
   }
 
-  /** Stops the server, unless it belongs to `lookback rehearse`. */
+  /** Stops the server, unless `lookback rehearse` shares it with other tests. */
   async stop(): Promise<void> {
+    const { rehearsal } = this;
+    this.rehearsal = undefined;
+    if (rehearsal === "own") await this.control("DELETE", "server");
     if (!this.child || this.child.exitCode !== null || this.child.signalCode !== null) return;
     const ended = once(this.child, "exit");
     this.child.ref();
@@ -178,12 +218,7 @@ export class Server {
     return Math.round((await this.control("POST", "clock", move)).now * 1000);
   }
 
-  // Not `fetch`: tests often mock it, and it depends on timers.
-  private async control(method: string, route: string, body?: object) {
-    const request = http.request(`${this.endpoint}/_lookback/${route}`, { method, agent: directAgent });
-    const [response] = (await once(request.end(JSON.stringify(body)), "response")) as [http.IncomingMessage];
-    const answer = JSON.parse(await text(response));
-    if (response.statusCode !== 200) throw new Error(answer.error ?? `HTTP ${response.statusCode}`);
-    return answer;
+  private control(method: string, route: string, body?: object) {
+    return control(this.endpoint, method, route, body);
   }
 }

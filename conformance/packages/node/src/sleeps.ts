@@ -4,6 +4,8 @@ import { setTimeout } from "node:timers";
 
 /** Shorter timers usually wait for something real. */
 const SKIPPED_MS_MIN = 1000;
+/** After a repeated poll of the recovery window, a timer of this length waits for it. */
+const REPEATED_POLL_SKIPPED_MS_MIN = 10;
 /** The real time in which the application may send its next call, before time is skipped. */
 const QUIET_MS = 5;
 
@@ -14,13 +16,15 @@ interface Pending {
 }
 
 /**
- * A *sleep* is a long timer that is set after a poll has shown unfinished work, and before the next call. While there is
- * one and no call is open, long timers fire early, in the order of their deadlines. So a time-out of the wait fires too.
+ * A *sleep* is a long timer that is set after a poll has shown unfinished work or the recovery window, and before the
+ * next call. While there is one and no call is open, long timers fire early, in the order of their deadlines. So a
+ * time-out of the wait fires too.
  */
 export class Sleeps {
   private pending: Pending[] = [];
   private openCalls = 0;
   private followsPoll = false;
+  private isPollRepeated = false;
   private quiet?: NodeJS.Timeout;
 
   noteCall(request: ClientRequest): void {
@@ -32,13 +36,15 @@ export class Sleeps {
     });
   }
 
-  noteUnfinishedPoll(): void {
+  noteUnfinishedPoll(isRepeated = false): void {
     this.followsPoll = true;
+    this.isPollRepeated = isRepeated;
   }
 
   noteTimer(timer: NodeJS.Timeout, delayMs: number): void {
+    const delayMsMin = this.followsPoll && this.isPollRepeated ? REPEATED_POLL_SKIPPED_MS_MIN : SKIPPED_MS_MIN;
     // The timers of jsdom are numbers.
-    if (!(delayMs >= SKIPPED_MS_MIN) || typeof timer !== "object") return;
+    if (!(delayMs >= delayMsMin) || typeof timer !== "object") return;
     this.pending.push({ timer, deadlineMs: Date.now() + delayMs, isSleep: this.followsPoll });
     // Not at once: this may run inside the constructor of the timer.
     queueMicrotask(() => this.skipSoon());

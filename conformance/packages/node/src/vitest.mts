@@ -1,4 +1,4 @@
-import { afterAll, afterEach, beforeAll, beforeEach, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, vi } from "vitest";
 
 import type { Timers } from "./clock.js";
 import { fixture, type FixtureOptions } from "./fixture.js";
@@ -12,5 +12,5 @@ const timers: Timers = {
 
 /** Gives each test of this file or `describe` block a server. Clients without an explicit endpoint reach it. */
 export function useLookback(options: FixtureOptions = {}): Server {
-  return fixture({ beforeAll, beforeEach, afterEach, afterAll, timers }, options);
+  return fixture({ beforeAll, beforeEach, afterEach, afterAll, expect, timers }, options);
 }

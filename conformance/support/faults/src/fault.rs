@@ -26,7 +26,12 @@ pub enum Fault {
     ShortPage,
     /// An export or import is accepted, and ends FAILED with S3AccessDenied. Other operations are unaffected.
     AccessDenied,
+    /// An eventually consistent read of a table misses the writes of the last second. Other calls are unaffected.
+    StaleRead,
 }
+
+/// The operations that read items, by default with eventual consistency.
+const READS: [&str; 4] = ["GetItem", "BatchGetItem", "Query", "Scan"];
 
 /// The operations of DynamoDB and S3 whose results come in pages.
 const PAGED: [&str; 10] = [
@@ -53,6 +58,7 @@ pub enum Extent {
 
 impl Fault {
     /// Applies the fault to a call. `execute` passes the request to the service. Returns `None` if the request is lost.
+    /// For [`Fault::StaleRead`], it is `execute` that has to read the older items.
     pub fn apply(&self, operation: &str, execute: impl FnOnce(Extent) -> Answer) -> Option<Answer> {
         match self {
             Self::LoseRequest => None,
@@ -78,10 +84,13 @@ impl Fault {
     /// Whether the fault has an effect on calls of this operation.
     #[doc(hidden)]
     pub fn affects(&self, operation: &str) -> bool {
-        !matches!(
-            self,
-            Self::Unprocessed | Self::ShortPage | Self::AccessDenied
-        ) || Self::partial(operation).as_ref() == Some(self)
+        match self {
+            Self::Unprocessed | Self::ShortPage | Self::AccessDenied => {
+                Self::partial(operation).as_ref() == Some(self)
+            }
+            Self::StaleRead => READS.contains(&operation),
+            _ => true,
+        }
     }
 
     /// Whether the connection is closed without a response.

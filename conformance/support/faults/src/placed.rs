@@ -21,6 +21,9 @@ pub struct PlacedFault {
     pub nth: u64,
     /// The fault to inject.
     pub fault: Fault,
+    /// The test whose calls are counted, if it has a server of its own.
+    #[doc(hidden)]
+    pub test: Option<String>,
 }
 
 impl PlacedFault {
@@ -30,6 +33,7 @@ impl PlacedFault {
             operation: operation.to_owned(),
             nth,
             fault,
+            test: None,
         }
     }
 
@@ -61,6 +65,8 @@ impl PlacedFault {
                 // A lost response is the most frequent fault, because an SDK's retry does not hide it.
                 _ => Fault::LoseAnswer,
             }
+        } else if Fault::StaleRead.affects(operation) && rng.rand_float() < rate * decay {
+            Fault::StaleRead
         } else {
             return None;
         };
@@ -92,7 +98,11 @@ impl fmt::Display for PlacedFault {
             Fault::Unprocessed => write!(f, "{call} returned UnprocessedItems"),
             Fault::ShortPage => write!(f, "{call} returned a short page"),
             Fault::AccessDenied => write!(f, "{call} ended FAILED with S3AccessDenied"),
-        }
+            Fault::StaleRead => write!(f, "{call} missed the writes of the last second"),
+        }?;
+        self.test
+            .iter()
+            .try_for_each(|test| write!(f, ", in {test}"))
     }
 }
 
@@ -134,6 +144,7 @@ mod tests {
             ] {
                 assert!(faults.contains(&fault), "{operation}: {fault:?}");
             }
+            assert_eq!(faults.contains(&Fault::StaleRead), operation == "Scan");
             for (fault, affected) in [
                 (Fault::Unprocessed, "BatchWriteItem"),
                 (Fault::ShortPage, "Scan"),

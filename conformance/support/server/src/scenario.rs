@@ -6,6 +6,7 @@
 
 mod choice;
 mod session;
+mod set_ups;
 mod sleeps;
 
 use std::path::Path;
@@ -20,12 +21,13 @@ pub use choice::Choice;
 use choice::LONG_WAITS;
 pub(crate) use session::skip_to_awaited_event;
 pub use session::{Activity, Session};
+pub(crate) use set_ups::Mark;
 
 /// The account of assumed roles and of all access keys that are not account numbers.
 pub const ACCOUNT: &str = crate::server::accounts::DEFAULT_ACCOUNT;
 
 /// The version of the file format.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 
 /// The injected faults and the worst-case legal behaviours of one server run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -37,6 +39,8 @@ pub struct Scenario {
     pub choices: Vec<Choice>,
     /// The faults to inject, each at the nth call of an operation.
     pub faults: Vec<PlacedFault>,
+    /// Whether it is from a file of version 1. Its calls were counted on one server for all tests, and on a clock that skipped more.
+    is_of_version_1: bool,
 }
 
 /// An operation, a kind of fault or a choice that is excluded from randomly generated scenarios.
@@ -99,7 +103,8 @@ struct ValidFault(PlacedFault);
 impl TryFrom<Entry> for ValidFault {
     type Error = String;
 
-    fn try_from(entry: Entry) -> Result<Self, String> {
+    fn try_from(mut entry: Entry) -> Result<Self, String> {
+        let test = entry.test.take();
         let Rule {
             operation: Some(operation),
             when: When::Nth(nth),
@@ -111,10 +116,12 @@ impl TryFrom<Entry> for ValidFault {
         if !fault.affects(&operation) {
             return Err(format!(
                 "this fault has no effect on {operation}: \"unprocessed\" needs a batch operation, \"short_page\" one with \
-                 pages, and \"access_denied\" an export or import"
+                 pages, \"stale_read\" a read of items, and \"access_denied\" an export or import"
             ));
         }
-        Ok(Self(PlacedFault::new(&operation, nth, fault)))
+        let mut placed = PlacedFault::new(&operation, nth, fault);
+        placed.test = test;
+        Ok(Self(placed))
     }
 }
 
@@ -148,7 +155,7 @@ impl Scenario {
         let mut calls = std::collections::BTreeSet::new();
         if let Some(duplicate) = faults
             .iter()
-            .find(|it| !calls.insert((&it.operation, it.nth)))
+            .find(|it| !calls.insert((&it.test, &it.operation, it.nth)))
         {
             return Err(format!(
                 "call {} of {} has two faults",
@@ -159,6 +166,7 @@ impl Scenario {
             seed: file.seed,
             choices: file.choices,
             faults,
+            is_of_version_1: file.version.is_none_or(|it| it == 1),
         })
     }
 
@@ -168,14 +176,16 @@ impl Scenario {
     /// The file cannot be written.
     pub fn save(&self, path: &Path) -> Result<(), CommandError> {
         let entry = |planned_fault: &PlacedFault| {
-            faults::entry(Rule {
+            let mut entry = faults::entry(Rule {
                 operation: Some(planned_fault.operation.clone()),
                 when: When::Nth(planned_fault.nth),
                 fault: planned_fault.fault.clone(),
-            })
+            })?;
+            entry.test.clone_from(&planned_fault.test);
+            Some(entry)
         };
         let file = File {
-            version: Some(VERSION),
+            version: Some(if self.is_of_version_1 { 1 } else { VERSION }),
             description: self.describe(),
             seed: self.seed,
             choices: self.choices.clone(),
@@ -224,10 +234,13 @@ mod tests {
 
     #[test]
     fn a_saved_scenario_reads_back() {
+        let fault = PlacedFault::new("GetObject", 2, Fault::Throttle);
+        let mut of_a_test = fault.clone();
+        of_a_test.test = Some("test_restore".to_owned());
         let scenario = Scenario {
-            seed: u64::MAX,
             choices: Choice::random_subset(3),
-            faults: vec![PlacedFault::new("GetObject", 2, Fault::Throttle)],
+            faults: vec![fault, of_a_test],
+            ..Scenario::empty(u64::MAX)
         };
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("found.json");
@@ -265,7 +278,7 @@ mod tests {
         }
         assert!(Scenario::parse("{}").is_err());
         assert!(
-            Scenario::parse(r#"{"version":2}"#)
+            Scenario::parse(r#"{"version":3}"#)
                 .unwrap_err()
                 .contains("newer")
         );

@@ -11,6 +11,7 @@ from . import _redirect
 from .server import Server
 
 _SESSION_ROUTE = pytest.StashKey[_redirect.Route]()
+_SESSION_SERVER = pytest.StashKey[Server]()
 _HAS_PASSED = pytest.StashKey[bool]()
 
 
@@ -24,15 +25,20 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
-    """Leave moto its DynamoDB and S3 in tests that merely run after one with `lookback_session`."""
+    """Tell the server of `lookback_session` of its next test. Leave moto its DynamoDB and S3 in any other."""
     if route := item.config.stash.get(_SESSION_ROUTE, None):
         route.yields_to_moto = "lookback_session" not in getattr(item, "fixturenames", ())
+        if not route.yields_to_moto:
+            item.config.stash[_SESSION_SERVER]._begin_test()
 
 
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> None:
     """Note that a test has passed. One that failed or was skipped need not have reached the faults of its `replay`."""
     if call.when == "call":
         item.stash[_HAS_PASSED] = call.excinfo is None
+        for name in ("lookback", "lookback_session"):
+            if isinstance(server := getattr(item, "funcargs", {}).get(name), Server):
+                server._end_test()
 
 
 @pytest.fixture(autouse=True)
@@ -69,6 +75,7 @@ def lookback(
 @pytest.fixture(scope="session")
 def lookback_session(pytestconfig: pytest.Config, lookback_options: dict[str, Any]) -> Iterator[Server]:
     """Like `lookback`, with one server for all tests; with pytest-xdist one for each worker."""
-    with Server(**lookback_options) as server, server.activate():
+    with Server(**{"name": "lookback_session", **lookback_options}) as server, server.activate():
         pytestconfig.stash[_SESSION_ROUTE] = _redirect.routes[-1]
+        pytestconfig.stash[_SESSION_SERVER] = server
         yield server

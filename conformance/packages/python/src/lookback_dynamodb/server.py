@@ -9,7 +9,7 @@ import threading
 import urllib.error
 import urllib.request
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime, timedelta, timezone
 from typing import Any, Literal
 from urllib.parse import urlsplit
@@ -62,13 +62,15 @@ class Server:
         faults: Iterable[Mapping[str, object]] = (),
         sync_clock: bool = False,
         region: str = REGION,
+        name: str | None = None,
         **options: object,
     ) -> None:
-        """Start a server, or use the one that `lookback rehearse` provides.
+        """Start a server, or get one from `lookback rehearse`.
 
         Every option of `lookback serve` is a keyword, such as `restore_ms=0` or `replay="seed-7.json"`. The clock is
         `auto` by default. `faults` are passed to `add_faults`. With `sync_clock`, the application's clock follows the
-        server's while the server is active. `region` is the default of new clients.
+        server's while the server is active. `region` is the default of new clients. A rehearsal's report calls the
+        server by its `name`, which by default is that of the current test.
         """
         self._options = {"choices": choices, "seed": seed, "clock": clock, "port": port, **options}
         self._account = str(options.get("account") or ACCOUNT)
@@ -80,6 +82,12 @@ class Server:
         self.endpoint_url = rehearsal_endpoint() or ""
         """Where the server listens."""
         self._is_rehearsal = bool(self.endpoint_url)
+        self._has_test_server = False
+        self._has_started_faults = False
+        if self._is_rehearsal:
+            test = name or os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" ")[0] or "a Server"
+            if endpoint := self._control("POST", "server", {"test": test})["endpoint"]:
+                self.endpoint_url, self._has_test_server = endpoint, True
         self._start()
 
     def _start(self) -> None:
@@ -106,12 +114,15 @@ class Server:
             raise
 
     def stop(self) -> None:
-        """Stop the server, unless it belongs to `lookback rehearse`."""
+        """Stop the server, unless `lookback rehearse` shares it with other tests."""
         if self._application_clock:
             self._application_clock.detach()
         process, self._process = self._process, None
         if process:
             process.stop()
+        if self._has_test_server:
+            self._has_test_server = False
+            self._control("DELETE", "server", None)
 
     def __enter__(self) -> Server:
         """Return the server itself."""
@@ -212,8 +223,26 @@ class Server:
         self._control("POST", "faults", [dict(fault) for fault in faults])
 
     def start_faults(self) -> None:
-        """Say that the set-up is complete. `lookback rehearse` then injects no fault before this point."""
+        """Say that the set-up is complete. `lookback rehearse` then injects no fault into it."""
         self._control("POST", "faults/start", None)
+        self._has_started_faults = True
+
+    def stop_faults(self) -> None:
+        """Say that a clean-up or another set-up begins, into which `lookback rehearse` injects no fault."""
+        self._control("POST", "faults/stop", None)
+        self._has_started_faults = False
+
+    def _begin_test(self) -> None:
+        self._has_started_faults = False
+        if self._is_rehearsal:
+            self._control("POST", "faults/test", None)
+
+    def _end_test(self) -> None:
+        """Spare the clean-up of a test whose set-up was spared."""
+        if self._is_rehearsal and self._has_started_faults:
+            # The test may have stopped its server.
+            with suppress(OSError):
+                self.stop_faults()
 
     def clear_faults(self) -> None:
         """Remove all pending faults."""

@@ -16,6 +16,7 @@ pub struct Choice {
 
 /// The name of the choice that tests a client's patience.
 pub(super) const LONG_WAITS: &str = "long_waits";
+pub(super) const BACKUPS_ENABLING: &str = "backups_enabling";
 
 /// Each choice's kind, name and description. Partial batch results are not listed: they are injected as faults, which
 /// identify the affected call.
@@ -24,13 +25,13 @@ const CHOICES: [(Kind, &str, &str); 19] = [
     (Kind::BackupCut, "backup_cut", "backups and exports read each item up to a minute before or after the request"),
     (Kind::BackupTime, "backup_time", "backups took 1 to 5 minutes"),
     (Kind::BackupSettings, "backup_settings", "backups recorded an OnDemandThroughput that was up to 5 minutes old"),
-    (Kind::BackupsEnabling, "backups_enabling", "a new table could not be backed up for some seconds after it was ACTIVE"),
+    (Kind::BackupsEnabling, BACKUPS_ENABLING, "a new table could not be backed up for some seconds after it was ACTIVE"),
     (Kind::SystemBackup, "system_backup", "a SYSTEM backup was listed only 5 to 10 seconds after DeleteTable"),
     (Kind::RestorableLag, "restorable_lag", "LatestRestorableDateTime lagged by 1 to 10 minutes instead of 5"),
     (Kind::WindowDays, "window_days", "the undocumented PointInTimeRecoveryWindowDays was missing"),
     (Kind::RestoreTime, "restore_time", "restores took up to 13 minutes"),
     (Kind::ExportTime, "export_time", "exports took 1 to 30 minutes"),
-    (Kind::ExportRules, "export_rules", "exports accepted a recent ExportTime, or omitted items rewritten without a change"),
+    (Kind::ExportRules, "export_rules", "exports rejected a recent ExportTime, or omitted items rewritten without a change"),
     (Kind::ImportTime, "import_time", "imports took up to 17 minutes"),
     (Kind::CreationTime, "creation_time", "a new table was CREATING for up to 8 seconds"),
     (Kind::Visibility, "visibility", "DescribeTable did not find a new table for up to 3 seconds"),

@@ -1,28 +1,27 @@
-//! Runs a scenario on one server: selects and records the faults, and advances the clock for a client that waits.
+//! Runs a scenario on one server: selects and records the faults.
+
+mod test_servers;
+mod time;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use lookback_faults::{Fault, PlacedFault};
-use lookback_protocol::time::{MINUTE_US, SECOND_US};
 
-use super::sleeps::Sleeps;
+use super::choice::BACKUPS_ENABLING;
+use super::set_ups::{Mark, SetUps};
 use super::{ACCOUNT, Choice, Exclusion, Scenario};
-use crate::server::clock::{ClockKind, machine_us};
+use crate::server::clock::ClockKind;
 use crate::server::patience::{Patience, is_read, request_hash};
-use crate::server::scheduler::Model;
 use crate::server::{Config, Error, Running, Server, new_service};
+use test_servers::TestServer;
+use time::Time;
+pub(crate) use time::skip_to_awaited_event;
 
 /// The maximum number of random faults for one request and its retries. SDKs make three attempts by default, and a correct
 /// program must not run out of attempts.
 const FAULTS_PER_REQUEST_MAX: u8 = 2;
-/// Elapsed real time is added to the clock in steps of at least this size, so that a quick run sees the same times in every
-/// repetition.
-const REAL_STEP_MIN: Duration = Duration::from_secs(1);
-/// How far a repeated DescribeContinuousBackups moves the clock: the usual lag of LatestRestorableDateTime behind the present.
-const RESTORABLE_STEP_US: i64 = 5 * MINUTE_US;
 /// The maximum number of read requests that are remembered. A repeated read counts as a poll.
 const REMEMBERED_READS_MAX: usize = 10_000;
 
@@ -46,9 +45,17 @@ pub struct Activity {
     /// Whether the client has waited in real time, so that long waits did not test its patience.
     #[doc(hidden)]
     pub is_wait_cut_short: bool,
-    /// Whether the client has said that its set-up is complete.
+    /// Whether a long wait was skipped for a client that polled without sleeping.
     #[doc(hidden)]
-    pub has_ended_set_up: bool,
+    pub is_wait_skipped: bool,
+    /// Whether skipped sleeps have lasted longer than a timer of the client, which stays real.
+    #[doc(hidden)]
+    pub is_timer_outlasted: bool,
+    /// Whether the client has ended a second set-up without saying where it began.
+    #[doc(hidden)]
+    pub has_unmarked_set_up: bool,
+    /// What the client has said about its set-ups, for each test that has a server of its own, and for `None`.
+    marks: BTreeMap<Option<String>, Vec<Mark>>,
     /// Whether the client has tried to create or import a table.
     #[doc(hidden)]
     pub has_created_table: bool,
@@ -65,7 +72,7 @@ pub struct Session {
     patience: Arc<Patience>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum FaultSource {
     Fixed(Vec<PlacedFault>),
     Random { exclusions: Vec<Exclusion> },
@@ -75,46 +82,45 @@ enum FaultSource {
 struct State {
     activity: Activity,
     calls_by_operation: BTreeMap<String, u64>,
-    /// How many of those calls belong to the client's set-up, which gets no random faults. `None` while it lasts.
-    set_up_calls: Option<BTreeMap<String, u64>>,
-    sleeps: Option<Sleeps>,
+    set_ups: SetUps,
+    /// The marks of the first run, for the tests.
+    expected_marks: BTreeMap<Option<String>, Vec<Mark>>,
+    /// The kind of clock, if this is the server that `lookback rehearse` has started, which gives each test another.
+    rehearsal_clock: Option<ClockKind>,
+    tests: Vec<TestServer>,
+    /// The server of a test's session, until the test ends.
+    server: Option<Running>,
     /// The number of faults injected so far, by the hash of the request's operation and content.
     faults_by_request: BTreeMap<u64, u8>,
     /// The hashes of the reads that were served since the last write.
     reads: BTreeSet<u64>,
-    /// The real instant up to which elapsed time has been added to the server's clock.
-    clock_synced_at: Instant,
-    /// The server's times at the calls so far, which its responses may have told the client.
-    call_times_us: BTreeSet<i64>,
+    time: Time,
 }
 
 impl Session {
     /// A session with exactly these faults and choices.
     pub fn replay(scenario: &Scenario) -> Arc<Self> {
-        Self::new(
-            scenario.seed,
-            scenario.choices.clone(),
-            FaultSource::Fixed(scenario.faults.clone()),
-        )
+        Self::new(scenario, FaultSource::Fixed(scenario.faults.clone()))
     }
 
     /// A session whose faults and choices are generated at random from a seed.
     pub fn random(seed: u64, exclusions: &[Exclusion]) -> Arc<Self> {
         let mut choices = Choice::random_subset(seed);
         choices.retain(|choice| exclusions.iter().all(|it| it.name() != choice.name));
-        Self::new(
-            seed,
-            choices,
-            FaultSource::Random {
-                exclusions: exclusions.to_vec(),
-            },
-        )
-    }
-
-    fn new(seed: u64, choices: Vec<Choice>, source: FaultSource) -> Arc<Self> {
         let scenario = Scenario {
             choices,
             ..Scenario::empty(seed)
+        };
+        let exclusions = exclusions.to_vec();
+        Self::new(&scenario, FaultSource::Random { exclusions })
+    }
+
+    /// The faults come from `source` alone.
+    fn new(scenario: &Scenario, source: FaultSource) -> Arc<Self> {
+        let patience = Arc::new(Patience::new(!scenario.is_of_version_1));
+        let scenario = Scenario {
+            faults: Vec::new(),
+            ..scenario.clone()
         };
         let state = Mutex::new(State {
             activity: Activity {
@@ -122,17 +128,19 @@ impl Session {
                 ..Activity::default()
             },
             calls_by_operation: BTreeMap::new(),
-            set_up_calls: Some(BTreeMap::new()),
-            sleeps: None,
+            set_ups: SetUps::default(),
+            expected_marks: BTreeMap::new(),
+            rehearsal_clock: None,
+            tests: Vec::new(),
+            server: None,
             faults_by_request: BTreeMap::new(),
             reads: BTreeSet::new(),
-            clock_synced_at: Instant::now(),
-            call_times_us: BTreeSet::new(),
+            time: Time::new(),
         });
         Arc::new(Self {
             source,
             state,
-            patience: Arc::default(),
+            patience,
         })
     }
 
@@ -141,6 +149,11 @@ impl Session {
     /// # Errors
     /// No port can be opened.
     pub async fn serve(self: &Arc<Self>, clock: ClockKind) -> Result<Running, Error> {
+        self.state().rehearsal_clock = Some(clock);
+        self.start_server(clock).await
+    }
+
+    async fn start_server(self: &Arc<Self>, clock: ClockKind) -> Result<Running, Error> {
         let mut config = Config {
             clock,
             ..Config::default()
@@ -161,19 +174,28 @@ impl Session {
             .account
             .get_or_insert_with(|| ACCOUNT.to_owned());
         if config.clock != ClockKind::Real {
-            // A whole second, so that timestamps are rounded alike in every run.
             config
                 .start_us
-                .get_or_insert_with(|| machine_us() / SECOND_US * SECOND_US);
+                .get_or_insert_with(|| self.state().time.start_us);
         }
     }
 
     /// What has happened so far.
     pub fn activity(&self) -> Activity {
-        let mut state = self.state();
-        self.take_skipped(&mut state);
-        state.activity.is_wait_cut_short = self.patience.is_cut_short();
-        state.activity.clone()
+        let state = &mut *self.state();
+        self.take_skipped(state);
+        let mut activity = Activity {
+            is_wait_cut_short: self.patience.is_cut_short(),
+            is_wait_skipped: self.patience.has_skipped_a_wait(),
+            is_timer_outlasted: state.time.is_timer_outlasted(),
+            has_unmarked_set_up: state.set_ups.has_unmarked_beginning(),
+            marks: [(None, state.set_ups.seen.clone())].into(),
+            ..state.activity.clone()
+        };
+        for test in &state.tests {
+            test.add_to(&mut activity);
+        }
+        activity
     }
 
     /// The faults of a replay that no call has reached yet.
@@ -200,40 +222,26 @@ impl Session {
         Arc::clone(&self.patience)
     }
 
-    /// Makes the file through which the clock library reports the sleeps that it skips, and returns its path.
-    ///
-    /// # Errors
-    /// The file cannot be made.
+    /// Draws no faults for the calls that the client has marked as set-ups in an earlier run.
     #[doc(hidden)]
-    pub fn skip_sleeps(&self) -> std::io::Result<PathBuf> {
-        let sleeps = Sleeps::new()?;
-        let path = sleeps.path().to_owned();
-        self.state().sleeps = Some(sleeps);
-        Ok(path)
+    pub fn spare_set_ups(&self, earlier: &Activity) {
+        let mut state = self.state();
+        state.set_ups.expected = earlier.marks.get(&None).cloned().unwrap_or_default();
+        state.expected_marks.clone_from(&earlier.marks);
     }
 
-    /// Draws no faults until the client says that its set-up is complete.
-    #[doc(hidden)]
-    pub fn spare_set_up(&self) {
-        self.state().set_up_calls = None;
+    pub(crate) fn mark(&self, mark: Mark) {
+        self.state().set_ups.mark(mark);
     }
 
-    /// Notes that the client's set-up is complete. Only the first such note counts.
-    pub(crate) fn end_set_up(&self) {
-        let state = &mut *self.state();
-        state.activity.has_ended_set_up = true;
-        state
-            .set_up_calls
-            .get_or_insert_with(|| state.calls_by_operation.clone());
-    }
-
-    /// Records that a client uses the clock route, and first adds the elapsed time to the automatic clock.
-    pub(crate) fn before_clock_request(&self, model: &mut Model, body: &[u8]) {
-        self.state().activity.used_server_clock = true;
-        // Advancing the clock now could take it past the time that the client is about to set.
-        if !String::from_utf8_lossy(body).contains("\"set\"") {
-            self.add_elapsed_time(model);
-        }
+    /// Whether the clock has to stay where DescribeTable finds a table ACTIVE, so that it cannot be backed up yet.
+    pub(crate) fn stops_at_active(&self) -> bool {
+        let scenario = &self.state().activity.scenario;
+        !scenario.is_of_version_1
+            && scenario
+                .choices
+                .iter()
+                .any(|it| it.name == BACKUPS_ENABLING)
     }
 
     /// Notes the response to a call: the body of its `rejection`, unless it was accepted or had a fault.
@@ -245,22 +253,6 @@ impl Session {
             let parts = [Some(operation), code, text("message").or(text("Message"))];
             Vec::from_iter(parts.into_iter().flatten().filter(|it| !it.is_empty())).join(": ")
         });
-    }
-
-    /// Notes the server's time at a call, and the timestamps that the call has sent.
-    pub(crate) fn record_times(&self, now_us: i64, operation: &str, body: &[u8]) {
-        let state = &mut *self.state();
-        state.call_times_us.insert(now_us);
-        let machine_us_max = machine_us() + state.activity.skipped.as_micros() as i64 + SECOND_US;
-        for sent_us in timestamps_us(operation, body) {
-            // SDKs keep milliseconds.
-            let mut told = state
-                .call_times_us
-                .range(sent_us.saturating_sub(1_000)..=sent_us.saturating_add(1_000));
-            state.activity.sent_timestamp = true;
-            state.activity.sent_machine_time |=
-                sent_us <= machine_us_max && machine_us_max < now_us && told.next().is_none();
-        }
     }
 
     /// Counts a call. Returns its fault, and whether it repeats a read that was served.
@@ -275,20 +267,21 @@ impl Session {
             .or_default();
         *nth += 1;
         let earlier_faults = state.faults_by_request.remove(&request).unwrap_or(0);
+        let nth_in_span = state.set_ups.count(operation);
+        // `lookback serve` has one server, which stands for that of any test.
+        let is_own = |it: &&PlacedFault| it.test.is_none() || state.rehearsal_clock.is_none();
         let planned_fault = match &self.source {
             FaultSource::Fixed(faults) => faults
                 .iter()
+                .filter(is_own)
                 .find(|it| it.nth == *nth && it.operation == operation)
                 .cloned(),
             FaultSource::Random { .. } if earlier_faults >= FAULTS_PER_REQUEST_MAX => None,
-            FaultSource::Random { exclusions } => {
-                let set_up_calls = state.set_up_calls.as_ref();
-                set_up_calls
-                    .map(|calls| *nth - calls.get(operation).unwrap_or(&0))
-                    .and_then(|nth| PlacedFault::draw(state.activity.scenario.seed, operation, nth))
-                    .map(|drawn| PlacedFault::new(operation, *nth, drawn.fault))
-                    .filter(|planned_fault| !exclusions.iter().any(|it| it.covers(planned_fault)))
-            }
+            FaultSource::Random { exclusions } => nth_in_span
+                .and_then(|nth| PlacedFault::draw(state.activity.scenario.seed, operation, nth))
+                .filter(|drawn| drawn.fault != Fault::StaleRead || may_be_stale(content))
+                .map(|drawn| PlacedFault::new(operation, *nth, drawn.fault))
+                .filter(|planned_fault| !exclusions.iter().any(|it| it.covers(planned_fault))),
         };
         // The count is never reset, because identical requests of several threads cannot be told apart.
         let faults = earlier_faults.saturating_add(planned_fault.is_some().into());
@@ -306,67 +299,12 @@ impl Session {
             is_poll,
         )
     }
-
-    /// Adds to the automatic clock ([`ClockKind::Auto`]) the sleeps that were skipped, and the real time that has elapsed, once
-    /// that reaches [`REAL_STEP_MIN`].
-    pub(crate) fn add_elapsed_time(&self, model: &mut Model) {
-        if model.clock.kind() != ClockKind::Auto {
-            return;
-        }
-        let mut state = self.state();
-        let mut passed = self.take_skipped(&mut state);
-        let elapsed = state.clock_synced_at.elapsed();
-        if elapsed >= REAL_STEP_MIN {
-            state.clock_synced_at += elapsed;
-            passed += elapsed;
-        }
-        // This fails only beyond the clock's maximum time, and then leaves the clock unchanged.
-        let _ = model.clock.advance(passed.as_micros() as u64);
-    }
-
-    /// The time that the client has skipped since this was last asked.
-    fn take_skipped(&self, state: &mut State) -> Duration {
-        let skipped = state.sleeps.as_mut().and_then(|it| it.take_skipped().ok());
-        let skipped = skipped.unwrap_or_default();
-        if !skipped.is_zero() {
-            state.activity.skipped += skipped;
-            self.patience.note_sleep();
-        }
-        skipped
-    }
 }
 
-/// Moves the automatic clock to the event that a client which repeats a read is probably waiting for.
-pub(crate) fn skip_to_awaited_event(model: &mut Model, operation: &str, jump_us_max: i64) {
-    let now_us = model.clock.now_us();
-    let awaited_us = match operation {
-        "DescribeContinuousBackups" => Some(now_us + RESTORABLE_STEP_US),
-        _ => model.backend.next_due(now_us),
-    };
-    if let Some(awaited_us) = awaited_us.filter(|it| it - now_us <= jump_us_max)
-        && model.clock.kind() == ClockKind::Auto
-    {
-        let _ = model.clock.set(awaited_us);
-    }
-}
-
-/// The points in time that a request names.
-fn timestamps_us(operation: &str, body: &[u8]) -> Vec<i64> {
-    if !operation.ends_with("ToPointInTime") && operation != "ListBackups" {
-        return Vec::new();
-    }
+/// Whether a read asks for eventual consistency, and not for an index.
+fn may_be_stale(body: &[u8]) -> bool {
     let request: serde_json::Value = serde_json::from_slice(body).unwrap_or_default();
-    let pointers = [
-        "/RestoreDateTime",
-        "/ExportTime",
-        "/IncrementalExportSpecification/ExportFromTime",
-        "/TimeRangeLowerBound",
-        "/TimeRangeUpperBound",
-    ];
-    let seconds = pointers
-        .iter()
-        .filter_map(|it| request.pointer(it)?.as_f64());
-    seconds.map(|it| (it * 1e6) as i64).collect()
+    request.get("ConsistentRead") != Some(&true.into()) && request.get("IndexName").is_none()
 }
 
 #[cfg(test)]
@@ -388,11 +326,13 @@ mod tests {
     fn a_set_up_gets_no_faults_and_does_not_lower_the_rate_after_it() {
         let faults_after = |set_up_calls: u64, seed| {
             let session = Session::random(seed, &[]);
-            session.spare_set_up();
+            let first = Session::replay(&Scenario::empty(seed));
+            first.mark(Mark::Start);
+            session.spare_set_ups(&first.activity());
             for number in 0..set_up_calls {
                 assert_eq!(session.record("PutItem", &number.to_le_bytes()).0, None);
             }
-            session.end_set_up();
+            session.mark(Mark::Start);
             session.record("PutItem", b"");
             let faults = session.activity().scenario.faults.into_iter();
             Vec::from_iter(faults.map(|it| (it.nth - set_up_calls, it.fault)))

@@ -16,23 +16,32 @@ use lookback_faults::{Fault, Plan, Rule, When};
 use lookback_protocol::shape;
 use serde::{Deserialize, Serialize};
 
+use crate::scenario::Mark;
+
 /// The route's path.
 pub const PATH: &str = "/_lookback/faults";
 
-/// The route by which a command under `lookback rehearse` says that its set-up is complete. Any other server only responds.
-pub(crate) const START_PATH: &str = "/_lookback/faults/start";
+/// The routes by which a command under `lookback rehearse` marks its set-ups. Any other server only responds.
+pub(crate) const MARK_PATHS: [(&str, Mark); 3] = [
+    ("/_lookback/faults/start", Mark::Start),
+    ("/_lookback/faults/stop", Mark::Stop),
+    ("/_lookback/faults/test", Mark::Test),
+];
 
 /// The largest body that is read, in bytes.
 pub const BODY_BYTES_MAX: usize = 64 * 1024;
 
 const USAGE: &str = "send a list of {\"operation\": \"PutItem\", \"nth\": 1, \"kind\": \"lose_answer\"}; without \"operation\" \
                    any; \"rate\": 0.1 with \"seed\": 7 instead of \"nth\"; kinds: lose_request, lose_answer, throttle, \
-                   server_error, unprocessed, short_page, access_denied, delay (with \"delay_ms\")";
+                   server_error, unprocessed, short_page, access_denied, stale_read, delay (with \"delay_ms\")";
 
 /// The JSON form of a [`Rule`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Entry {
+    /// Only in a saved failure.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub test: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     operation: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -50,7 +59,7 @@ pub(crate) struct Entry {
 const DELAY: &str = "delay";
 
 /// The `kind` of each fault that has no parameter.
-pub(crate) const KINDS: [(&str, Fault); 7] = [
+pub(crate) const KINDS: [(&str, Fault); 8] = [
     ("lose_request", Fault::LoseRequest),
     ("lose_answer", Fault::LoseAnswer),
     ("throttle", Fault::Throttle),
@@ -58,6 +67,7 @@ pub(crate) const KINDS: [(&str, Fault); 7] = [
     ("unprocessed", Fault::Unprocessed),
     ("short_page", Fault::ShortPage),
     ("access_denied", Fault::AccessDenied),
+    ("stale_read", Fault::StaleRead),
 ];
 
 /// Responds to `GET`.
@@ -99,6 +109,9 @@ pub(crate) fn rule(entry: Entry) -> Result<Rule, String> {
     {
         return Err(format!("there is no operation {name:?}"));
     }
+    if entry.test.is_some() {
+        return Err("only a saved failure has \"test\"".to_owned());
+    }
     let when = match (entry.nth, entry.rate, entry.seed) {
         (Some(nth @ 1..), None, None) => When::Nth(nth),
         (Some(_), None, None) => return Err("\"nth\" counts from 1".to_owned()),
@@ -136,6 +149,7 @@ pub(crate) fn entry(rule: Rule) -> Option<Entry> {
         fault => (KINDS.iter().find(|(_, listed)| *listed == fault)?.0, None),
     };
     Some(Entry {
+        test: None,
         operation: rule.operation,
         nth,
         rate,

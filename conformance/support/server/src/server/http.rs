@@ -1,6 +1,7 @@
 //! Routes HTTP requests and limits their size (WIRE-001, WIRE-015).
 
 mod call;
+mod rehearsal;
 mod reply;
 
 use std::sync::atomic::AtomicU64;
@@ -120,6 +121,14 @@ pub(super) async fn respond(
     if request.uri().path() == health::PATH && request.method() == Method::GET {
         return Ok(health::answer());
     }
+    let response = route(state, request).await;
+    if let Some(session) = &state.session {
+        session.lead_client(&mut *state.scheduler.lock().await);
+    }
+    response
+}
+
+async fn route(state: &State, request: Request) -> Result<Response, ConnectionDropped> {
     if let Err(text) = origin::check(request.headers()) {
         let body = control::error_body(text);
         return Ok(state.to_response(json_reply(
@@ -159,6 +168,9 @@ pub(super) async fn respond(
         let name = operation::name(target.and_then(|it| it.to_str().ok()));
         let is_rejected = reply.status.is_client_error() && reply.fault.is_none();
         session.record_response(name, is_rejected.then_some(&reply.body[..]));
+        if name == "DescribeContinuousBackups" {
+            session.record_window(&reply.body);
+        }
     }
     if let Some(fault) = &reply.fault {
         if fault.breaks_connection() {
@@ -216,16 +228,12 @@ async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
             };
             state.faults_reply(clear).await
         }
-        (&Method::POST, faults::START_PATH) => {
-            if let Some(session) = &state.session {
-                session.end_set_up();
-            }
-            state.faults_reply(|plan| Ok(faults::show(plan))).await
-        }
-        (_, faults::START_PATH) => state.wrong_method_reply("POST").await,
         (_, faults::PATH) => state.wrong_method_reply("GET, POST, DELETE").await,
         (_, health::PATH) => state.wrong_method_reply("GET").await,
-        (_, path) => {
+        (method, path) => {
+            if let Some(reply) = Box::pin(rehearsal::handle(state, method, path, body)).await {
+                return reply;
+            }
             let text = format!("no such path {path:?}: operations are sent as POST to \"/\"");
             state
                 .error_reply(
@@ -325,16 +333,20 @@ impl State {
         let operation = s3_faults::operation(parts)?;
         let fault = self.plan().next_named_fault(operation);
         let uri = parts.uri.to_string();
-        self.before_call(operation, uri.as_bytes(), fault).await.0
+        self.before_call(operation, uri.as_bytes(), fault, None)
+            .await
+            .0
     }
 
     /// Returns the fault to inject, which is the scenario's or else the `planned` one, and how far the call may move the
-    /// automatic clock. `content` (the body, or the URI of an S3 call) identifies repetitions of a request.
+    /// automatic clock. `content` (the body, or the URI of an S3 call) identifies repetitions of a request, and `signed` is its
+    /// X-Amz-Date.
     async fn before_call(
         &self,
         operation: &str,
         content: &[u8],
         planned: Option<Fault>,
+        signed: Option<&str>,
     ) -> (Option<Fault>, i64) {
         if (self.session.is_none() && self.patience.is_none()) || !faults::is_operation(operation) {
             return (planned, JUMP_US_MAX);
@@ -353,7 +365,7 @@ impl State {
             if is_poll {
                 skip_to_awaited_event(&mut model, operation, jump_us_max);
             }
-            session.record_times(model.clock.now_us(), operation, content);
+            session.record_times(&mut model, operation, content, signed);
         }
         (fault, jump_us_max)
     }

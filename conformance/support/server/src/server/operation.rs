@@ -38,6 +38,8 @@ pub struct OperationRequest {
     pub skips_waiting: bool,
     /// How far the automatic clock may jump.
     pub jump_us_max: i64,
+    /// Whether it stays where DescribeTable finds a table ready, instead of jumping to the next event.
+    pub stops_at_active: bool,
 }
 
 /// The result of passing a request to the model once.
@@ -146,6 +148,9 @@ impl Model {
             Some(model) if extent == Extent::Part => {
                 model.answer_in_part(now_us, caller, target, body)
             }
+            Some(model) if request.fault == Some(Fault::StaleRead) => {
+                model.answer_stale(now_us, caller, target, body)
+            }
             _ => backend.answer(now_us, caller, target, body),
         };
         let answer = match &request.fault {
@@ -178,7 +183,10 @@ impl Model {
                 let throttled = rejected.is_some_and(|answer| is_throttled(&answer.body));
                 let to_us =
                     due_us.or(throttled.then_some(now_us.saturating_add(THROTTLE_ADVANCE_US)));
-                if let Some(to_us) = to_us.filter(|_| rejected.is_some() || request.is_poll()) {
+                let is_answered =
+                    request.stops_at_active && request.name() == "DescribeTable" && !should_repeat;
+                let will_retry = rejected.is_some() || (request.is_poll() && !is_answered);
+                if let Some(to_us) = to_us.filter(|_| will_retry) {
                     let _ = self.clock.set(to_us);
                 }
                 // The latest restorable time starts at the instant when recovery is enabled, so later writes need a later time.

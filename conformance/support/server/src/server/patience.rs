@@ -19,7 +19,9 @@ pub(crate) const JUMP_US_MAX: i64 = HOUR_US;
 const SHORT_JUMP_US_MAX: i64 = 20 * SECOND_US;
 /// A client that sends one request this often without a sleep is not going to sleep.
 const BUSY_CALLS: u32 = 3;
-/// If those calls take this long, the client has slept in real time between them.
+/// The same in a rehearsal, where a few calls for a log line must not end the test of a waiter.
+const REHEARSAL_BUSY_CALLS: u32 = 10;
+/// If three of those calls take this long, the client has slept in real time between them.
 const BUSY_TIME_MAX: Duration = Duration::from_secs(1);
 /// A longer silence after a poll is a sleep in real time. Test runners end a test after five seconds.
 const SILENCE_MAX: Duration = Duration::from_secs(4);
@@ -38,6 +40,9 @@ struct State {
     requests: BTreeMap<u64, (Instant, u32)>,
     wait: Option<Wait>,
     is_cut_short: bool,
+    is_rehearsal: bool,
+    /// Whether a client that was not going to sleep has been spared a long wait.
+    has_skipped_a_wait: bool,
 }
 
 /// Lasts from the first read while something long is pending until nothing is.
@@ -59,6 +64,24 @@ struct Call {
 }
 
 impl Patience {
+    pub fn new(is_rehearsal: bool) -> Self {
+        Self(Mutex::new(State {
+            is_rehearsal,
+            ..State::default()
+        }))
+    }
+
+    pub fn has_skipped_a_wait(&self) -> bool {
+        self.state().has_skipped_a_wait
+    }
+
+    /// Notes that the client has left, so that its further silence is no sleep.
+    pub fn end(&self) {
+        let mut state = self.state();
+        state.is_cut_short = state.is_cut_short(Instant::now());
+        state.wait = None;
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -128,9 +151,15 @@ impl State {
             }
             let (first, count) = self.requests.entry(request).or_insert((now, 0));
             *count = count.saturating_add(1);
-            is_busy = *count >= BUSY_CALLS;
-            self.is_cut_short |=
-                *count == BUSY_CALLS && call.is_long_pending && now - *first > BUSY_TIME_MAX;
+            let busy_calls = match self.is_rehearsal {
+                true => REHEARSAL_BUSY_CALLS,
+                false => BUSY_CALLS,
+            };
+            is_busy = *count >= busy_calls;
+            self.has_skipped_a_wait |= is_busy && call.is_long_pending;
+            self.is_cut_short |= (BUSY_CALLS..=busy_calls).contains(count)
+                && call.is_long_pending
+                && now - *first > BUSY_TIME_MAX * *count / BUSY_CALLS;
         }
         if is_busy || self.is_cut_short {
             JUMP_US_MAX

@@ -26,6 +26,7 @@ struct Request {
     pagination_token: String,
     tag_filters: Vec<TagFilter>,
     resources_per_page: Option<usize>,
+    tags_per_page: Option<usize>,
     resource_type_filters: Vec<String>,
     #[serde(rename = "ResourceARNList")]
     resource_arn_list: Vec<String>,
@@ -77,6 +78,26 @@ impl Request {
     fn check(&self) -> Result<(), String> {
         if !(1..=PAGE_MAX).contains(&self.resources_per_page.unwrap_or(1)) {
             return Err(format!("ResourcesPerPage must be from 1 to {PAGE_MAX}"));
+        }
+        let others = [
+            ("TagFilters", !self.tag_filters.is_empty()),
+            (
+                "ResourceTypeFilters",
+                !self.resource_type_filters.is_empty(),
+            ),
+            ("ResourcesPerPage", self.resources_per_page.is_some()),
+            ("TagsPerPage", self.tags_per_page.is_some()),
+            ("PaginationToken", !self.pagination_token.is_empty()),
+        ];
+        if !self.resource_arn_list.is_empty()
+            && let Some((other, _)) = others.iter().find(|it| it.1)
+        {
+            return Err(format!(
+                "ResourceARNList cannot be combined with {other}: leave out one of them"
+            ));
+        }
+        if self.resource_arn_list.len() > PAGE_MAX {
+            return Err(format!("ResourceARNList may have at most {PAGE_MAX} ARNs"));
         }
         let types = self.resource_type_filters.iter();
         let mut services = types

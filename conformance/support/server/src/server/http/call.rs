@@ -68,13 +68,21 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
     };
     let name = operation::name(target.as_deref());
     let fault = state.next_fault(name, &caller, &body);
-    let (fault, jump_us_max) = state.before_call(name, &body, fault).await;
+    let signed = state
+        .session
+        .as_ref()
+        .and_then(|_| parts.headers.get("x-amz-date")?.to_str().ok());
+    let (fault, jump_us_max) = state.before_call(name, &body, fault, signed).await;
     let request = OperationRequest {
         caller,
         target: target.map(Cow::into_owned),
         body,
         fault,
         jump_us_max,
+        stops_at_active: state
+            .session
+            .as_ref()
+            .is_some_and(|it| it.stops_at_active()),
         skips_waiting: parts.headers.contains_key(NO_WAIT_HEADER),
     };
     let Some(attempt) = request.execute(&state.scheduler, state.clock_kind).await else {

@@ -26,6 +26,8 @@ pub struct Settings {
     /// The LocationConstraint. Buckets in us-east-1 have none.
     pub region: Option<String>,
     pub tags: Tags,
+    /// Whether it has or had tags. The tagging service lists such a bucket.
+    was_tagged: bool,
     /// The configuration documents that clients have put, by [`Subresource::name`].
     documents: BTreeMap<&'static str, String>,
     /// The value of [`TRANSITION_SIZE_HEADER`] that came with the lifecycle configuration.
@@ -80,16 +82,20 @@ impl BucketSettings {
     /// Calls `work` with the settings of a bucket. Fails if the bucket does not exist.
     pub fn with<T>(&self, bucket: &str, work: impl FnOnce(&mut Settings) -> T) -> S3Result<T> {
         self.store.bucket(bucket).map_err(to_s3_error)?;
-        Ok(work(self.buckets().entry(bucket.to_owned()).or_default()))
+        let mut buckets = self.buckets();
+        let settings = buckets.entry(bucket.to_owned()).or_default();
+        let result = work(settings);
+        settings.was_tagged |= !settings.tags.is_empty();
+        Ok(result)
     }
 
-    /// The tags of each of the caller's buckets that has some, by its ARN.
+    /// The tags of each of the caller's buckets that has or had some, by its ARN.
     pub fn tagged(&self, caller: &Caller) -> Resources {
         let partition = lookback_client::partition::of(&caller.region).name;
         let buckets = self.buckets();
         let tagged = buckets.iter().filter(|(name, settings)| {
             let is_own = |owner: Option<String>| owner.is_none_or(|it| it == caller.account);
-            !settings.tags.is_empty()
+            settings.was_tagged
                 && settings.region.as_deref().unwrap_or("us-east-1") == caller.region
                 && self.store.bucket(name).is_ok_and(|it| is_own(it.owner))
         });

@@ -93,6 +93,57 @@ impl Shop {
 }
 
 #[tokio::test]
+async fn a_stale_read_misses_only_the_writes_of_the_last_second() {
+    let shop = Shop::open(Config::default()).await;
+    let key = |id| json!({"id": {"S": id}});
+    shop.call(
+        "DeleteItem",
+        json!({"TableName": "orders", "Key": key("a")}),
+    )
+    .await;
+    shop.call("PutItem", json!({"TableName": "orders", "Item": key("c")}))
+        .await;
+    let finds = async |id, is_consistent: bool| {
+        let keys = json!({"Keys": [key(id)], "ConsistentRead": is_consistent});
+        let values = json!({":id": {"S": id}});
+        let mut found = Vec::new();
+        for (name, mut input) in [
+            ("GetItem", json!({"Key": key(id)})),
+            ("BatchGetItem", json!({"RequestItems": {"orders": keys}})),
+            (
+                "Query",
+                json!({"KeyConditionExpression": "id = :id", "ExpressionAttributeValues": values}),
+            ),
+            ("Scan", json!({})),
+        ] {
+            (input["TableName"], input["ConsistentRead"]) = (json!("orders"), json!(is_consistent));
+            shop.fault(name, "stale_read").await;
+            found.push(
+                shop.call(name, input)
+                    .await
+                    .to_string()
+                    .contains(&key(id).to_string()),
+            );
+        }
+        found
+    };
+    for (id, is_consistent, is_found) in [
+        ("a", false, true),
+        ("b", false, true),
+        ("c", false, false),
+        ("a", true, false),
+        ("c", true, true),
+    ] {
+        assert_eq!(finds(id, is_consistent).await, [is_found; 4], "{id}");
+    }
+    shop.control("clock", json!({"advance_s": 1.001})).await;
+    assert_eq!(
+        [finds("a", false).await, finds("c", false).await],
+        [[false; 4], [true; 4]]
+    );
+}
+
+#[tokio::test]
 async fn a_short_page_has_a_cursor_that_leads_to_the_rest() {
     let shop = Shop::open(Config::default()).await;
     #[rustfmt::skip]
@@ -203,6 +254,26 @@ async fn the_tagging_service_lists_tables_and_buckets() {
         let has_more = input.get("ResourcesPerPage").is_some();
         assert_eq!(page["PaginationToken"] == users, has_more, "{input}");
     }
+    #[rustfmt::skip]
+    let others = [
+        ("TagFilters", json!([{"Key": "team"}])), ("ResourceTypeFilters", json!(["dynamodb"])),
+        ("ResourcesPerPage", json!(1)), ("TagsPerPage", json!(100)), ("PaginationToken", json!(orders)),
+    ];
+    for (member, value) in others {
+        let input = json!({"ResourceARNList": [users], member: value});
+        let error = shop.get_resources(input).await;
+        assert_eq!(error["__type"], "InvalidParameterException", "{member}");
+    }
+    let untag = json!({"ResourceArn": users, "TagKeys": ["name", "team"]});
+    shop.send(operation("UntagResource", untag.to_string().as_bytes()))
+        .await;
+    shop.control("clock", json!({"advance_s": 60})).await;
+    shop.s3("DELETE /files?tagging", "").await;
+    let input = json!({"ResourceARNList": [users, files, arn("untagged")]});
+    assert_eq!(
+        shop.get_resources(input).await["ResourceTagMappingList"],
+        json!([{"ResourceARN": users, "Tags": []}, {"ResourceARN": files, "Tags": []}])
+    );
     let foreign = shop
         .get_resources(json!({"ResourceTypeFilters": ["sqs"]}))
         .await;

@@ -1,0 +1,4 @@
+const runner = require("@jest/globals");
+const { useLookback } = require("lookback-dynamodb/jest");
+
+require("./suite.cjs")({ ...runner, useLookback });
