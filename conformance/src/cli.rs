@@ -60,6 +60,10 @@ fn parse_and_run() -> Result<ExitCode, clap::Error> {
         Some((name, _)) if MoreCommands::has_subcommand(name) => {
             return Ok(block_on(MoreCommands::from_arg_matches(&matches)?.run()));
         }
+        Some(("cases", options)) if options.contains_id(cases::PATH) => {
+            let printed = cases::print_path(options);
+            return Ok(printed.map_or_else(|error| report_error(&error), |()| ExitCode::SUCCESS));
+        }
         Some(("serve", options)) => serve::MoreArgs::from_arg_matches(options)?,
         _ => serve::MoreArgs::default(),
     };

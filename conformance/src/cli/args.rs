@@ -105,7 +105,8 @@ pub enum Command {
     /// Delete what interrupted runs have left behind
     #[command(after_help = SWEEP_EXAMPLES)]
     Sweep(Box<SweepArgs>),
-    /// List the cases
+    /// List the cases, or print what one recovery path has to do
+    #[command(arg = super::cases::path_argument(), after_help = super::cases::EXAMPLES)]
     Cases(CasesArgs),
     /// Show which documented requirements (clauses) have cases
     #[command(hide = true)]
@@ -215,15 +216,18 @@ pub struct CheckArgs {
     /// Write the report as JSON (docs/report.schema.json)
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
-    /// Print a case, by its id or its file, as an AWS CLI script, and run nothing
+    /// Print a case, by its id or its file, as an AWS CLI script, or a clause with its cases and sources; run nothing
     #[arg(long, value_name = "CASE")]
     pub explain: Option<String>,
     /// Print expected failures and recorded responses in full, too
     #[arg(long, short)]
     pub verbose: bool,
-    /// Run the case in this file; may be repeated
-    #[arg(long = "case-file", value_name = "FILE", help_heading = CASES)]
+    /// Run the cases in these files, or in the JSON files of a folder
+    #[arg(long = "case-file", value_name = "FILE", num_args = 1.., help_heading = CASES)]
     pub case_files: Vec<PathBuf>,
+    /// Run the cases that fail in this report of --json
+    #[arg(long, value_name = "FILE", help_heading = CASES)]
+    pub failed: Option<PathBuf>,
     /// Run the cases of a level: accepts, restores, rewinds, exports or survives (docs/reports.md)
     #[arg(long, value_name = "NAME", value_parser = level, help_heading = CASES)]
     pub level: Option<Level>,

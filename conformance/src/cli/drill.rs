@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use indicatif::ProgressBar;
 use lookback_client::Target;
 use lookback_client::credentials::{CredentialCache, credentials};
-use lookback_command::{counted, discard, listen, print_diagnostic, quote, sanitised, write};
+use lookback_command::{discard, listen, print_diagnostic, quote, sanitised, write};
 use lookback_drill::report::{Check, Status};
 use lookback_drill::{Drill, Options, Plan, Progress, Report};
 
@@ -238,12 +238,9 @@ async fn show_progress(progress: &Progress, bar: &ProgressBar) -> Infallible {
     let (mut logged_step, mut logged_at) = (String::new(), Instant::now());
     loop {
         tokio::time::sleep(Duration::from_millis(100)).await;
-        let (step, items) = progress.get();
-        let count = if items > 0 {
-            format!(", {}", counted(items, "item"))
-        } else {
-            String::new()
-        };
+        let (step, _) = progress.get();
+        let count = progress.items_text().map(|it| format!(", {it}"));
+        let count = count.unwrap_or_default();
         let line = format!(
             "[{}] {step}{count}",
             indicatif::FormattedDuration(bar.elapsed())

@@ -41,24 +41,28 @@ pub fn run(command: &str, arguments: &[OsString]) -> Result<u8, CommandError> {
         format!(
             "`lookback {command}` needs the program {PROGRAM} beside this one or on the PATH. The Python and npm packages \
              contain it for macOS, and for Linux with a recent glibc; or run in a checkout: \
-             RUSTFLAGS='--cfg madsim' cargo install --locked --path sim/command"
+             cargo install --locked --path sim/command"
         )
     } else {
         format!("cannot start {PROGRAM}: {error}")
     }))
 }
 
-/// Looks for the program next to this executable, then in the enclosing checkout, then on the PATH.
+/// Looks for the program in the checkout that has built this executable, then next to it, then on the PATH.
 fn program(current_exe_path: &Path) -> Command {
+    // Cargo's folder may hold the program of an earlier build.
+    let target = current_exe_path.ancestors().nth(2);
+    let checkout = target
+        .filter(|it| it.ends_with("target"))
+        .and_then(Path::parent);
+    if let Some(root) = checkout.filter(|it| it.join("sim/command/Cargo.toml").is_file()) {
+        return cargo_run(root);
+    }
     let name = format!("{PROGRAM}{EXE_SUFFIX}");
     let sibling_path = current_exe_path.with_file_name(&name);
-    if sibling_path.is_file() {
-        return with_original_argv0(Command::new(sibling_path));
-    }
-    // target/release/lookback is three levels below the checkout.
-    match current_exe_path.ancestors().nth(3) {
-        Some(root) if root.join("sim/command/Cargo.toml").is_file() => cargo_run(root),
-        _ => with_original_argv0(Command::new(name)),
+    match sibling_path.is_file() {
+        true => with_original_argv0(Command::new(sibling_path)),
+        false => with_original_argv0(Command::new(name)),
     }
 }
 
@@ -80,12 +84,11 @@ fn with_original_argv0(process: Command) -> Command {
 fn cargo_run(root: &Path) -> Command {
     let mut cargo = Command::new("cargo");
     cargo
-        .args(["run", "--quiet", "--release", "--package", PROGRAM])
+        .args(["run", "--quiet", "--release", "--bin", PROGRAM])
         .arg("--manifest-path")
         .arg(root.join("Cargo.toml"))
-        .arg("--target-dir")
-        .arg(root.join("target/simulate"))
         .arg("--")
+        // Outside the checkout, Cargo does not read its configuration.
         .env("RUSTFLAGS", "--cfg madsim");
     cargo
 }

@@ -21,6 +21,7 @@ use lookback_traffic::Profile;
 use serde_json::{Value, json};
 
 use super::aws::{Location, confirm_cost};
+use super::check::output::check_report_paths;
 use super::history::check::contract;
 use super::owned::supervise;
 use super::{CommandError, INTERRUPTED, listen, print};
@@ -39,6 +40,8 @@ use target::SoakTarget;
 /// # Errors
 /// An option is invalid, or the run cannot start.
 pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
+    let files = [&args.history, &args.json, &args.html];
+    check_report_paths(files.into_iter().flatten(), None)?;
     if let Some(profile) = &args.sql {
         return sql::run(args, profile).await;
     }
@@ -280,15 +283,13 @@ impl LoadSettings {
         report.took_s = took_s;
         report.has_crashed = ended_instance.is_some() && report.recorded.interrupted;
         let status = write_reports(args, &mut report, &json!(plan.profile), location)?;
-        if let Some(violation) = report.verdict.violations.first()
+        if let Some(worst) = report.worst()
             && let (Some(folder), None) = (&args.regressions, regression_file)
         {
-            let saved = self.to_saved_run(
-                &soak_target,
-                &plan.profile,
-                contract,
-                &violation.witness.summary,
-            );
+            let violation = report.verdict.violations.first();
+            let violation = violation.filter(|it| it.witness.headline() == worst);
+            let found = violation.map_or(&worst, |it| &it.witness.summary);
+            let saved = self.to_saved_run(&soak_target, &plan.profile, contract, found);
             let path = saved::save(folder, &saved, violation)?;
             print_diagnostic(&format!("saved as {}", path.display()));
         }

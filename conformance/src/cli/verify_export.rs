@@ -4,10 +4,9 @@ use std::convert::Infallible;
 use std::io::IsTerminal;
 use std::num::NonZero;
 use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::available_parallelism;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use indicatif::{
@@ -16,12 +15,14 @@ use indicatif::{
 use lookback_client::environment::Environment;
 use lookback_command::{Shard, counted, print_diagnostic};
 use lookback_formats::laws::KeyNames;
+use lookback_formats::manifest::ManifestTime;
 use tokio::runtime::Handle;
 
 use super::connection::{REGION, trust_ca_bundle};
 use super::{CommandError, print};
 use crate::verify_export::access::{bucket_region, s3_credentials, table_client};
 use crate::verify_export::place::S3;
+use crate::verify_export::progress::items_text;
 use crate::verify_export::table::{SCHEME, TableScan};
 use crate::verify_export::text::text;
 use crate::verify_export::{Extras, Options, verify_with};
@@ -39,9 +40,9 @@ Examples:
     s3://backups/nightly/AWSDynamoDB/01801627506789-0a1b2c3d --key id,sort
   lookback verify-export MONDAY --incremental MONDAY_TO_TUESDAY \\
     --against TUESDAY
-  lookback verify-export s3://backups/orders    full and incremental exports
+  lookback verify-export s3://backups/orders --max-age 26h    a nightly chain
   lookback verify-export MONDAY --against dynamodb://orders \\
-    --repair repair.jsonl
+    --repair repair.jsonl --if-unchanged
 
 Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
 
@@ -53,9 +54,9 @@ Examples:
     s3://backups/nightly/AWSDynamoDB/01801627506789-0a1b2c3d --key id,sort
   lookback verify-export MONDAY --incremental MONDAY_TO_TUESDAY \\
     --against TUESDAY
-  lookback verify-export s3://backups/orders    full and incremental exports
+  lookback verify-export s3://backups/orders --max-age 26h    a nightly chain
   lookback verify-export MONDAY --against dynamodb://orders \\
-    --repair repair.jsonl
+    --repair repair.jsonl --if-unchanged
   lookback verify-export dynamodb://restored --against dynamodb://orders \\
     --read-rate 500
   lookback verify-export IN_JSON --against IN_ION --key id --differences 100
@@ -95,6 +96,12 @@ pub struct VerifyExportArgs {
     /// Write the differing items as the put and delete requests that would repair the side of --against
     #[arg(long, value_name = "FILE", requires = "against")]
     repair: Option<PathBuf>,
+    /// With --repair: write conditional requests, which hold only while the item is as it was compared
+    #[arg(long, requires = "repair")]
+    if_unchanged: bool,
+    /// Fail if the export, or the last one of its chain, shows the table as of longer ago than this, such as 26h
+    #[arg(long, value_name = "TIME", value_parser = super::args::age)]
+    max_age: Option<Duration>,
     /// Compare only part K of N of the keys, K from 0; with --parts, read only that part of the data
     #[arg(long, value_name = "K/N", help_heading = LIMITS_HEADING)]
     shard: Option<Shard>,
@@ -238,15 +245,24 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         },
     };
     let (tables, region_note) = open_tables(args, region, table_endpoint.as_deref()).await?;
-    let counters = Vec::from_iter(tables.iter().map(|table| Arc::clone(&table.items_read)));
-    let items_read = move || counters.iter().map(|it| it.load(Ordering::Relaxed)).sum();
-    let bar = progress_bar(!tables.is_empty(), items_read.clone());
+    let read_shard = args.shard.filter(|_| args.parts.is_some());
+    let scanned = scan_progress(tables.clone(), read_shard.unwrap_or_default());
+    let bar = progress_bar(!tables.is_empty(), scanned.clone());
     let extras = Extras {
         credentials: provider,
         tables,
         shard: args.shard.unwrap_or_default(),
         parts: args.parts.clone(),
         repair: args.repair.clone(),
+        is_repair_conditional: args.if_unchanged,
+        end_min: args.max_age.map(|age| {
+            let age_us = i64::try_from(age.as_micros()).unwrap_or(i64::MAX);
+            ManifestTime(
+                jiff::Timestamp::now()
+                    .as_microsecond()
+                    .saturating_sub(age_us),
+            )
+        }),
         ..Extras::default()
     };
     // With `--shard` and `--parts`, this run saves what it has read, and a later run compares all shards.
@@ -258,7 +274,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     });
     let verified = tokio::select! {
         verified = verified => verified,
-        never = log_progress(&bar, items_read), if bar.is_hidden() => match never {},
+        never = log_progress(&bar, scanned), if bar.is_hidden() => match never {},
     };
     bar.finish_and_clear();
     let (mut report, keys) =
@@ -351,10 +367,27 @@ fn thread_count(requested: Option<u16>) -> NonZero<usize> {
         .unwrap_or(cores)
 }
 
+/// Tells how far the Scans of this job's share of the tables have come. `None` before the first item.
+fn scan_progress(
+    tables: Vec<TableScan>,
+    shard: Shard,
+) -> impl Fn() -> Option<String> + Clone + Send + Sync + 'static {
+    let begun = Instant::now();
+    move || {
+        let sum = |counter: fn(&TableScan) -> &AtomicU64| {
+            let counts = tables.iter().map(|it| counter(it).load(Ordering::Relaxed));
+            counts.fold(0, u64::saturating_add)
+        };
+        let (read, estimate) = (sum(|it| &it.items_read), sum(|it| &it.items_estimate));
+        let text = items_text(read, estimate / shard.count(), begun.elapsed());
+        (read > 0).then(|| format!("scanned {text}"))
+    }
+}
+
 /// A progress bar of bytes read or a count of scanned items, hidden unless stderr is a terminal.
 fn progress_bar(
     has_tables: bool,
-    items_read: impl Fn() -> u64 + Clone + Send + Sync + 'static,
+    scanned: impl Fn() -> Option<String> + Clone + Send + Sync + 'static,
 ) -> ProgressBar {
     let target = if std::io::stderr().is_terminal() {
         ProgressDrawTarget::stderr()
@@ -364,12 +397,12 @@ fn progress_bar(
     let bar = ProgressBar::with_draw_target(Some(0), target);
     let style = ProgressStyle::with_template(match has_tables {
         false => "{bar:30} {bytes}/{total_bytes}, {bytes_per_sec}, {elapsed}, {eta} left {msg}",
-        true => {
-            "{spinner} {items} items scanned, {bytes}/{total_bytes} of files read, {elapsed} {msg}"
-        }
+        true => "{spinner} {items}{bytes}/{total_bytes} of files read, {elapsed} {msg}",
     });
     let write_item_count = move |_: &ProgressState, out: &mut dyn std::fmt::Write| {
-        let _ = write!(out, "{}", items_read());
+        if let Some(scanned) = scanned() {
+            let _ = write!(out, "{scanned}, ");
+        }
     };
     if let Ok(style) = style {
         bar.set_style(style.with_key("items", write_item_count));
@@ -379,7 +412,7 @@ fn progress_bar(
 }
 
 /// Prints what a hidden bar would show: soon after the start, and then each minute.
-async fn log_progress(bar: &ProgressBar, items_read: impl Fn() -> u64) -> Infallible {
+async fn log_progress(bar: &ProgressBar, scanned: impl Fn() -> Option<String>) -> Infallible {
     tokio::time::sleep(FIRST_LOG).await;
     loop {
         let files = bar.length().filter(|total| *total > 0).map(|total| {
@@ -389,10 +422,8 @@ async fn log_progress(bar: &ProgressBar, items_read: impl Fn() -> u64) -> Infall
                 HumanBytes(total)
             )
         });
-        let items =
-            (items_read() > 0).then(|| format!("{} scanned", counted(items_read(), "item")));
         let step = Some(bar.message()).filter(|it| !it.is_empty());
-        let parts = Vec::from_iter([files, items, step].into_iter().flatten());
+        let parts = Vec::from_iter([files, scanned(), step].into_iter().flatten());
         let state = if parts.is_empty() {
             "starting".to_owned()
         } else {

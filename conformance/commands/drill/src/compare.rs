@@ -6,10 +6,12 @@ mod lookups;
 mod settings;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use lookback_command::CommandError;
 use lookback_verifier::table::TableScan;
 
+use crate::json::JsonPointerExt;
 use crate::record::Report;
 use crate::restore::{Restored, Work};
 use indexes::ExpectedIndexes;
@@ -28,15 +30,23 @@ pub async fn content(
     report: &mut Report,
 ) -> Result<Scanned, CommandError> {
     let (plan, copy) = (&work.plan, &copy);
-    work.progress.set("comparing the settings");
-    let is_source_later = plan.options.copy.is_some() && plan.backup_arn().is_none();
-    let schema = indexes::check_schema(&plan.source_description, copy, is_source_later);
-    report.checks.push(schema);
-    report.settings = settings::compare(plan, copy).await;
-    let limitations = settings::not_proved(plan, copy, &report.settings);
-    report.not_proved.extend(limitations);
+    if plan.is_copy_successor {
+        let limitation = "That the copy has the indexes and the settings of the earlier table: an export records neither.";
+        report.not_proved.push(limitation.to_owned());
+    } else {
+        work.progress.set("comparing the settings");
+        let is_source_later = plan.options.copy.is_some() && plan.backup_arn().is_none();
+        let schema = indexes::check_schema(&plan.source_description, copy, is_source_later);
+        report.checks.push(schema);
+        report.settings = settings::compare(plan, copy).await;
+        let limitations = settings::not_proved(plan, copy, &report.settings);
+        report.not_proved.extend(limitations);
+    }
     let target = plan.copy_service.target.clone();
     let scan = TableScan::of(target, plan.copy_name(), copy, plan.options.segments)?;
+    let source_items = plan.source_description.count("/ItemCount");
+    scan.items_estimate
+        .fetch_max(source_items, Ordering::Relaxed);
     // The Scan that compares the data also computes the expected index contents and samples keys to look up.
     let observers = Arc::new((
         ExpectedIndexes::of(copy, &scan.key),

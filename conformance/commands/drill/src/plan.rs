@@ -69,6 +69,9 @@ pub struct Plan {
     pub(crate) compared_with: ComparedWith,
     /// The description of the table that [`Options::copy`] names.
     given_copy: Option<Value>,
+    /// Whether that table has taken the name of its source, of which only an export is left. The descriptions of the source
+    /// are then those of the copy.
+    pub(crate) is_copy_successor: bool,
     /// Whether the source table has a resource policy, if that could be read.
     has_resource_policy: Option<bool>,
     pub(crate) quotas: Quotas,
@@ -122,6 +125,7 @@ impl Plan {
             planned_at_s: 0.0,
             compared_with: ComparedWith::Nothing,
             given_copy: None,
+            is_copy_successor: false,
             has_resource_policy: Some(false),
             quotas: Quotas::default(),
             has_predecessor: checkpoint.is_resumed,
@@ -140,6 +144,7 @@ impl Plan {
         let backup_us = self.read_source().await?;
         self.check_subject()?;
         self.given_copy = self.describe_given_copy().await?;
+        self.is_copy_successor = self.given_copy.iter().any(|it| self.is_live_table(it));
         self.instant_us = match (backup_us, &self.options.origin) {
             _ if self.checkpoint.is_resumed => self.checkpoint.get().instant_us,
             (Some(backup_us), _) => backup_us,
@@ -222,24 +227,34 @@ impl Plan {
         Ok(backup.map(|it| it.1))
     }
 
+    /// Whether a description is of the table that has the source's name today.
+    fn is_live_table(&self, table: &Value) -> bool {
+        let members = ["/TableName", "/TableId", "/CreationDateTime"];
+        let mut live = self.live_description.iter();
+        live.any(|live| members.iter().all(|it| live.at(it) == table.at(it)))
+    }
+
     /// The description of the table that [`Options::copy`] names, if it names one.
     async fn describe_given_copy(&self) -> Result<Option<Value>, Obstacle> {
         let Some(name) = &self.options.copy else {
             return Ok(None);
         };
-        let is_source = |copy: &Value| {
-            let members = ["/TableName", "/TableId", "/CreationDateTime"];
-            let mut live = self.live_description.iter();
-            live.any(|live| members.iter().all(|it| live.at(it) == copy.at(it)))
-        };
+        let is_younger = |copy: &Value| matches!(self.options.origin, Origin::At(at_us) if copy.instant_us("/CreationDateTime") > Some(at_us));
+        let has_only_export = self.options.export.is_some() && self.options.bucket.is_none();
         let region = &self.copy_service.target.describe().identities.region;
         let problem = match self.copy_service.table(name).await? {
             None => format!(
                 "there is no table {name} in {region}; check --copy, --region and the account"
             ),
-            Some(copy) if is_source(&copy) => {
+            Some(copy) if self.is_live_table(&copy) && !is_younger(&copy) => {
                 format!(
-                    "{name} is the source table; give --copy the table that was restored from it"
+                    "{name} is the source table; give --copy the table that was restored from it. If that has taken its name, \
+                     give --at an instant of the earlier table, and --export an export of that instant"
+                )
+            }
+            Some(copy) if self.is_live_table(&copy) && !has_only_export => {
+                format!(
+                    "{name} was created after that instant; give --export an export of the earlier table, as of that instant"
                 )
             }
             Some(_) if self.options.origin == Origin::Latest => {
@@ -390,7 +405,9 @@ impl Plan {
     /// The name or ARN of the table that is judged. A namesake of the source in another region goes by its ARN.
     pub(crate) fn copy_name(&self) -> &str {
         match &self.given_copy {
-            Some(copy) if copy.text("/TableName") == self.table => copy.text("/TableArn"),
+            Some(copy) if copy.text("/TableName") == self.table && !self.is_copy_successor => {
+                copy.text("/TableArn")
+            }
             _ => self.options.copy.as_deref().unwrap_or(self.name()),
         }
     }

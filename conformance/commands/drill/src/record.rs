@@ -120,6 +120,9 @@ pub struct Data {
     /// How many of the undecided keys would be right in the band of a backup, which the copy is not known to be of.
     #[serde(default)]
     pub(crate) right_in_a_backup: u64,
+    /// How many of the undecided keys are missing items that the copy's time to live may have deleted.
+    #[serde(default)]
+    pub(crate) expired: u64,
     /// Why agreement with the export of `--export` proves nothing.
     pub(crate) doubt: Option<String>,
 }

@@ -1,5 +1,6 @@
 //! Checks a recorded run against a contract.
 
+mod harm;
 mod page;
 mod timeline;
 
@@ -14,6 +15,7 @@ use lookback_command::counted;
 use serde::Serialize;
 use serde_json::Value;
 
+use self::harm::Harm;
 use crate::Recorded;
 use crate::lacks::{BACKUPS, EXPORTS, PITR};
 
@@ -75,9 +77,11 @@ impl Report {
             steps_max: search_steps_max,
             ..Options::default()
         };
+        let mut verdict = judge(&recorded.history, contract, &options);
+        verdict.violations.sort_by_key(Harm::of);
         Self {
             contract: contract.clone(),
-            verdict: judge(&recorded.history, contract, &options),
+            verdict,
             stats: Stats::of(&recorded.history),
             about: String::new(),
             command: String::new(),
@@ -99,6 +103,7 @@ impl Report {
         let Conclusion {
             violated, unjudged, ..
         } = &mut conclusion;
+        let of_history = violated.len();
         let failure_count: u32 = notes.contradictions.values().sum();
         match failure_count {
             0 => {}
@@ -112,6 +117,9 @@ impl Report {
                 .iter()
                 .map(|table| format!("{table} is gone, though it was never deleted")),
         );
+        if self.worst_outside_history().is_some() {
+            violated.rotate_left(of_history);
+        }
         let incomplete_checks: u32 = notes.oddities.values().sum();
         if incomplete_checks > 0 {
             let checks = counted(incomplete_checks, "check");

@@ -84,7 +84,7 @@ pub struct DrillArgs {
         help_heading = "Connection"
     )]
     pub profile_name: Option<String>,
-    /// Compare with an existing export, in a folder or in S3; for a table that no longer exists
+    /// Compare with an existing export, in a folder or in S3; for a table that no longer exists, or whose name the copy has taken
     #[arg(long, value_name = "EXPORT", conflicts_with = "bucket", help_heading = COMPARISON)]
     export: Option<String>,
     /// Read units per second on the live table [default: 500, at most a quarter of its capacity]

@@ -16,6 +16,7 @@ use super::args::CheckHistoryArgs;
 use super::conclusion::Conclusion;
 use super::run_summary::RunSummary;
 use super::{file, verdict};
+use crate::cli::check::output::check_report_paths;
 use crate::cli::{CommandError, print};
 use crate::report::page;
 
@@ -24,6 +25,7 @@ use crate::report::page;
 /// # Errors
 /// The history or the contract cannot be read, or the HTML page cannot be written.
 pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
+    check_report_paths(args.html.iter(), Some(&args.file))?;
     let (checked, conclusion) = check_history(args)?;
     if let (Some(path), Some(violation)) = (&args.html, checked.verdict.violations.first()) {
         let meta = Meta {

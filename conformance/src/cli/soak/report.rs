@@ -42,6 +42,9 @@ pub fn text(report: &Report) -> String {
         let _ = writeln!(text, "{name:<9} {value}");
     };
     line("soak", &report.about);
+    if let Some(worst) = report.worst() {
+        line("worst", &worst);
+    }
     line(
         "calls",
         &format!(
@@ -182,7 +185,7 @@ pub fn json(report: &Report, profile: &Value) -> String {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use lookback_checker::history::read;
+    use lookback_checker::history::{Entry, read};
     use lookback_checker::{Contract, Options};
 
     use super::*;
@@ -219,6 +222,62 @@ pub(super) mod tests {
     #[test]
     fn the_text_shows_load_notes_and_verdict() {
         insta::assert_snapshot!(text(&example()));
+    }
+
+    #[test]
+    fn the_report_leads_with_the_most_harmful_violation() {
+        // The backup's creation time lies outside its call, and one of its items may be wrong too.
+        let report_of = |item: &str, failures: u32| {
+            let golden = include_str!("../../../../model/checker/tests/history/golden.jsonl");
+            let shown = format!(r#""n":{{"N":"{item}"}}}}],"indexes""#);
+            let text = golden.replace(r#""n":{"N":"1"}}],"indexes""#, &shown);
+            let mut history = read(text.as_bytes()).unwrap();
+            for entry in &mut history.entries {
+                if let Entry::Artefact(artefact) = entry {
+                    artefact.anchor_us = artefact.anchor_us.map(|it| it - 10_000_000);
+                }
+            }
+            let mut recorded = Recorded {
+                history,
+                lost: Vec::new(),
+                ..example().recorded
+            };
+            recorded
+                .notes
+                .contradictions
+                .values_mut()
+                .for_each(|it| *it = failures);
+            recorded.notes.contradictions.retain(|_, it| *it > 0);
+            Report::judge(
+                recorded,
+                &Contract::dynamodb(),
+                Options::default().steps_max,
+            )
+        };
+        let late = report_of("1", 0);
+        assert_eq!(late.verdict.violations[0].title(), "time-in-call");
+        assert_eq!(
+            late.worst().unwrap(),
+            late.verdict.violations[0].witness.headline()
+        );
+
+        let failed = report_of("1", 8);
+        let worst = "The files of an export contradict each other: a data file is not as it is listed (8 times)";
+        assert!(text(&failed).lines().nth(1).unwrap().ends_with(worst));
+        assert!(failed.html(None).contains(&format!("<h1>{worst}</h1>")));
+        assert!(
+            failed
+                .conclusion()
+                .sentence()
+                .starts_with("violation: 8 backups")
+        );
+
+        let wrong = report_of("9", 8);
+        assert_eq!(wrong.verdict.violations[0].title(), "item-order");
+        assert_eq!(
+            wrong.worst().unwrap(),
+            wrong.verdict.violations[0].witness.headline()
+        );
     }
 
     #[test]

@@ -73,13 +73,17 @@ fn json_files(entries: impl Iterator<Item = io::Result<PathBuf>>) -> io::Result<
     Ok(paths)
 }
 
-/// Saves a run as `SEED-RULE.json` and returns the path.
+/// Saves a run as `SEED-RULE.json`, or as `SEED-failed.json` if its violation is not in the history, and returns the path.
 ///
 /// # Errors
 /// The file cannot be written.
-pub fn save(folder: &Path, run: &SavedRun, violation: &Violation) -> Result<PathBuf, CommandError> {
-    let name = format!("{}-{}.json", run.seed, violation.rule.name());
-    let path = folder.join(name);
+pub fn save(
+    folder: &Path,
+    run: &SavedRun,
+    violation: Option<&Violation>,
+) -> Result<PathBuf, CommandError> {
+    let name = violation.map_or("failed", |it| it.rule.name());
+    let path = folder.join(format!("{}-{name}.json", run.seed));
     let text = serde_json::to_string_pretty(run)
         .map_err(|error| CommandError(format!("--regressions {}: {error}", path.display())))?;
     lookback_command::write(&path, &format!("{text}\n"))?;

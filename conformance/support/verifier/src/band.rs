@@ -19,12 +19,13 @@ use lookback_formats::manifest::{ExportKind, View};
 use lookback_formats::verify::Digest;
 use tokio::runtime::Handle;
 
-use crate::compare::{DifferenceKind, KeyDifference, Side};
+use crate::compared_inputs::ComparedInputs;
 use crate::finding::Findings;
 use crate::inputs::Loader;
 use crate::lookup::{self, Difference};
 use crate::scan::Scan;
 use crate::spill::RecordDigests;
+use crate::tally::{Expiry, Tally};
 use crate::{Extras, Options, Verified, pool};
 
 /// The index of the first incremental export among the compared inputs. The full export is 0 and the table is 1.
@@ -48,8 +49,8 @@ pub struct RestoreWindow {
 pub struct Refinements {
     /// The part of the window that proves a key right. A key that only the rest explains is undecided.
     pub proving_us: Option<RangeInclusive<i64>>,
-    /// Of how many examples the whole item is read.
-    pub items_max: usize,
+    /// The table's time to live. A missing item that has expired by it is undecided.
+    pub expiry: Option<Expiry>,
 }
 
 /// The differing keys, counted by classification.
@@ -69,16 +70,9 @@ pub struct DifferenceClassification {
     /// How many of the undecided keys are explained outside [`Refinements::proving_us`].
     #[doc(hidden)]
     pub explained_outside: u64,
-    /// The items that [`Refinements::items_max`] asks for, in DynamoDB JSON.
+    /// How many of the undecided keys are missing items that have expired by [`Refinements::expiry`].
     #[doc(hidden)]
-    pub items: Vec<serde_json::Value>,
-}
-
-/// The number of differences in one class, and a bounded number of examples.
-#[derive(Default)]
-struct Tally {
-    count: u64,
-    examples: BTreeSet<KeyDifference>,
+    pub expired: u64,
 }
 
 /// Provisional counts. Keys without a change record are classified at the end, from evidence across the whole table.
@@ -110,6 +104,7 @@ struct Classifier<'j> {
     /// Those of them that prove a key right.
     proving_exports: Vec<u16>,
     examples_max: usize,
+    has_expiry: bool,
     tallies: Tallies,
 }
 
@@ -201,23 +196,48 @@ impl Verified {
             window: &window,
             exports_in_window: exports_in(&window.instants_us),
             proving_exports: exports_in(proving_us.unwrap_or(&window.instants_us)),
-            examples_max: options.differences_max.max(refinements.items_max),
+            examples_max: options.differences_max,
+            has_expiry: refinements.expiry.is_some(),
             tallies: Tallies::default(),
         };
         differing.for_each_key(&mut |records| {
             classifier.classify_key(records);
             Ok(())
         })?;
-        let (mut classification, examples) = classifier.tallies.finish();
-        let describe = |key, count| {
-            let first = examples.iter().copied().take(count).collect();
-            lookup::describe(&self.inputs, key, &first)
+        let expiry = refinements.expiry.as_ref();
+        classifier.tallies.finish(&self.inputs, expiry, options)
+    }
+
+    /// Classifies the differences between exports and a table if no write may explain them: each is a violation, unless it is
+    /// a missing item that has expired. This blocks.
+    ///
+    /// # Errors
+    /// A data file or the table cannot be read.
+    #[doc(hidden)]
+    pub fn classify_without_window(
+        self,
+        expiry: Option<&Expiry>,
+        options: &Options,
+    ) -> Result<DifferenceClassification, CommandError> {
+        let (Some(differing), Some((table_index, _))) =
+            (&self.differing, self.inputs.tables().last())
+        else {
+            return Err(CommandError(
+                "only the differences from a table can be judged".to_owned(),
+            ));
         };
-        classification.examples = describe(key, options.differences_max)?;
-        // Without the names of the key, the whole item stands for it.
-        let whole = describe(None, refinements.items_max)?;
-        classification.items = whole.into_iter().map(|it| it.key).collect();
-        Ok(classification)
+        let mut tallies = Tallies::default();
+        differing.for_each_key(&mut |records| {
+            let expected = records.iter().find(|it| it.spot.export != table_index);
+            let found = records.iter().find(|it| it.spot.export == table_index);
+            let violations = &mut tallies.violations;
+            match expected.filter(|_| found.is_none() && expiry.is_some()) {
+                Some(missing) => violations.unless_expired.insert(missing.spot),
+                None => violations.add(expected, found, options.differences_max),
+            }
+            Ok(())
+        })?;
+        tallies.finish(&self.inputs, expiry, options)
     }
 }
 
@@ -272,18 +292,19 @@ impl Classifier<'_> {
         tallies.may_hide_items |= is_written_in_window || has_lost_record;
         tallies.may_hide_changes |= has_lost_record && base_state.is_some();
 
-        let (kind, key) = match (exported, restored) {
-            (None, None) => return,
-            (Some(digests), None) => (DifferenceKind::Missing, digests.key),
-            (None, Some(digests)) => (DifferenceKind::Unexpected, digests.key),
-            (Some(digests), Some(_)) => (DifferenceKind::Differs, digests.key),
-        };
+        if exported.is_none() && restored.is_none() {
+            return;
+        }
+        let expirable = exported.filter(|_| restored.is_none() && self.has_expiry);
+        // The full export's item tells when the restored one expires only if the two are the same.
+        let is_expiry_unknown = expirable.is_some_and(|it| !window_states.contains(&it.new));
+        let is_excused = window_states.contains(&restored_state) || is_written_in_window;
         let tally = if is_proved {
             &mut tallies.explained
         } else if window_states.contains(&restored_state) {
             tallies.explained_outside += 1;
             &mut tallies.undecided
-        } else if is_written_in_window {
+        } else if is_written_in_window || is_expiry_unknown {
             &mut tallies.undecided
         } else if self
             .exports_in_window
@@ -299,51 +320,58 @@ impl Classifier<'_> {
         } else {
             &mut tallies.unrecorded_absent
         };
-        tally.count += 1;
-        if tally.examples.len() < self.examples_max {
-            let position = |record: &RecordDigests| (record.spot, Side::New);
-            tally.examples.insert(KeyDifference {
-                key,
-                kind,
-                expected: exported.map(position),
-                found: restored.map(position),
-            });
+        match expirable.filter(|_| !is_excused && !is_expiry_unknown) {
+            Some(missing) => tally.unless_expired.insert(missing.spot),
+            None => tally.add(exported, restored, self.examples_max),
         }
     }
 }
 
 impl Tallies {
-    /// Classifies the keys without a change record. Returns the counts, and the differences to show as examples.
-    fn finish(mut self) -> (DifferenceClassification, BTreeSet<KeyDifference>) {
-        let recorded_violations = self.violations.count;
+    /// Classifies the missing items that may have expired and the keys without a change record, and describes the examples.
+    fn finish(
+        mut self,
+        inputs: &ComparedInputs,
+        expiry: Option<&Expiry>,
+        options: &Options,
+    ) -> Result<DifferenceClassification, CommandError> {
+        let mut expired = Tally::default();
+        if let Some(expiry) = expiry {
+            for tally in [
+                &mut self.violations,
+                &mut self.unrecorded_absent,
+                &mut self.unrecorded_missing,
+                &mut self.unrecorded_present,
+            ] {
+                tally.separate_expired(&mut expired, expiry, inputs, options.differences_max)?;
+            }
+        }
+        let (recorded_violations, expired_count) = (self.violations.count, expired.count);
         for (tally, is_doubtful) in [
             (self.unrecorded_absent, self.may_hide_items),
             (self.unrecorded_missing, self.has_lost_records),
             (self.unrecorded_present, self.may_hide_changes),
+            (expired, true),
         ] {
-            let total = if is_doubtful {
-                &mut self.undecided
-            } else {
-                &mut self.violations
-            };
-            total.count += tally.count;
-            total.examples.extend(tally.examples);
+            match is_doubtful {
+                true => self.undecided.absorb(tally),
+                false => self.violations.absorb(tally),
+            }
         }
-        let classification = DifferenceClassification {
+        let shown = match self.violations.count {
+            0 => &self.undecided,
+            _ => &self.violations,
+        };
+        let examples = shown.examples.iter().copied().take(options.differences_max);
+        let key = inputs.last_table.as_ref().map(|table| &table.scan.key);
+        Ok(DifferenceClassification {
             explained: self.explained.count,
             undecided: self.undecided.count,
             violations: self.violations.count,
             unrecorded: self.violations.count - recorded_violations,
             explained_outside: self.explained_outside,
-            ..DifferenceClassification::default()
-        };
-        (
-            classification,
-            if self.violations.count > 0 {
-                self.violations.examples
-            } else {
-                self.undecided.examples
-            },
-        )
+            expired: expired_count,
+            examples: lookup::describe(inputs, key, &examples.collect())?,
+        })
     }
 }

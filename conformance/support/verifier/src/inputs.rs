@@ -9,7 +9,7 @@ use crate::finding::Findings;
 use crate::manifests::{self, Export, STARTED_MARKER, SUMMARY_MANIFEST, join_path};
 use crate::objects::Objects;
 use crate::place::ExportLocation;
-use crate::{Extras, Options, locate, reformatted};
+use crate::{Extras, Options, currency, locate, reformatted};
 
 /// Resolves locations to exports and live tables, and reads the exports' manifests.
 pub struct Loader<'l> {
@@ -59,7 +59,7 @@ impl Loader<'_> {
             .iter()
             .filter(|_| inputs.last_table.is_none())
             .map(|name| (name, Selection::Single));
-        let mut locations = Vec::new();
+        let (mut locations, mut unfinished) = (Vec::new(), Vec::new());
         for (name, selection) in first
             .into_iter()
             .chain(
@@ -69,7 +69,7 @@ impl Loader<'_> {
             )
             .chain(last)
         {
-            for objects in self.find_exports(name, selection)? {
+            for objects in self.find_exports(name, selection, &mut unfinished)? {
                 let input_index = usize::from(inputs.first_export_index()) + locations.len();
                 locations.push(objects.shown(&objects.place.folder));
                 inputs
@@ -77,6 +77,7 @@ impl Loader<'_> {
                     .extend(manifests::load(input_index, objects, name, self.findings)?);
             }
         }
+        currency::report_unfinished(&unfinished, &inputs.exports, self.findings);
         Ok(if inputs.exports.len() == locations.len() {
             Ok(inputs)
         } else {
@@ -87,7 +88,7 @@ impl Loader<'_> {
     /// The only export at a location, if its manifests are usable.
     pub fn load_single(&self, name: &str) -> Result<Option<Export>, CommandError> {
         let objects = self
-            .find_exports(name, Selection::Single)?
+            .find_exports(name, Selection::Single, &mut Vec::new())?
             .pop()
             .ok_or_else(|| locate::not_found(name))?;
         manifests::load(0, objects, name, self.findings)
@@ -103,8 +104,13 @@ impl Loader<'_> {
         Some(LiveTable::new(scan.clone(), self.runtime))
     }
 
-    /// The exports at a location, each narrowed to its own folder.
-    fn find_exports(&self, name: &str, selection: Selection) -> Result<Vec<Objects>, CommandError> {
+    /// The exports at a location, each narrowed to its own folder. Those of a chain that have only begun go to `unfinished`.
+    fn find_exports(
+        &self,
+        name: &str,
+        selection: Selection,
+        unfinished: &mut Vec<String>,
+    ) -> Result<Vec<Objects>, CommandError> {
         for place in ExportLocation::candidates(name, &self.options.s3, self.extras)? {
             let objects = Objects {
                 place,
@@ -116,7 +122,7 @@ impl Loader<'_> {
             };
             if folders.len() > 1 {
                 folders = self
-                    .select_folders(&objects, &folders, selection)?
+                    .select_folders(&objects, &folders, selection, unfinished)?
                     .ok_or_else(|| locate::ambiguous(&objects, name, &folders))?;
             }
             if !folders.is_empty() {
@@ -140,6 +146,7 @@ impl Loader<'_> {
         objects: &Objects,
         folders: &[String],
         selection: Selection,
+        unfinished: &mut Vec<String>,
     ) -> Result<Option<Vec<String>>, CommandError> {
         let (mut full, mut incremental) = (Vec::new(), Vec::new());
         for folder in folders {
@@ -150,10 +157,7 @@ impl Loader<'_> {
                     .into_keys()
                     .eq([join_path(folder, STARTED_MARKER)])
             {
-                self.findings.note(format!(
-                    "{} is still running or has failed, and is left out",
-                    objects.shown(folder)
-                ));
+                unfinished.push(objects.shown(folder));
                 continue;
             }
             // An export with a damaged summary stays in the chain, where it becomes a finding.

@@ -16,14 +16,17 @@
 mod cancel;
 mod compared_inputs;
 mod compat;
+mod currency;
 mod inputs;
 mod keys;
+mod line_set;
 mod locate;
 mod overlap;
 mod parts;
 mod periods;
 mod reformatted;
 mod repair;
+mod tally;
 
 pub mod access;
 pub mod band;
@@ -37,6 +40,8 @@ pub mod manifests;
 pub mod objects;
 pub mod place;
 pub mod pool;
+#[doc(hidden)]
+pub mod progress;
 pub mod report;
 pub mod scan;
 pub mod spill;
@@ -45,4 +50,6 @@ pub mod verify;
 
 pub use cancel::Cancel;
 pub use report::Report;
+#[doc(hidden)]
+pub use tally::Expiry;
 pub use verify::{Extras, Options, Verified, check_manifests, verify, verify_as, verify_with};

@@ -194,9 +194,8 @@ impl Lookup<'_> {
 
     fn image(&self, (position, side): ImagePosition) -> Option<&Item> {
         match (self.records.get(&position)?, side) {
-            (ExportRecord::Item(item), _) => Some(item),
             (ExportRecord::Change(change), Side::Old) => change.old_image.as_deref(),
-            (ExportRecord::Change(change), Side::New) => change.new_image.as_deref(),
+            (record, _) => new_image(record),
         }
     }
 
@@ -229,7 +228,15 @@ pub(crate) fn json(item: &Item) -> Value {
     Value::Object(attributes.collect())
 }
 
-fn value_json(value: &AttributeValue) -> Value {
+/// The item that a record leaves behind.
+pub(crate) fn new_image(record: &ExportRecord) -> Option<&Item> {
+    match record {
+        ExportRecord::Item(item) => Some(item),
+        ExportRecord::Change(change) => change.new_image.as_deref(),
+    }
+}
+
+pub(crate) fn value_json(value: &AttributeValue) -> Value {
     serde_json::to_value(value).unwrap_or_default()
 }
 

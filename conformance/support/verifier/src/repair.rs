@@ -1,19 +1,25 @@
-//! Writes the differing items as the WriteRequests that bring the `--against` table or export to the expected state.
+//! Writes the differing items as the requests that bring the `--against` table or export to the expected state.
+
+mod conditional;
 
 use std::collections::BTreeMap;
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
-use lookback_command::CommandError;
+use lookback_command::{CommandError, counted};
 use lookback_formats::laws::KeyNames;
-use lookback_protocol::export::ExportRecord;
+use lookback_formats::verify::Digest;
 use lookback_protocol::value::Item;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::compared_inputs::ComparedInputs;
+use crate::compared_inputs::{ComparedInputs, LiveTable};
+use crate::line_set::LineSet;
 use crate::lookup;
-use crate::spill::{IMAGES_BYTES, Spill};
+use crate::spill::{IMAGES_BYTES, RecordDigests, RecordPosition, Spill};
+
+/// How many keys wait in memory for their expected items. Each such batch reads the data files again.
+const PENDING_KEYS_MAX: usize = 500_000;
 
 /// The output file of `--repair`. It is written as a temporary file and renamed when complete. It holds table data, so only
 /// its owner can read it.
@@ -22,6 +28,11 @@ pub struct RepairFile<'p> {
     file: BufWriter<NamedTempFile>,
     puts: u64,
     deletes: u64,
+    updates: u64,
+    /// The items that get no conditional request, because they were written after the Scan.
+    overtaken: u64,
+    /// The items that get no conditional request, because it would be too long.
+    too_wide: u64,
 }
 
 fn cannot_write(path: &Path, error: impl std::fmt::Display) -> CommandError {
@@ -50,10 +61,13 @@ impl<'p> RepairFile<'p> {
             file: BufWriter::new(file.map_err(|error| cannot_write(path, error))?),
             puts: 0,
             deletes: 0,
+            updates: 0,
+            overtaken: 0,
+            too_wide: 0,
         })
     }
 
-    /// Writes one line for each key in `differing`, which holds the digests of the expected and the actual items. Returns a
+    /// Writes a WriteRequest for each key in `differing`, which holds the digests of the expected and the actual items. Returns a
     /// note for the report.
     pub fn write(
         mut self,
@@ -62,8 +76,7 @@ impl<'p> RepairFile<'p> {
         differing: &Spill<IMAGES_BYTES>,
     ) -> Result<String, CommandError> {
         let repaired_input = inputs.kinds().len().saturating_sub(1) as u16;
-        // The lines to reread, as a bitmap for each input index and file index, so that every file is read once.
-        let mut line_bitmaps: BTreeMap<(u16, u32), Vec<u64>> = BTreeMap::new();
+        let mut lines = LineSet::default();
         differing.for_each_key(&mut |records| {
             // The expected image sorts first. If the first record is from the input being repaired, no image is expected,
             // and the item must be deleted.
@@ -79,52 +92,133 @@ impl<'p> RepairFile<'p> {
                     None => self.delete(&table.key(position)?),
                 },
                 None => {
-                    let (bitmap, word) = (
-                        line_bitmaps
-                            .entry((position.export, position.file))
-                            .or_default(),
-                        position.line as usize / 64,
-                    );
-                    bitmap.resize(bitmap.len().max(word + 1), 0);
-                    if let Some(word) = bitmap.get_mut(word) {
-                        *word |= 1 << (position.line % 64);
-                    }
+                    lines.insert(position);
                     Ok(())
                 }
             }
         })?;
-        for ((input_index, file), bitmap) in line_bitmaps {
-            let is_wanted = |line: &u64| {
-                bitmap
-                    .get(*line as usize / 64)
-                    .is_some_and(|word| word >> (line % 64) & 1 == 1)
+        lines.read(inputs, |position, record| {
+            match lookup::new_image(&record) {
+                Some(item) if position.export == repaired_input => {
+                    self.delete(&lookup::json(&key.of_item(item).map_err(CommandError)?))
+                }
+                Some(item) => self.put(item),
+                None => Ok(()),
+            }
+        })?;
+        let note = format!(
+            "{} has the requests that repair the table or export of --against: {} to put, {} to delete",
+            self.path.display(),
+            self.puts,
+            self.deletes
+        );
+        self.persist().map(|()| note)
+    }
+
+    /// Like [`Self::write`], but each line is an action of TransactWriteItems on the last table, with a condition.
+    pub fn write_conditional(
+        mut self,
+        inputs: &ComparedInputs,
+        key: &KeyNames,
+        differing: &Spill<IMAGES_BYTES>,
+    ) -> Result<String, CommandError> {
+        let repaired_input = inputs.kinds().len().saturating_sub(1) as u16;
+        let table = inputs.table(repaired_input);
+        let table = table.ok_or_else(|| cannot_write(self.path, "--against is no table"))?;
+        let mut pending = BTreeMap::new();
+        let flush = |this: &mut Self, pending: BTreeMap<RecordPosition, Option<RecordDigests>>| {
+            let mut lines = LineSet::default();
+            pending.keys().for_each(|position| lines.insert(*position));
+            lines.read(inputs, |position, record| {
+                let found = pending.get(&position).and_then(Option::as_ref);
+                this.repair_if_unchanged(table, key, lookup::new_image(&record), found)
+            })
+        };
+        differing.for_each_key(&mut |records| {
+            let found = records.iter().find(|it| it.spot.export == repaired_input);
+            let expected = records.iter().find(|it| it.spot.export != repaired_input);
+            let Some(position) = expected.map(|it| it.spot) else {
+                return self.repair_if_unchanged(table, key, None, found);
             };
-            let lines = (0..bitmap.len() as u64 * 64).filter(is_wanted);
-            lookup::read_lines(inputs, input_index, file, lines, |_, record| match record {
-                ExportRecord::Item(item) if input_index == repaired_input => {
-                    self.delete(&lookup::json(&key.of_item(&item).map_err(CommandError)?))
-                }
-                ExportRecord::Item(item) => self.put(&item),
-                ExportRecord::Change(change) => {
-                    change.new_image.map_or(Ok(()), |item| self.put(&item))
-                }
-            })?;
+            if let Some(source) = inputs.table(position.export) {
+                return self.repair_if_unchanged(
+                    table,
+                    key,
+                    source.item(position)?.as_ref(),
+                    found,
+                );
+            }
+            pending.insert(position, found.copied());
+            match pending.len() < PENDING_KEYS_MAX {
+                true => Ok(()),
+                false => flush(&mut self, std::mem::take(&mut pending)),
+            }
+        })?;
+        flush(&mut self, pending)?;
+        let mut note = format!(
+            "{} has the conditional requests that repair {}: {} to put, {} to update, {} to delete",
+            self.path.display(),
+            table.scan.name,
+            self.puts,
+            self.updates,
+            self.deletes
+        );
+        let width = format!("more than {} attributes", conditional::ATTRIBUTES_MAX);
+        for (count, reason) in [
+            (self.overtaken, "a write since the Scan"),
+            (self.too_wide, &width),
+        ] {
+            if count > 0 {
+                note += &format!("; NONE for {} with {reason}", counted(count, "item"));
+            }
         }
-        let Self {
-            path,
-            file,
-            puts,
-            deletes,
-        } = self;
-        let file = file
-            .into_inner()
-            .map_err(|error| cannot_write(path, error))?;
+        self.persist().map(|()| note)
+    }
+
+    /// Writes the conditional request for one key. `found` is what the Scan of the table has seen there.
+    fn repair_if_unchanged(
+        &mut self,
+        table: &LiveTable,
+        key: &KeyNames,
+        expected: Option<&Item>,
+        found: Option<&RecordDigests>,
+    ) -> Result<(), CommandError> {
+        let name = &table.scan.name;
+        let Some(found) = found else {
+            self.puts += u64::from(expected.is_some());
+            return expected.map_or(Ok(()), |it| {
+                self.write_line(&conditional::put(name, key, it))
+            });
+        };
+        // The Scan has kept only a digest, and the condition needs the values.
+        let item = table.item(found.spot)?;
+        let Some(item) = item.filter(|it| Some(Digest::of(it)) == found.new) else {
+            self.overtaken += 1;
+            return Ok(());
+        };
+        // The other side may be a table too, and have changed to this item.
+        if expected == Some(&item) {
+            return Ok(());
+        }
+        let Some(request) = conditional::change(name, &table.key(found.spot)?, expected, &item)
+        else {
+            self.too_wide += 1;
+            return Ok(());
+        };
+        match expected {
+            Some(_) => self.updates += 1,
+            None => self.deletes += 1,
+        }
+        self.write_line(&request)
+    }
+
+    fn persist(self) -> Result<(), CommandError> {
+        let path = self.path;
+        let file = self.file.into_inner();
+        let file = file.map_err(|error| cannot_write(path, error))?;
         file.persist(path)
-            .map_err(|error| cannot_write(path, error))?;
-        Ok(format!(
-            "{} has the requests that repair the table or export of --against: {puts} to put, {deletes} to delete",
-            path.display()
-        ))
+            .map(drop)
+            .map_err(|error| cannot_write(path, error))
     }
 
     fn put(&mut self, item: &Item) -> Result<(), CommandError> {

@@ -56,6 +56,9 @@ pub struct TableScan {
     pub observer: Option<ItemObserver>,
     /// How many items have been read, for progress reports.
     pub items_read: Arc<AtomicU64>,
+    /// How many items there may be, for progress reports.
+    #[doc(hidden)]
+    pub items_estimate: Arc<AtomicU64>,
 }
 
 /// A Scan response whose items have been visited.
@@ -191,6 +194,7 @@ impl TableScan {
         segments: NonZero<u32>,
     ) -> Result<Self, CommandError> {
         let key = key_of(description).ok_or_else(|| invalid_response(name, "no key schema"))?;
+        let item_count = description.get("ItemCount").and_then(Value::as_u64);
         Ok(Self {
             target,
             name: name.to_owned(),
@@ -206,6 +210,7 @@ impl TableScan {
             units_per_s: None,
             observer: None,
             items_read: Arc::default(),
+            items_estimate: Arc::new(AtomicU64::new(item_count.unwrap_or(0))),
         })
     }
 

@@ -4,9 +4,11 @@ mod run;
 
 use std::num::NonZero;
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 
 use indicatif::ProgressBar;
 use lookback_formats::laws::KeyNames;
+use lookback_formats::manifest::ManifestTime;
 use object_store::aws::AwsCredentialProvider;
 use tokio::runtime::Handle;
 
@@ -19,7 +21,7 @@ use crate::repair::RepairFile;
 use crate::report::{ExportReport, Report};
 use crate::spill::{IMAGES_BYTES, PLAIN_BYTES, Spill};
 use crate::table::TableScan;
-use crate::{Cancel, keys, parts, periods};
+use crate::{Cancel, currency, keys, parts, periods};
 use lookback_command::{CommandError, Shard};
 use run::Run;
 
@@ -67,6 +69,12 @@ pub struct Extras {
     /// Whether an outage of S3 is waited out from the first request on. Otherwise S3 has to respond once before that.
     #[doc(hidden)]
     pub is_patient: bool,
+    /// Exports that end before this instant are too old. That of [`Options::against`] does not count.
+    #[doc(hidden)]
+    pub end_min: Option<ManifestTime>,
+    /// Whether each request of `repair` holds only while its item is as it was compared.
+    #[doc(hidden)]
+    pub is_repair_conditional: bool,
 }
 
 impl Extras {
@@ -172,6 +180,7 @@ pub fn verify_with(
             });
         }
     };
+    let is_against_export = options.against.is_some() && inputs.last_table.is_none();
     let (relation, mut notes) =
         periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
     let key = keys::resolve(&inputs, options.key.as_ref())?;
@@ -185,8 +194,27 @@ pub fn verify_with(
         {
             return Err(CommandError("--repair needs a table or a full export as --against, and the key: between full exports, give --key".to_owned()));
         }
+        if !has_gap && extras.is_repair_conditional && inputs.last_table.is_none() {
+            return Err(CommandError(
+                "--if-unchanged needs the table that is to be repaired: give --against dynamodb://TABLE".to_owned(),
+            ));
+        }
         // Fails now rather than after the comparison.
         RepairFile::create(path)?;
+    }
+    if let Some(end_min) = extras.end_min {
+        let chain = match inputs.exports.split_last() {
+            Some((_, chain)) if is_against_export => chain,
+            _ => &inputs.exports,
+        };
+        currency::check_age(chain, end_min, &findings)?;
+    }
+    // A table's own statistic is hours old, and that of a new table is 0.
+    if let Some(full) = inputs.exports.first().filter(|it| !it.is_bare()) {
+        for (_, table) in inputs.tables() {
+            let estimate = &table.scan.items_estimate;
+            estimate.fetch_max(full.summary.item_count, Ordering::Relaxed);
+        }
     }
     if extras.key_shard() != Shard::default() {
         notes.push(format!(
@@ -242,11 +270,15 @@ pub fn check_manifests(
         }
         periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
     }
+    let remarks = findings.take_remarks();
     match findings.finish().1.first() {
         Some(finding) => Err(CommandError(format!(
             "{}: {}; give an intact export",
             finding.object, finding.what
         ))),
+        None if remarks.is_incomplete => {
+            Err(CommandError(Vec::from_iter(remarks.notes).join("; ")))
+        }
         None => Ok(()),
     }
 }

@@ -12,12 +12,12 @@ use lookback_command::{CommandError, Shard, counted};
 use lookback_formats::manifest::ManifestTime;
 use lookback_formats::verify::JsonItem;
 use lookback_protocol::time::SECOND_US;
-use lookback_verifier::band::{Refinements, RestoreWindow};
+use lookback_verifier::band::{DifferenceClassification, Refinements, RestoreWindow};
 use lookback_verifier::compare::DifferenceKind;
 use lookback_verifier::lookup::Difference;
 use lookback_verifier::scan::is_in_shard;
 use lookback_verifier::table::TableScan;
-use lookback_verifier::{self as verify, Extras, Verified};
+use lookback_verifier::{self as verify, Expiry, Extras, Verified};
 use serde_json::{Value, json};
 
 use crate::json::{JsonPointerExt, seconds};
@@ -27,9 +27,6 @@ use crate::plan::{ComparedWith, Plan};
 use crate::record::{Check, Data, Report, Status};
 use crate::restore::{Work, exports};
 use crate::verifier::{VerifierInputs, verifier_inputs};
-
-/// How many missing items are examined for one that cannot have expired.
-const EXPIRY_SAMPLE_ITEMS: usize = 1_000;
 
 /// Scans the whole copy once, compares it with the plan's reference (an export or the live table), and adds the result to
 /// `report`. `export_arn` identifies the full export, if that has already been started. Without a reference, the
@@ -74,9 +71,9 @@ pub async fn compare(
         }
         ComparedWith::Nothing => return scan_without_comparing(work, copy, report).await,
     };
-    work.progress.set_with_counter(
+    work.progress.set_with_scan(
         &format!("comparing the copy with {reference}"),
-        &tables.last().unwrap_or(&copy).items_read,
+        tables.last().unwrap_or(&copy),
     );
     let (mut options, extras) = verifier_inputs(&plan.options, &location);
     options.against = Some(copy.location());
@@ -85,7 +82,7 @@ pub async fn compare(
         Extras {
             tables,
             cancel: work.cancel.clone(),
-            keeps_differences: plan.options.bucket.is_some(),
+            keeps_differences: plan.options.bucket.is_some() || plan.is_copy_successor,
             ..extras
         },
     );
@@ -133,6 +130,16 @@ pub async fn compare(
             )
             .await
         }
+        // A backup may differ from an export of its instant by any write of that minute.
+        ComparedWith::GivenExport(_)
+            if plan.is_copy_successor
+                && !plan.options.is_copy_of_backup
+                && data.doubt.is_none()
+                && data.undecided > 0 =>
+        {
+            classification_result =
+                classify_by_export_alone(work, verified, inputs.0, &mut data).await
+        }
         _ => {}
     }
     if !plan.options.shows_values {
@@ -151,7 +158,11 @@ fn doubt_about_given_export(plan: &Plan, verified: &Verified) -> Option<String> 
     let export = verified.report.exports.first()?.read.as_ref()?;
     let table = export.export_arn.split('/').nth(1);
     if let Some(table) = table.filter(|it| *it != plan.table) {
-        return Some(format!("that is an export of the table {table}"));
+        let advice = match plan.options.copy {
+            Some(_) => format!("; for a copy of that table, give --table {table} and --at"),
+            None => String::new(),
+        };
+        return Some(format!("that is an export of the table {table}{advice}"));
     }
     let export_us = verified.last_export_us()?;
     (matches!(plan.options.origin, Origin::At(_))
@@ -164,19 +175,32 @@ fn doubt_about_given_export(plan: &Plan, verified: &Verified) -> Option<String> 
     })
 }
 
-/// The attribute by which a given copy deletes expired items, if the copy only lacks items.
-async fn expiry_attribute(plan: &Plan, data: &Data) -> Option<String> {
-    if plan.options.copy.is_none() || data.difference_counts.keys().ne([&DifferenceKind::Missing]) {
-        return None;
+/// The time to live of a given copy that lacks items, if that is on.
+async fn expiry(plan: &Plan, data: &Data) -> Result<Option<Expiry>, CommandError> {
+    let lacks_items = data
+        .difference_counts
+        .contains_key(&DifferenceKind::Missing);
+    if plan.options.copy.is_none() || !lacks_items {
+        return Ok(None);
     }
     let (service, request) = (
         plan.copy_service.impatient(),
         json!({ "TableName": plan.copy_name() }),
     );
-    let answer = service.call("DescribeTimeToLive", request).await.ok()?;
+    let answer = service.call("DescribeTimeToLive", request).await;
+    let answer = answer.unwrap_or_default();
     let setting = answer.at("/TimeToLiveDescription");
-    (setting.text("/TimeToLiveStatus") == "ENABLED")
-        .then(|| setting.text("/AttributeName").to_owned())
+    // Items also go while the setting changes.
+    if !matches!(
+        setting.text("/TimeToLiveStatus"),
+        "ENABLED" | "ENABLING" | "DISABLING"
+    ) {
+        return Ok(None);
+    }
+    Ok(Some(Expiry {
+        attribute: setting.text("/AttributeName").to_owned(),
+        now_s: plan.service.now().await?,
+    }))
 }
 
 /// Makes a Scan count its items whose keys lie in the shard. The verifier reads all items, but compares only those.
@@ -203,7 +227,7 @@ async fn scan_without_comparing(
     report: &mut Report,
 ) -> Result<(), CommandError> {
     let (items, cancel) = (Arc::clone(&copy.items_read), work.cancel.clone());
-    work.progress.set_with_counter("reading the copy", &items);
+    work.progress.set_with_scan("reading the copy", &copy);
     work.run_blocking(move |runtime| copy.observe(runtime, &cancel))
         .await?;
     let detail = format!(
@@ -298,10 +322,9 @@ async fn classify_differences(
             exports::wait_for_location(plan, bucket, &arn).await?,
         ));
     }
-    let expiry_attribute = expiry_attribute(plan, data).await;
     let refinements = Refinements {
         proving_us: Some(periods.proving_window_us),
-        items_max: expiry_attribute.as_ref().map_or(0, |_| EXPIRY_SAMPLE_ITEMS),
+        expiry: expiry(plan, data).await?,
     };
     let classified = work
         .run_blocking(move |runtime| {
@@ -315,25 +338,36 @@ async fn classify_differences(
             counted(classified.unrecorded, "wrong item"), seconds(periods.step_us)
         ));
     }
-    (data.within_band, data.undecided, data.violations) = (
-        classified.explained,
-        classified.undecided,
-        classified.violations,
-    );
-    data.right_in_a_backup = classified.explained_outside;
-    data.examples = classified.examples;
-    if let Some(attribute) = expiry_attribute.filter(|_| data.violations > 0) {
-        let now_s = plan.service.now().await?;
-        let has_expired = |item: &Value| {
-            let expiry = item.get(&attribute).map(|it| it.text("/N").parse::<f64>());
-            expiry.is_some_and(|it| it.is_ok_and(|expiry_s| expiry_s <= now_s))
-        };
-        if classified.items.iter().all(has_expired) {
-            data.undecided += std::mem::take(&mut data.violations);
-            not_proved.push("That the missing items were never restored: the copy's time to live is on, and may have deleted them.".to_owned());
-        }
-    }
+    enter(classified, data);
     Ok(())
+}
+
+/// Classifies the differences of a copy whose source is gone, so that no incremental export can show its writes. The export of
+/// the instant is then all that the copy can be held to, apart from the keys that the user tolerates.
+async fn classify_by_export_alone(
+    work: &Work,
+    verified: Verified,
+    options: verify::Options,
+    data: &mut Data,
+) -> Result<(), CommandError> {
+    let expiry = expiry(&work.plan, data).await?;
+    let mut classified = work
+        .run_blocking(move |_| verified.classify_without_window(expiry.as_ref(), &options))
+        .await?;
+    if classified.violations <= work.plan.options.tolerated {
+        classified.undecided += std::mem::take(&mut classified.violations);
+    }
+    enter(classified, data);
+    Ok(())
+}
+
+fn enter(classified: DifferenceClassification, data: &mut Data) {
+    data.within_band = classified.explained;
+    data.undecided = classified.undecided;
+    data.violations = classified.violations;
+    data.right_in_a_backup = classified.explained_outside;
+    data.expired = classified.expired;
+    data.examples = classified.examples;
 }
 
 fn hide_values(difference: &mut Difference) {
@@ -353,17 +387,27 @@ fn limitations(data: &Data, plan: &Plan) -> Vec<String> {
         ComparedWith::Live(_) => {
             "That the copy is the table as of the instant: later writes and a faulty restore look alike. --bucket tells them apart."
         }
+        _ if plan.is_copy_successor && data.doubt.is_none() => {
+            "That the earlier table was not written within a minute of the instant. If it was, a correct copy may differ from the export in those keys: give their number as --tolerate."
+        }
         _ => {
             "That the given export is of the same instant: writes between the two and a faulty restore look alike."
         }
     };
-    let undecided = (data.undecided > data.right_in_a_backup && data.band.is_some()).then(|| {
-        format!("The state of {}. The table was written within the band, and exports do not keep every version.", counted(data.undecided, "undecided key"))
+    let unexplained = data
+        .undecided
+        .saturating_sub(data.right_in_a_backup + data.expired);
+    let undecided = (unexplained > 0 && data.band.is_some()).then(|| {
+        format!("The state of {}. A write near the instant may explain it, and exports do not keep every version.", counted(unexplained, "undecided key"))
+    });
+    let expired = (data.expired > 0).then(|| {
+        format!("That the copy ever had {}: its time to live is on, and may have deleted what is missing.", counted(data.expired, "expired item"))
     });
     let outside_shard = (shard != Shard::default())
         .then(|| format!("Anything about the keys outside shard {shard}."));
     undecided
         .into_iter()
+        .chain(expired)
         .chain(outside_shard)
         .chain([general.to_owned()])
         .collect()

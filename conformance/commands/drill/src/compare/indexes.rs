@@ -242,7 +242,7 @@ impl ExpectedIndexes {
                     ));
                 }
                 work.plan.service.wait(Duration::from_secs(pause_s)).await?;
-                found = scan_checksum(work, table.clone(), name).await?;
+                found = scan_checksum(work, table.clone(), name, expected.0).await?;
                 is_queryable = found == expected
                     && index
                         .is_queryable(&work.plan.copy_service, &table.name)
@@ -283,14 +283,16 @@ async fn scan_checksum(
     work: &Work,
     mut scan: TableScan,
     index: &str,
+    expected_items: u64,
 ) -> Result<(u64, u128), CommandError> {
     let checksum = Arc::new(Checksum::default());
     let (shared, cancel) = (Arc::clone(&checksum), work.cancel.clone());
     scan.index = Some(index.to_owned());
     scan.items_read = Arc::default();
+    scan.items_estimate = Arc::new(expected_items.into());
     scan.observer = Some(Arc::new(move |item| shared.add(item.digest())));
     work.progress
-        .set_with_counter(&format!("reading the index {index}"), &scan.items_read);
+        .set_with_scan(&format!("reading the index {index}"), &scan);
     work.run_blocking(move |runtime| scan.observe(runtime, &cancel))
         .await?;
     Ok(checksum.get())

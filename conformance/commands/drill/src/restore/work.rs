@@ -1,13 +1,15 @@
 //! The work that a drill has under way, which has to end before the clean-up.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use lookback_client::Answer;
 use lookback_client::ledger::Resource;
 use lookback_command::CommandError;
 use lookback_verifier::Cancel;
+use lookback_verifier::progress::items_text;
+use lookback_verifier::table::TableScan;
 use serde_json::Value;
 use tokio::runtime::Handle;
 use tokio::sync::OwnedMutexGuard;
@@ -22,9 +24,18 @@ pub const EXPORT: &str = "ExportTableToPointInTime";
 /// How long the threads of a cancelled comparison get to end.
 const CANCEL_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// A drill's progress: the description of the current step, and a counter of the items that the step has read.
+/// A drill's progress: the current step, and how many items it has read.
 #[derive(Debug, Default)]
-pub struct Progress(Arc<Mutex<(String, Arc<AtomicU64>)>>);
+pub struct Progress(Arc<Mutex<Step>>);
+
+#[derive(Debug, Default)]
+struct Step {
+    description: String,
+    items_read: Arc<AtomicU64>,
+    items_estimate: Arc<AtomicU64>,
+    /// When the step began to read items.
+    begun: Option<Instant>,
+}
 
 impl Progress {
     /// Another handle to the same progress.
@@ -32,19 +43,43 @@ impl Progress {
         Self(Arc::clone(&self.0))
     }
 
-    pub(crate) fn set(&self, step: &str) {
-        self.set_with_counter(step, &Arc::default());
+    fn step(&self) -> MutexGuard<'_, Step> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn set_with_counter(&self, step: &str, items: &Arc<AtomicU64>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) =
-            (step.to_owned(), Arc::clone(items));
+    pub(crate) fn set(&self, description: &str) {
+        *self.step() = Step {
+            description: description.to_owned(),
+            ..Step::default()
+        };
+    }
+
+    pub(crate) fn set_with_scan(&self, description: &str, scan: &TableScan) {
+        *self.step() = Step {
+            description: description.to_owned(),
+            items_read: Arc::clone(&scan.items_read),
+            items_estimate: Arc::clone(&scan.items_estimate),
+            begun: Some(Instant::now()),
+        };
     }
 
     /// The current step, and how many items it has read.
     pub fn get(&self) -> (String, u64) {
-        let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        (state.0.clone(), state.1.load(Ordering::Relaxed))
+        let step = self.step();
+        (
+            step.description.clone(),
+            step.items_read.load(Ordering::Relaxed),
+        )
+    }
+
+    /// How many items the current step has read of how many, if it reads any.
+    #[doc(hidden)]
+    pub fn items_text(&self) -> Option<String> {
+        let step = self.step();
+        let [read, estimate] =
+            [&step.items_read, &step.items_estimate].map(|it| it.load(Ordering::Relaxed));
+        let elapsed = step.begun.filter(|_| read > 0 || estimate > 0)?.elapsed();
+        Some(items_text(read, estimate, elapsed))
     }
 }
 

@@ -64,10 +64,14 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> Check {
     let classes = [
         (
             data.violations,
-            "wrong, with no write in the band that could explain it",
+            match data.band {
+                Some(_) => "wrong, with no write in the band that could explain it",
+                None => "wrong",
+            },
         ),
         (data.within_band, "correct for another instant of the band"),
-        (data.undecided, "undecided"),
+        (data.undecided.saturating_sub(data.expired), "undecided"),
+        (data.expired, "undecided, but expired"),
         (data.drifted, "counted as drift"),
     ];
     let classes: Vec<String> = classes

@@ -61,6 +61,7 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
                     @if wrong_items.len() > LISTED_MAX { li { "and " (wrong_items.len() - LISTED_MAX) " more: --json has all" } }
                 }
             }
+            (note_list("Failed", &report.recorded.notes.contradictions))
             section aria-labelledby="timeline" {
                 h2 id="timeline" { "The run" }
                 div.wide tabindex="0" role="region" aria-label="Timeline" {
@@ -69,7 +70,6 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
             }
             @for violation in violations.iter().take(VIOLATIONS_MAX) { (violation_section(violation)) }
             @if violations.len() > VIOLATIONS_MAX { p { "And " (counted(violations.len() - VIOLATIONS_MAX, "more violation")) ": --json has all." } }
-            (note_list("Failed", &report.recorded.notes.contradictions))
             (inconclusive_list(report))
             (note_list("Skipped", &report.recorded.notes.skipped))
             (operations(report))
@@ -86,13 +86,13 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
 }
 
 fn headline(report: &Report) -> String {
-    let verdict = &report.verdict;
-    match (verdict.violations.first(), report.conclusion().outcome()) {
-        (Some(first), _) => first.witness.headline().to_owned(),
-        (None, Outcome::Violation) => "Data did not come back".to_owned(),
-        (None, Outcome::Unknown) => "Not everything could be judged".to_owned(),
-        (None, Outcome::Pass) => "No violation was found".to_owned(),
-    }
+    let without_violation = match report.conclusion().outcome() {
+        Outcome::Pass => "No violation was found",
+        _ => "Not everything could be judged",
+    };
+    report
+        .worst()
+        .unwrap_or_else(|| without_violation.to_owned())
 }
 
 fn note_list(heading: &str, notes: &BTreeMap<String, u32>) -> Markup {

@@ -224,6 +224,9 @@ impl Run<'_> {
             let is_safe = is_intact && !differences.counts.contains_key(&DifferenceKind::OldImage);
             self.notes
                 .push(match self.key.as_ref().filter(|_| is_safe) {
+                    Some(key) if self.extras.is_repair_conditional => {
+                        RepairFile::create(path)?.write_conditional(&self.inputs, key, differing)?
+                    }
                     Some(key) => RepairFile::create(path)?.write(&self.inputs, key, differing)?,
                     None => format!(
                         "{} was NOT written: the exports are damaged or not fully verified",

@@ -1,0 +1,67 @@
+//! Checks that a chain of exports is up to date: its newest export has finished, and it does not end too early.
+
+use lookback_command::CommandError;
+use lookback_formats::manifest::ManifestTime;
+
+use crate::finding::{Check, Finding, Findings};
+use crate::manifests::Export;
+
+/// The export that reaches furthest.
+fn last(chain: &[Export]) -> Option<&Export> {
+    chain
+        .iter()
+        .max_by_key(|it| (it.kind.ends(), it.summary.start_time))
+}
+
+/// When the export in this folder began. Its id is that time in milliseconds, a hyphen and a random number.
+fn start_time(location: &str) -> Option<ManifestTime> {
+    let (start_ms, _) = location.rsplit('/').next()?.split_once('-')?;
+    let start_ms = Some(start_ms).filter(|it| it.len() == 14)?;
+    Some(ManifestTime(start_ms.parse::<i64>().ok()? * 1_000))
+}
+
+/// Reports the exports that have only their start marker. One does no harm if the last of `exports` began after it: that is
+/// its repetition, or it follows a gap, which is a finding.
+pub fn report_unfinished(locations: &[String], exports: &[Export], findings: &Findings) {
+    let last_start = last(exports).map(|it| it.summary.start_time);
+    for location in locations {
+        let state = format!("{location} is still running or has failed");
+        match start_time(location).zip(last_start) {
+            Some((start, last_start)) if start < last_start => {
+                findings.note(format!(
+                    "{state}, and is left out, since a later one has finished"
+                ));
+            }
+            _ => findings.unverified(&format!(
+                "{state}, and no later export has finished; wait for it, or repeat it"
+            )),
+        }
+    }
+}
+
+/// Adds a finding if the chain ends before `end_min`.
+pub fn check_age(
+    chain: &[Export],
+    end_min: ManifestTime,
+    findings: &Findings,
+) -> Result<(), CommandError> {
+    let last = last(chain).ok_or_else(|| {
+        CommandError("a table has no age; give --max-age only with an export".to_owned())
+    })?;
+    // An export without manifests has no time, and is never sound.
+    if !last.is_bare() && last.kind.ends() < end_min {
+        findings.add(Finding {
+            export: last.number,
+            order: 0,
+            line: None,
+            offset: None,
+            check: Check::Layout,
+            object: last.objects.shown(&last.folder),
+            what: format!(
+                "is too old: the exports end at {}, and --max-age demands {end_min} or later",
+                last.kind.ends()
+            ),
+        });
+    }
+    Ok(())
+}

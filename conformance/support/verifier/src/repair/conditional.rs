@@ -1,0 +1,78 @@
+//! Builds the requests that repair an item only while it is as it was compared.
+
+use std::collections::BTreeSet;
+
+use lookback_formats::laws::KeyNames;
+use lookback_protocol::expression::EXPRESSION_BYTES_MAX;
+use lookback_protocol::value::Item;
+use serde_json::{Map, Value, json};
+
+use crate::lookup::{self, value_json};
+
+/// The longest term of a condition, with its AND. So many terms also stay within the limit on operators.
+const TERM_BYTES_MAX: usize = "attribute_not_exists(#999) AND ".len();
+/// How many attributes fit into one condition.
+pub const ATTRIBUTES_MAX: usize = EXPRESSION_BYTES_MAX / TERM_BYTES_MAX;
+
+/// The action of TransactWriteItems that puts an item back, unless its key has been written since.
+pub fn put(table: &str, key: &KeyNames, expected: &Item) -> Value {
+    json!({ "Put": {
+        "TableName": table,
+        "Item": lookup::json(expected),
+        "ConditionExpression": "attribute_not_exists(#0)",
+        "ExpressionAttributeNames": { "#0": key.hash },
+    } })
+}
+
+/// The action that turns the item `found` into `expected`, or deletes it. `None` beyond [`ATTRIBUTES_MAX`].
+///
+/// A condition cannot demand that an item has no further attribute. So a changed item is updated and not replaced, which keeps
+/// an attribute that it has got since.
+pub fn change(table: &str, key: &Value, expected: Option<&Item>, found: &Item) -> Option<Value> {
+    let attributes = found
+        .iter()
+        .chain(expected.into_iter().flat_map(Item::iter));
+    let attributes = BTreeSet::from_iter(attributes.map(|(name, _)| name.as_str()));
+    if attributes.len() > ATTRIBUTES_MAX {
+        return None;
+    }
+    let (mut names, mut values) = (Map::new(), Map::new());
+    let (mut conditions, mut set, mut remove) = (Vec::new(), Vec::new(), Vec::new());
+    for (number, name) in attributes.into_iter().enumerate() {
+        names.insert(format!("#{number}"), name.into());
+        conditions.push(match found.get(name) {
+            Some(value) => {
+                values.insert(format!(":f{number}"), value_json(value));
+                format!("#{number}=:f{number}")
+            }
+            None => format!("attribute_not_exists(#{number})"),
+        });
+        match expected.map(|it| it.get(name)) {
+            Some(Some(value)) if found.get(name) != Some(value) => {
+                values.insert(format!(":e{number}"), value_json(value));
+                set.push(format!("#{number}=:e{number}"));
+            }
+            Some(None) => remove.push(format!("#{number}")),
+            _ => {}
+        }
+    }
+    let sections = [("SET", set), ("REMOVE", remove)].into_iter();
+    let sections = sections.filter(|(_, actions)| !actions.is_empty());
+    let sections = sections.map(|(word, actions)| format!("{word} {}", actions.join(",")));
+    let mut request = Map::from_iter([
+        ("TableName".to_owned(), table.into()),
+        ("Key".to_owned(), key.clone()),
+        (
+            "ConditionExpression".to_owned(),
+            conditions.join(" AND ").into(),
+        ),
+        ("ExpressionAttributeNames".to_owned(), names.into()),
+        ("ExpressionAttributeValues".to_owned(), values.into()),
+    ]);
+    if expected.is_none() {
+        return Some(json!({ "Delete": request }));
+    }
+    let update = Vec::from_iter(sections).join(" ");
+    request.insert("UpdateExpression".to_owned(), update.into());
+    Some(json!({ "Update": request }))
+}
