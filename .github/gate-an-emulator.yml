@@ -17,27 +17,36 @@ jobs:
         run: |
           [[ "$LOOKBACK_REF" =~ ^[0-9a-f]{40}$ ]] || { echo "set LOOKBACK_REF to a full commit hash" >&2; exit 1; }
       - uses: actions/checkout@v4
-      - uses: actions/checkout@v4
+
+      # The program is cached, and not Cargo's folder: a checkout has new file times, so Cargo would compile it again.
+      - id: cached
+        uses: actions/cache/restore@v4
+        with:
+          path: ${{ runner.temp }}/lookback
+          key: lookback-ubuntu-24.04-${{ runner.arch }}-${{ env.LOOKBACK_REF }}
+      - if: steps.cached.outputs.cache-hit != 'true'
+        uses: actions/checkout@v4
         with:
           repository: ${{ env.LOOKBACK_REPOSITORY }}
           ref: ${{ env.LOOKBACK_REF }}
           path: .lookback
-      - uses: actions/cache@v4
-        with:
-          path: |
-            ~/.cargo/registry
-            .lookback/target
-          key: lookback-${{ env.LOOKBACK_REF }}-${{ hashFiles('.lookback/Cargo.lock') }}
-
       - name: Build Lookback
+        if: steps.cached.outputs.cache-hit != 'true'
         working-directory: .lookback
         run: |
           rustup toolchain install 1.95 --profile minimal
-          cargo +1.95 build --release --locked --bin lookback
+          cargo +1.95 install --locked --path conformance --root "$RUNNER_TEMP/lookback"
+      # At the end of the job, it would be saved only if the gate passes.
+      - if: steps.cached.outputs.cache-hit != 'true'
+        uses: actions/cache/save@v4
+        with:
+          path: ${{ runner.temp }}/lookback
+          key: ${{ steps.cached.outputs.cache-primary-key }}
+      - run: echo "$RUNNER_TEMP/lookback/bin" >>"$GITHUB_PATH"
 
       - name: Check
         run: |
-          .lookback/target/release/lookback check --profile quick \
+          lookback check --profile quick \
             --start-cmd './emulator --port {port}' `# yours: it stays in the foreground` \
             --expectations lookback.json `# yours: see docs/ci.md, "The first run"` \
             --json lookback-report.json --junit lookback.xml

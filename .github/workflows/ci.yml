@@ -13,23 +13,41 @@ jobs:
   run:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
+    env:
+      MODE: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'full' || 'gate' }}
     steps:
       - uses: actions/checkout@v4
         # The packages' tests of earlier releases are taken from the history.
         with: { fetch-depth: 0 }
-      - uses: actions/setup-python@v5
+      - id: python
+        uses: actions/setup-python@v5
         with: { python-version: "3.11" }
       - uses: actions/setup-node@v4
         with: { node-version: "20" }
       - uses: mamba-org/setup-micromamba@v2
       - run: rustup toolchain install 1.95 --profile minimal --component clippy,rustfmt && rustup default 1.95
-      - run: .ci/run ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'full' || '' }}
+      # It keeps only the dependencies. A checkout has new file times, so the workspace's own crates are compiled in any case.
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ env.MODE }}
+          cache-on-failure: true
+      # A virtual environment links to the exact Python that made it. The files that are hashed name what is installed.
+      - uses: actions/cache@v4
+        with:
+          path: .peers
+          key: >-
+            peers-${{ env.MODE }}-${{ steps.python.outputs.python-version }}-${{ hashFiles('conformance/peers/peer',
+            'conformance/packages/test', 'conformance/packages/node/package.json', 'conformance/packages/node/test/package.json',
+            'conformance/tests/clients/*.sh', 'conformance/tests/clients/package.json', 'conformance/tests/clients/requirements.txt') }}
+      - name: Allow the user namespaces of bubblewrap, which AppArmor blocks
+        if: env.MODE == 'full'
+        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/run "$MODE"
       - uses: actions/upload-artifact@v4
         if: always()
         with:
           name: reports
           path: target/ci/
-  # This job has not run yet: the project is developed without a container engine.
   container:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04

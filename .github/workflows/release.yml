@@ -1,5 +1,6 @@
 # Makes the binaries and packages of a release. Started by hand; nothing is published until the repository's variable
-# PUBLISH is "yes" and the publishing jobs' environments have their rights.
+# PUBLISH is "yes" and the publishing jobs' environments have their rights. It uses no cache, so that what is published comes
+# from the commit alone.
 #
 # npm lets a workflow publish by OIDC only a package that exists. So the first release, and the first one for a new machine, needs
 # the secret NPM_TOKEN in the environment `npm`. Then name this workflow as each package's trusted publisher, and delete the
@@ -41,11 +42,14 @@ jobs:
           mkdir programs dist
           cp "target/${{ matrix.target }}/dist/lookback$EXE" programs/
           programs/lookback check --profile quick
+      # The program also builds without its clock library, so only a started service shows that it has one.
+      - if: runner.os == 'Linux'
+        run: conformance/packages/test clocks
       # madsim replaces functions of the C library through the dynamic linker: no Windows, and on Linux the host's glibc.
       - if: matrix.machine != 'win32-x64'
         run: |
-          RUSTFLAGS='--cfg madsim' cargo build --profile dist --locked -p lookback-simulate --target-dir target/simulate
-          cp target/simulate/dist/lookback-simulate programs/
+          cargo build --profile dist --locked -p lookback-simulate
+          cp target/dist/lookback-simulate programs/
           programs/lookback simulate --meta --seeds 2
       - run: |
           pip install hatchling wheel 'auditwheel>=6.8; sys_platform == "linux"'

@@ -17,9 +17,11 @@ jobs:
       TAG: ${{ inputs.tag }}
     steps:
       - uses: actions/checkout@v4
+      - run: rustup toolchain install 1.95 --profile minimal --target x86_64-unknown-linux-musl && rustup default 1.95
+      - uses: Swatinem/rust-cache@v2
+        with: { cache-on-failure: true }
       # A static program, since it runs in the image, beside yb-admin and ysqlsh.
       - run: |
-          rustup toolchain install 1.95 --profile minimal --target x86_64-unknown-linux-musl && rustup default 1.95
           sudo apt-get update && sudo apt-get install -y musl-tools
           cargo build --release --locked --bin lookback --target x86_64-unknown-linux-musl
           install -d -m 777 reports

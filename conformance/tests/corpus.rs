@@ -76,7 +76,9 @@ fn every_recorded_aws_observation_is_cited_by_a_case_or_exempted() {
 
 #[test]
 fn the_embedded_corpus_matches_the_folder() {
-    for folder in ["cases", "clauses", "profiles", "records", "targets"] {
+    for folder in [
+        "cases", "clauses", "paths", "profiles", "records", "targets",
+    ] {
         let built_in = Source::BuiltIn.files(folder).unwrap();
         let checked_in = source().files(folder).unwrap();
         let first_difference = built_in

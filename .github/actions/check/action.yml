@@ -23,8 +23,23 @@ inputs:
 runs:
   using: composite
   steps:
+    - id: program
+      shell: bash
+      run: '"$GITHUB_ACTION_PATH/key" >>"$GITHUB_OUTPUT"'
+    - id: cached
+      if: steps.program.outputs.key != ''
+      uses: actions/cache/restore@v4
+      with:
+        path: ${{ runner.temp }}/lookback
+        key: ${{ steps.program.outputs.key }}
     - shell: bash
       run: '"$GITHUB_ACTION_PATH/install"'
+    # At the end of the job, it would be saved only if the gate passes.
+    - if: steps.program.outputs.key != '' && steps.cached.outputs.cache-hit != 'true'
+      uses: actions/cache/save@v4
+      with:
+        path: ${{ runner.temp }}/lookback
+        key: ${{ steps.program.outputs.key }}
     - shell: bash
       run: '"$GITHUB_ACTION_PATH/check"'
       env:

@@ -15,8 +15,23 @@ const url = pathToFileURL(resolve(page)).href;
 // Without these, Chromium asks for hosts of its own at each start.
 const args = ["--disable-quic", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run"];
 
+// On busy cores, a page of 10,000 cases takes longer than the default of 30 s.
+const TIMEOUT_MS = 300_000;
+
+/** Waits for a text in the clipboard, which a click fills some time later. */
+const pasted = async (tab, isWanted) => {
+  const end = Date.now() + TIMEOUT_MS;
+  for (;;) {
+    const text = await tab.evaluate(() => navigator.clipboard.readText());
+    if (isWanted(text)) return;
+    assert.ok(Date.now() < end, `the clipboard holds ${text}`);
+    await tab.waitForTimeout(100);
+  }
+};
+
 const read = async (browser) => {
   const context = await browser.newContext({ permissions: ["clipboard-read", "clipboard-write"] });
+  context.setDefaultTimeout(TIMEOUT_MS);
   const tab = await context.newPage();
   const errors = [];
   tab.on("console", (message) => message.type() === "error" && errors.push(message.text()));
@@ -39,12 +54,11 @@ const read = async (browser) => {
   const id = await first.getAttribute("id");
   await first.locator("summary").first().click();
   await first.getByRole("button", { name: "Copy the command" }).click();
-  const copied = await tab.evaluate(() => navigator.clipboard.readText());
-  assert.ok(copied.endsWith(`--case ${id}`), copied);
+  await pasted(tab, (text) => text.endsWith(`--case ${id}`));
   assert.equal(await first.locator("mark").count(), 1);
   await first.getByText("As a script for the AWS CLI").click();
   await first.getByRole("button", { name: "Copy the script" }).click();
-  assert.match(await tab.evaluate(() => navigator.clipboard.readText()), /^#!\/usr\/bin\/env bash\n/);
+  await pasted(tab, (text) => text.startsWith("#!/usr/bin/env bash\n"));
 
   // Search, letter by letter.
   await tab.getByRole("button", { name: "Clear" }).click();
@@ -85,7 +99,7 @@ const read = async (browser) => {
   const target = (await link.getAttribute("href")).slice(1);
   await link.evaluate((one) => one.closest("details")?.setAttribute("open", ""));
   await link.click();
-  assert.ok(await tab.locator(`[id="${target}"]`).evaluate((one) => one.open));
+  await tab.locator(`[id="${target}"][open]`).waitFor();
 
   // Names, roles, contrast.
   await tab.addScriptTag({ path: require.resolve("axe-core/axe.min.js") });
@@ -102,6 +116,7 @@ const look = async (browser) => {
   for (const width of [360, 1400]) {
     for (const colorScheme of ["light", "dark"]) {
       const view = await browser.newPage({ viewport: { width, height: width > 700 ? 1000 : 740 }, colorScheme });
+      view.setDefaultTimeout(TIMEOUT_MS);
       await view.goto(url);
       const wide = await view.evaluate(() => document.documentElement.scrollWidth - innerWidth);
       assert.ok(wide <= 0, `${wide} pixels too wide at ${width}`);

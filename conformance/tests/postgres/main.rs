@@ -4,7 +4,7 @@
 
 mod access;
 mod deletes;
-#[path = "../process/guarded.rs"]
+#[path = "../product/guarded.rs"]
 mod guarded;
 mod isolation;
 mod outcomes;

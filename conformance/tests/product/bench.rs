@@ -1,6 +1,7 @@
 //! Tests `lookback bench` on servers that it starts.
 
 use lookback_bench::report::Report;
+use serde_json::{Value, json};
 
 use crate::closed_port;
 use crate::program::{CommandOutput, lookback};
@@ -91,9 +92,102 @@ fn errors_say_what_to_do() {
             "no such thing",
         ),
         (&["--report", "Cargo.toml"], "give what --json wrote"),
+        (&["--max-slowdown", "0.1"], "such as 10%"),
+        (
+            &["--max-slowdown", "10%", "--only", "Scan"],
+            "selects no operation",
+        ),
+        (
+            &[
+                "--max-slowdown",
+                "10%",
+                "--endpoint",
+                &unreachable_url,
+                "--start-cmd",
+                "false {port}",
+            ],
+            "the baseline first",
+        ),
+        // The files are tried before the service.
+        (
+            &["--endpoint", &unreachable_url, "--json", "Cargo.toml/a"],
+            "cannot write",
+        ),
+        (
+            &["--endpoint", &unreachable_url, "--html", "src"],
+            "cannot write",
+        ),
+        (
+            &["--endpoint", &unreachable_url, "--into", "Cargo.toml"],
+            "no place for a table",
+        ),
     ] {
         let out = bench(args);
         assert_eq!(out.status, Some(2), "{args:?}: {}", out.err);
         assert!(out.err.contains(text), "{args:?}: {}", out.err);
+    }
+}
+
+/// The limit is so high that the verdict does not depend on the machine.
+#[test]
+fn a_gate_starts_two_builds_and_judges_each_operation() {
+    let folder = tempfile::tempdir().unwrap();
+    let json = folder.path().join("gate.json").display().to_string();
+    let serve = format!("'{LOOKBACK}' serve --port {{port}} --backup-ms 0 --restore-ms 0");
+    let options = "--max-slowdown 1e9% --only Backup --only GetItem --json".split(' ');
+    let services = ["--start-cmd", &serve, "--start-cmd", &serve];
+    let out = bench(&Vec::from_iter(
+        services.into_iter().chain(options).chain([&*json]),
+    ));
+    assert_eq!(out.status, Some(0), "{}{}", out.out, out.err);
+    let conclusion = out.out.lines().next().unwrap();
+    assert!(
+        conclusion.starts_with("passed: ") && conclusion.ends_with("3 of 3 operations"),
+        "{conclusion}"
+    );
+    assert_eq!(bench(&["--report", &json]).out, out.out);
+}
+
+#[test]
+fn the_status_the_terminal_and_the_page_of_a_gate_follow_from_its_intervals() {
+    let folder = tempfile::tempdir().unwrap();
+    let [json, html] =
+        ["gate.json", "gate.html"].map(|it| folder.path().join(it).display().to_string());
+    let mut report: Value =
+        serde_json::from_str(include_str!("../compatibility/08a0cc1c/bench.json")).unwrap();
+    let comparison = |operation: &str, [low, ratio, high]: [f64; 3]| json!({ "operation": operation, "rounds": 20, "low": low, "ratio": ratio, "high": high, "is_left_out": false });
+    for (interval, status, conclusion) in [
+        (
+            [0.9, 1.0, 1.1],
+            0,
+            "passed: the candidate is at most 10 % slower than the baseline in 2 of 2 operations",
+        ),
+        (
+            [1.05, 1.3, 1.5],
+            3,
+            "NOT JUDGED: the candidate may be more than 10 % slower than the baseline in 1 of 2 operations",
+        ),
+        (
+            [1.11, 1.3, 1.5],
+            1,
+            "SLOWER: the candidate is more than 10 % slower than the baseline in 1 of 2 operations",
+        ),
+    ] {
+        let comparisons = [
+            comparison("GetItem", [0.5, 0.6, 0.7]),
+            comparison("<b>", interval),
+        ];
+        report["gate"] = json!({ "slowdown_pct_max": 10, "comparisons": comparisons });
+        std::fs::write(&json, report.to_string()).unwrap();
+        let out = bench(&["--report", &json, "--html", &html]);
+        assert_eq!(
+            (out.status, out.out.lines().next()),
+            (Some(status), Some(conclusion)),
+            "{}",
+            out.err
+        );
+        let page = std::fs::read_to_string(&html).unwrap();
+        assert!(page.contains(&format!(">{conclusion}</h1>")) && !page.contains("<b>"));
+        assert_eq!(page.matches(r#"<line class="interval""#).count(), 2);
     }
 }

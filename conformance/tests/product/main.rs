@@ -9,10 +9,10 @@
 mod bench;
 mod broken_buckets;
 mod buckets;
-#[path = "../process/closed_port.rs"]
 mod closed_port;
 #[path = "../command_reference/mod.rs"]
 mod command_reference;
+mod compatibility;
 mod connection;
 mod docs;
 mod drill;
@@ -22,7 +22,6 @@ mod explore_interrupted;
 mod explore_recovery;
 mod faulty_cases;
 mod guard;
-#[path = "../process/guarded.rs"]
 mod guarded;
 #[path = "../hooks/mod.rs"]
 mod hooks;
@@ -39,10 +38,13 @@ mod reference;
 mod rehearse;
 mod reports;
 mod responses;
+mod resume;
 #[cfg(unix)]
 mod sibling;
 #[cfg(target_os = "linux")]
 mod smoke;
+mod soak;
+mod stand_in;
 mod started;
 mod tiers;
 mod verify_export;

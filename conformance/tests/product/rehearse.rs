@@ -1,6 +1,10 @@
 //! `lookback rehearse` on the example in `tests/clients/runbook`, and on commands with inconclusive results. Needs
 //! `python3`.
 
+mod suites;
+#[cfg(target_os = "linux")]
+mod time;
+
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
@@ -15,7 +19,7 @@ use crate::program::{CommandOutput, program, run_to_end};
 const RUNBOOK_FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clients/runbook");
 
 /// The path of the real Python binary. Starting it through a version manager's shim would take longer than a run.
-static PYTHON: LazyLock<String> = LazyLock::new(|| {
+pub static PYTHON: LazyLock<String> = LazyLock::new(|| {
     run_to_end(Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"]))
         .out
 });
@@ -47,12 +51,19 @@ fn rehearse_example(folder: &TempDir, options: &str, mistake: Option<&str>) -> C
 
 /// A command that rehearses the Python `code`, in which `db` is a DynamoDB client.
 fn rehearse_python(folder: &TempDir, options: &str, code: &str) -> Command {
-    let code = format!(
-        "import sys, time\nfrom transport import *\ndb = Client('dynamodb', use_boto3=False)\n{code}"
-    );
     let mut command = rehearse(folder, options);
-    command.args([PYTHON.as_str(), "-BSc", &code]);
+    command.args(python(code));
     command
+}
+
+fn python(code: &str) -> [String; 3] {
+    let imports =
+        "import sys, time\nfrom transport import *\ndb = Client('dynamodb', use_boto3=False)";
+    [
+        PYTHON.clone(),
+        "-BSc".to_owned(),
+        format!("{imports}\n{code}"),
+    ]
 }
 
 #[track_caller]
@@ -284,36 +295,6 @@ fn another_failure_of_the_same_seed_gets_its_own_file() {
     }
     let kept = std::fs::read_to_string(folder.path().join("rehearsal-2.json"));
     assert_eq!(kept.unwrap(), earlier);
-}
-
-#[test]
-fn only_a_time_from_this_machine_gets_the_hint_about_its_clock() {
-    let code = "key = dict(AttributeName='k')
-db.call('CreateTable', TableName='orders', BillingMode='PAY_PER_REQUEST', KeySchema=[dict(key, KeyType='HASH')], AttributeDefinitions=[dict(key, AttributeType='S')])
-db.call('DescribeTable', TableName='orders')
-for _ in range(4): db.call('DescribeContinuousBackups', TableName='orders')
-db.call('UpdateContinuousBackups', TableName='orders', PointInTimeRecoverySpecification=dict(PointInTimeRecoveryEnabled=True))
-window = db.call('DescribeContinuousBackups', TableName='orders')['ContinuousBackupsDescription']['PointInTimeRecoveryDescription']
-db.call('RestoreTableToPointInTime', SourceTableName='orders', TargetTableName='back', RestoreDateTime=INSTANT)
-sys.exit(1)";
-    for (instant, has_hint) in [
-        ("time.time()", true),
-        ("window['LatestRestorableDateTime']", false),
-    ] {
-        let folder = tempdir().unwrap();
-        let output = run_to_end(&mut rehearse_python(
-            &folder,
-            "--seeds 1",
-            &code.replace("INSTANT", instant),
-        ));
-        assert_output(&output, 3, "fails without faults");
-        assert_eq!(
-            output.out.contains("this machine's clock"),
-            has_hint,
-            "{}",
-            output.out
-        );
-    }
 }
 
 #[test]

@@ -1,7 +1,10 @@
 //! `--start-cmd`: the clock, the instances, and fairness to a service with threads and timers.
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod clock;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod go;
+mod repair;
 mod service;
 mod tls;
 

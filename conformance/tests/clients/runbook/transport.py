@@ -70,7 +70,7 @@ class Client:
         if self.service == "dynamodb":
             headers["X-Amz-Target"] = f"DynamoDB_20120810.{operation}"
             status, body = exchange("POST /", headers, json.dumps(request).encode())
-            return json.loads(body) if status == 200 else json.loads(body)["__type"].rpartition("#")[2]
+            return json.loads(body or "{}") if status == 200 else json.loads(body)["__type"].rpartition("#")[2]
         if "IfNoneMatch" in request:
             headers["If-None-Match"] = request["IfNoneMatch"]
         line = f"{'GET' if operation == 'GetObject' else 'PUT'} /{request['Bucket']}/{request.get('Key', '')}"

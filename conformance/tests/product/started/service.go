@@ -3,6 +3,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"flag"
 	"log"
@@ -11,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -47,6 +49,8 @@ const day = 24 * time.Hour
 var (
 	port     = flag.String("port", "", "")
 	dropBase = flag.Bool("drop-base", false, "")
+	limit    = flag.Duration("limit", 0, "the time-out of a restore, which then works in the background")
+	work     = flag.Duration("work", 500*time.Millisecond, "the real time that it works")
 	lock     sync.Mutex
 	tables   = map[string]*table{}
 	tokens   = map[string]time.Time{}
@@ -126,7 +130,26 @@ func (t *table) restore(in input) (object, string) {
 	for _, item := range t.itemsAt(at) {
 		restored.write(item, item)
 	}
+	if *limit > 0 {
+		restored.description["TableStatus"] = "CREATING"
+		deadline, cancel := context.WithTimeout(context.Background(), *limit)
+		go finish(deadline, cancel, in.TargetTableName, restored)
+	}
 	return object{"TableDescription": restored.description}, ""
+}
+
+// A restore that outlasts its time-out leaves no table.
+func finish(deadline context.Context, cancel func(), name string, restored *table) {
+	defer cancel()
+	// Like a disk, the kernel's sleep knows nothing of the moved clock.
+	for left := syscall.NsecToTimespec(work.Nanoseconds()); syscall.Nanosleep(&left, &left) != nil; {
+	}
+	lock.Lock()
+	defer lock.Unlock()
+	restored.description["TableStatus"] = "ACTIVE"
+	if deadline.Err() != nil {
+		delete(tables, name)
+	}
 }
 
 // The one kind of transaction that it knows is `ADD v :n`.

@@ -110,6 +110,10 @@ async fn answer(State(front): State<Arc<Front>>, request: Request) -> Response<B
         !front.traits.contains(&format!("panics-on={operation};")),
         "no idea of {operation}"
     );
+    if front.traits.contains(&format!("fails-on={operation};")) {
+        println!("  File \"server.py\", line 7, in <script>\n\u{1b}[31mKeyError: {operation}");
+        return Response::builder().status(500).body(Body::empty()).unwrap();
+    }
     if let Some(error) = front.rejection(&head, &operation, &input) {
         let error = json!({ "__type": error, "message": "Please retry later" });
         let response = Response::builder().status(400);
@@ -165,13 +169,9 @@ impl Front {
         };
         let is_on_s3_port =
             || std::env::var("S3_PORT").map(|port| header("host").unwrap().ends_with(&port));
-        let is_name_taken = || {
-            let name = format!("backup {}", input["BackupName"]);
-            self.jobs
-                .lock()
-                .unwrap()
-                .insert(name, Instant::now())
-                .is_some()
+        let was_seen = |name: String| {
+            let earlier = self.jobs.lock().unwrap().insert(name, Instant::now());
+            earlier.is_some()
         };
         if self.traits.contains("signatures") && header("x-amz-date").is_some_and(is_stale) {
             Some("InvalidSignatureException")
@@ -179,9 +179,13 @@ impl Front {
             Some("UnknownOperationException")
         } else if self.traits.contains("unique-names")
             && operation == "CreateBackup"
-            && is_name_taken()
+            && was_seen(format!("backup {}", input["BackupName"]))
         {
             Some("BackupInUseException")
+        } else if self.traits.contains(&format!("rejects-once={operation};"))
+            && !was_seen(operation.to_owned())
+        {
+            Some("ValidationException")
         } else {
             self.is_too_early(operation, input)
                 .then_some("ContinuousBackupsUnavailableException")
@@ -279,6 +283,10 @@ impl Front {
             "Scan" if self.traits.contains("empty-restores") => {
                 input["FilterExpression"] = json!("attribute_exists(absent)");
                 return input["TableName"].to_string().contains("-restored");
+            }
+            "ImportTable" if self.traits.contains("wrong-bucket") => {
+                input["S3BucketSource"]["S3Bucket"] = json!("no-such-bucket");
+                return true;
             }
             "UpdateTimeToLive" if self.traits.contains("reaper") => {
                 // The model is told another attribute, so that only the timer deletes items.

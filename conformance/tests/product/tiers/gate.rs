@@ -53,6 +53,23 @@ async fn a_weak_case_that_has_passed_must_go_on_passing() {
 }
 
 #[tokio::test]
+async fn only_a_step_down_counts_against_the_file_of_an_earlier_release() {
+    let (passed, failed) = (
+        run(&[], RESTORE_CASE).await,
+        run(&[DROP_ALL_ITEMS], RESTORE_CASE).await,
+    );
+    let earlier = |runs| -> Expectations {
+        let text = expectations_from(runs).text();
+        assert!(text.contains(" r2\""), "{text}");
+        lookback_files::read(&text.replace(" r2\"", "\""), 1).unwrap()
+    };
+    assert_eq!(status(&failed, &earlier(&passed)), 1);
+    assert_eq!(status(&failed, &earlier(&failed)), 0);
+    assert_eq!(status(&passed, &earlier(&failed)), 0);
+    assert_eq!(status(&passed, &expectations_from(&failed)), 1);
+}
+
+#[tokio::test]
 async fn only_a_case_that_is_newer_than_the_file_may_fail() {
     let (passed, failed) = (
         run(&[], RESTORE_CASE).await,
@@ -81,7 +98,7 @@ async fn only_a_case_that_is_newer_than_the_file_may_fail() {
         (
             "changed",
             &edited(|it| it["steps"][0]["within_s"] = json!(1)),
-            0,
+            1,
         ),
         ("reworded", &edited(|it| it["title"] = json!("t")), 1),
         ("left out of the update", &expectations_from(&other), 1),

@@ -72,7 +72,7 @@ fn backup_cell(row: Row) -> String {
         .last()
         .unwrap()
         .split(" | ")
-        .nth(1)
+        .nth(2)
         .unwrap()
         .to_owned()
 }
@@ -217,15 +217,17 @@ async fn data_is_not_reported_as_correct_without_the_edge_case_datasets() {
 
 #[test]
 fn a_known_failure_tolerates_a_changed_count_only_if_many_items_are_missing() {
-    let failure = |kind: &str, count: u32| Failure {
-        step: "steps/4 items of ${t} (backup)".to_owned(),
-        differences: vec![Difference::words(
-            &format!("/Items/{kind}"),
-            format!("item {count}"),
-            format!("x ({count} {kind}, 900 expected in all)"),
-        )],
-        request: None,
-        answer: None,
+    let failure = |kind: &str, count: u32| {
+        Into::into(&Failure {
+            step: "steps/4 items of ${t} (backup)".to_owned(),
+            differences: vec![Difference::words(
+                &format!("/Items/{kind}"),
+                format!("item {count}"),
+                format!("x ({count} {kind}, 900 expected in all)"),
+            )],
+            request: None,
+            answer: None,
+        })
     };
     for (kind, before, now, is_known) in [
         ("missing", 300, 515, true),
@@ -301,7 +303,9 @@ async fn a_path_is_not_blamed_for_a_defect_of_the_live_table() {
         Row::of_report(&CORPUS, &default_report(&runs)),
         Row::of_expectations(&CORPUS, &expectations_from(&runs)),
     ] {
-        assert_eq!(backup_cell(row), "live table wrong");
+        let table = paths::markdown(&[row]);
+        // This case alone does not change its table after the backup, so it cannot prove the path.
+        assert!(table.contains("| **wrong data** | not judged |"), "{table}");
     }
 }
 
@@ -323,13 +327,16 @@ async fn items_that_were_not_compared_neither_pass_nor_fail() {
             *body = json!({ "__type": "x#InternalServerError" });
         }
     };
-    for (defect, cell) in [
-        (lost_answer, "not judged"),
-        (no_puts, "not judged"),
-        (no_backups, "not offered"),
+    for (defects, status, cell) in [
+        (&[lost_answer][..], 3, "not judged"),
+        (&[no_backups], 3, "not offered"),
+        // An empty copy of an empty table says nothing about the backup.
+        (&[no_puts, DROP_ALL_ITEMS], 1, "not judged"),
+        // These puts take effect despite their errors, so there are items to compare. The cell also needs a `data-*` case.
+        (&[no_puts], 0, "not judged"),
     ] {
-        let runs = run(&[defect], RESTORE_CASE).await;
-        assert_eq!(report(&runs, None, Tier::Data).exit_status(), 3);
+        let runs = run(defects, RESTORE_CASE).await;
+        assert_eq!(report(&runs, None, Tier::Data).exit_status(), status);
         assert_eq!(
             backup_cell(Row::of_report(&CORPUS, &default_report(&runs))),
             cell
@@ -390,7 +397,16 @@ async fn service_messages_cannot_inject_control_codes_or_workflow_commands() {
 
 #[test]
 fn a_rejected_query_after_a_correct_scan_is_not_a_data_failure() {
-    let tier = |at, expected| Tier::of_difference("items of t", at, expected);
+    let tier = |at: &str, expected: &str| {
+        let mismatch = at.split('/').nth(2).unwrap();
+        let got = format!("x (1 {mismatch}, 9 expected in all)");
+        Tier::of_failure(&Failure {
+            step: "steps/1 items of t".to_owned(),
+            differences: vec![Difference::words(at, expected, got)],
+            request: None,
+            answer: None,
+        })
+    };
     assert_eq!(
         tier("/Items/unreadable/local/Query", "Query to succeed"),
         Tier::Behaviour

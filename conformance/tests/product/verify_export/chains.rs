@@ -9,7 +9,8 @@ use serde_json::Value;
 use tempfile::tempdir;
 
 use super::fixtures::{
-    Table, full_export, incremental_export, objects, options, run_verify, table_of_size,
+    FIRST_EXPORT_S, HOUR_S, Table, full_export, incremental_export, objects, options, run_verify,
+    table_of_size,
 };
 use crate::program::lookback;
 
@@ -179,4 +180,55 @@ fn a_full_export_is_rejected_as_an_incremental_one_and_a_shard_says_what_it_comp
         keys.trim_end_matches(" keys)\n").parse::<u32>().unwrap()
     });
     assert_eq!(keys[0] + keys[1], 100);
+}
+
+#[test]
+fn a_chain_is_not_verified_while_its_newest_export_has_not_finished() {
+    let bucket = tempdir().unwrap();
+    let first = full_export(bucket.path(), 0, Format::DynamoDbJson, 0, &table_on_day(0));
+    export_day_changes(bucket.path(), 1, &table_on_day(0));
+    // The finished exports began at hour 240.
+    let id = |hour: i64| format!("{:014}-ffffffff", (FIRST_EXPORT_S + hour * HOUR_S) * 1_000);
+    for (name, status) in [(id(239), 0), (id(241), 2), ("last-night".to_owned(), 2)] {
+        let unfinished = first.with_file_name(&name);
+        fs::create_dir(&unfinished).unwrap();
+        fs::write(unfinished.join("_started"), "").unwrap();
+        let output = lookback(&["verify-export", bucket.path().to_str().unwrap()]);
+        assert_eq!(output.status, Some(status), "{}", output.out);
+        assert!(
+            output
+                .out
+                .contains(&format!("{name} is still running or has failed"))
+        );
+        fs::remove_dir_all(unfinished).unwrap();
+    }
+}
+
+#[test]
+fn a_chain_fails_if_its_end_is_older_than_the_greatest_age() {
+    let (bucket, other_bucket) = (tempdir().unwrap(), tempdir().unwrap());
+    let now = (jiff::Timestamp::now().as_second() - FIRST_EXPORT_S).div_euclid(HOUR_S);
+    let tables = (&table_on_day(0), &table_on_day(1));
+    full_export(bucket.path(), 0, Format::DynamoDbJson, now - 54, tables.0);
+    incremental_export(bucket.path(), 1, "NEW_IMAGE", (now - 54, now - 30), tables);
+    let recent = full_export(other_bucket.path(), 2, Format::DynamoDbJson, now, tables.1);
+    let old = full_export(
+        other_bucket.path(),
+        3,
+        Format::DynamoDbJson,
+        now - 54,
+        tables.1,
+    );
+    let [chain, recent, old] = [bucket.path(), &recent, &old].map(|it| it.to_str().unwrap());
+    for (arguments, is_too_old) in [
+        (&[chain, "--max-age", "32h"][..], false),
+        (&[chain, "--max-age", "26h"], true),
+        (&[recent, "--against", old, "--max-age", "26h"], false),
+        (&[old, "--against", recent, "--max-age", "26h"], true),
+    ] {
+        let output = lookback(&[&["verify-export"], arguments].concat());
+        let found = (output.status, output.out.contains("is too old"));
+        let expected = (Some(i32::from(is_too_old)), is_too_old);
+        assert_eq!(found, expected, "{}{}", output.out, output.err);
+    }
 }

@@ -1,6 +1,7 @@
 //! `verify-export --against` where either side is a live table.
 
-use lookback_conformance::target::{Identities, Target, reference};
+use lookback_conformance::run::Answer;
+use lookback_conformance::target::{Identities, Request, Target, reference};
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 
@@ -164,4 +165,117 @@ async fn a_table_is_compared_and_repaired() {
     let output = tokio::task::block_in_place(|| run_to_end(command.env("AWS_REGION", "eu-west-1")));
     assert_eq!(output.status, Some(0), "{}", output.err);
     assert!(output.err.contains("those of us-east-1 are read"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_conditional_repair_spares_what_was_written_since_the_comparison() {
+    let started = reference::start(Settings::default(), Identities::default());
+    let started = started.await.unwrap();
+    let url = started.running.url();
+    let orders = OrdersFixture::create_on(started.endpoint).await;
+    let write = async |name: &str, attributes: Option<Value>| {
+        let key = json!({ "pk": { "S": name } });
+        let Some(mut item) = attributes else {
+            let request = json!({ "TableName": "orders", "Key": key });
+            return orders.call_ok("DeleteItem", request).await;
+        };
+        item["pk"] = key["pk"].clone();
+        let request = json!({ "TableName": "orders", "Item": item });
+        orders.call_ok("PutItem", request).await
+    };
+    let good = json!({ "n": { "N": "1" }, "a.b c": { "SS": ["x", "y"] }, "same": { "M": { "l": { "L": [{ "NULL": true }] } } } });
+    let bad = json!({ "n": { "N": "2" }, "junk": { "B": "AAE=" }, "same": good["same"] });
+    let later = json!({ "n": { "N": "3" } });
+    let with_note = |item: &Value| {
+        let mut item = item.clone();
+        item["note"] = json!({ "S": "new" });
+        Some(item)
+    };
+    let wide = |count| {
+        Some(Value::from_iter(
+            (0..count).map(|n| (format!("a{n}"), json!({ "N": "1" }))),
+        ))
+    };
+    let [good_item, bad_item, later_item] = [&good, &bad, &later].map(|it| Some(it.clone()));
+    // For each key: the item in the export, at the comparison, before the repair, and after it.
+    let keys = [
+        ("lost", [&good_item, &None, &None, &good_item]),
+        ("changed", [&good_item, &bad_item, &bad_item, &good_item]),
+        ("extra", [&None, &bad_item, &bad_item, &None]),
+        (
+            "lost, written",
+            [&good_item, &None, &later_item, &later_item],
+        ),
+        (
+            "changed, written",
+            [&good_item, &bad_item, &later_item, &later_item],
+        ),
+        ("changed, deleted", [&good_item, &bad_item, &None, &None]),
+        (
+            "changed, extended",
+            [&good_item, &bad_item, &with_note(&bad), &with_note(&good)],
+        ),
+        (
+            "extra, written",
+            [&None, &bad_item, &later_item, &later_item],
+        ),
+        ("widest", [&wide(131), &wide(0), &wide(0), &wide(131)]),
+        ("too wide", [&wide(132), &wide(0), &wide(0), &wide(0)]),
+    ];
+    let write_all = async |stage: usize| {
+        for (name, items) in &keys {
+            write(name, items[stage].clone()).await;
+        }
+    };
+    write_all(0).await;
+    orders
+        .target
+        .wait(std::time::Duration::from_hours(1))
+        .await
+        .unwrap();
+    orders
+        .target
+        .buckets()
+        .unwrap()
+        .create("nightly")
+        .await
+        .unwrap();
+    orders.export(json!({ "S3Bucket": "nightly" })).await;
+    write_all(1).await;
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("repair.jsonl");
+    let verify = |against: &str| {
+        let line = format!(
+            "verify-export s3://nightly --against {against} --endpoint {url} --key pk --if-unchanged --repair"
+        );
+        let arguments = Vec::from_iter(line.split(' ').chain(file.to_str()));
+        tokio::task::block_in_place(|| lookback(&arguments))
+    };
+    assert!(verify("s3://nightly").err.contains("needs the table"));
+    let out = verify("dynamodb://orders").out;
+    let note = "2 to put, 5 to update, 2 to delete; NONE for 1 item with more than 132 attributes";
+    assert!(out.contains(note), "{out}");
+    write_all(2).await;
+    for line in std::fs::read_to_string(&file).unwrap().lines() {
+        let body = json!({ "TransactItems": [serde_json::from_str::<Value>(line).unwrap()] });
+        let request = Request::of("TransactWriteItems", &body);
+        let answer = Answer::new(orders.target.call(&request).await.unwrap());
+        let shown = answer.shown();
+        assert!(
+            answer.is_ok() || shown.contains("ConditionalCheckFailed"),
+            "{shown}"
+        );
+    }
+    for (name, [.., repaired]) in keys {
+        let request = json!({ "TableName": "orders", "Key": { "pk": { "S": name } }, "ConsistentRead": true });
+        let mut item = orders
+            .call_ok("GetItem", request)
+            .await
+            .get("Item")
+            .cloned();
+        if let Some(Value::Object(item)) = &mut item {
+            item.remove("pk");
+        }
+        assert_eq!(&item, repaired, "{name}");
+    }
 }

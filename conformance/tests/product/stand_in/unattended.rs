@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use crate::drill::{Account, DENIED};
-use crate::gateway::{ACCOUNT, Reply};
 use crate::hooks::proxy::edit_json;
+use crate::stand_in::drill::{Account, DENIED};
+use crate::stand_in::gateway::{ACCOUNT, Reply};
 
 impl Account {
     /// Gives every request this reply for a while, from the first one whose operation starts with `start`.

@@ -20,9 +20,9 @@ use lookback_reference::Settings;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
-use crate::command::{Lookback, isolated_lookback};
 use crate::hooks::proxy::{self, Incoming, relay};
-use crate::policy::{self, Access};
+use crate::stand_in::command::{Lookback, isolated_lookback};
+use crate::stand_in::policy::{self, Access};
 
 /// The AWS account id, which is also the access key.
 pub const ACCOUNT: &str = "210987654321";

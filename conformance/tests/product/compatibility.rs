@@ -1,12 +1,8 @@
 //! Files and options of the first release (commit 81a9360) keep working without loss. The fixtures in this folder were
 //! written by that commit. The simulation tests its own files.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    deprecated
-)]
+#![allow(deprecated)]
 
+mod fifth_release;
 mod fourth_release;
 mod options;
 mod second_release;

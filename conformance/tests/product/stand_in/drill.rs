@@ -9,10 +9,10 @@ use lookback_reference::Settings;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::command::{CommandOutput, Running};
-use crate::gateway::{ACCOUNT, Gateway, PausedRequest};
 use crate::hooks::proxy::edit_json;
-use crate::policy;
+use crate::stand_in::command::{CommandOutput, Running};
+use crate::stand_in::gateway::{ACCOUNT, Gateway, PausedRequest};
+use crate::stand_in::policy;
 
 /// The command line of every drill in these tests.
 pub const DRILL: &str = "drill --table orders --bucket drills";
@@ -153,7 +153,7 @@ impl Account {
         let mut lines = drill.text.lines();
         let arguments = lines.find_map(|line| line.split_once("clean up with: lookback "));
         let arguments = Vec::from_iter(arguments.unwrap().1.split(' '));
-        let mut sweep = crate::command::isolated_lookback(&arguments);
+        let mut sweep = crate::stand_in::command::isolated_lookback(&arguments);
         sweep.env("AWS_ACCESS_KEY_ID", ACCOUNT);
         sweep.wait_for_exit().await.assert_exit(0, &["0 left"]);
         self.assert_clean().await;

@@ -12,7 +12,7 @@ use lookback_server::scenario::Scenario;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::second_release::{assert_kept, lookback_in};
+use crate::compatibility::second_release::{assert_kept, lookback_in};
 
 fn path(name: &str) -> PathBuf {
     super::folder().join("08a0cc1c").join(name)

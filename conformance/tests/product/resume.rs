@@ -2,16 +2,8 @@
 //! killed at many points and restarted. The verdicts must equal those of a run in which Lookback advances the clock itself
 //! (a movable clock).
 #![cfg(unix)]
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
 
 mod command;
-#[path = "../hooks/mod.rs"]
-mod hooks;
 mod service;
 
 use command::{Invocation, Run, lookback};

@@ -5,9 +5,9 @@ use std::process::Command;
 use lookback_conformance::server::clock::ClockKind;
 use serde_json::Value;
 
-use crate::command::folder;
-use crate::defective::Defect;
-use crate::{serve, with_defect};
+use crate::soak::command::folder;
+use crate::soak::defective::Defect;
+use crate::soak::{serve, with_defect};
 
 /// Runs the program, and checks that its output has no injected escape sequence, noncharacter or CI `::` command.
 fn lookback(args: &[&str]) -> (i32, String) {
@@ -246,7 +246,7 @@ async fn the_check_of_a_history_names_its_failed_restart_its_scope_and_its_page(
     let [history, html] = ["jsonl", "html"].map(|name| folder.join(name).display().to_string());
     let running = serve(
         ClockKind::Real,
-        crate::service(lookback_reference::Choices::exact()),
+        crate::soak::service(lookback_reference::Choices::exact()),
     )
     .await;
     let endpoint = format!("--endpoint={}", running.url());

@@ -13,8 +13,8 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, Choices, Service, Settings, Throttling};
 use serde_json::{Value, json};
 
-use crate::command::{CommandOutput, Running};
 use crate::hooks::modified_backend::{Call, ModifiedBackend};
+use crate::stand_in::command::{CommandOutput, Running};
 
 /// The factor of the accelerated clock: a restore of 200 s takes half a second.
 const SPEEDUP: i64 = 400;

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use crate::service::Service;
+use crate::resume::service::Service;
 
 /// A `lookback check` run that spans several invocations, with its own folder and state file.
 pub struct Run {

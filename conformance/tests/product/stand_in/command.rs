@@ -10,7 +10,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStderr, Command};
 
 use crate::closed_port;
-use crate::service::StandIn;
+use crate::stand_in::service::StandIn;
 
 /// A timeout that is generous even on a loaded machine.
 const TIMEOUT: Duration = Duration::from_secs(300);

@@ -6,7 +6,7 @@ use lookback_conformance::case::Step;
 use lookback_conformance::corpus::{Corpus, Source};
 use serde_json::Value;
 
-use crate::gateway::ACCOUNT;
+use crate::stand_in::gateway::ACCOUNT;
 
 /// An IAM action and its resource.
 pub type Access = (String, String);
@@ -15,7 +15,7 @@ pub type Access = (String, String);
 /// (`--bucket`) instead of the one for buckets that Lookback creates.
 fn documented_policy(partition: &str, has_shared_bucket: bool) -> Vec<Access> {
     let page =
-        include_str!("../../../docs/aws.md").replace("arn:aws:", &format!("arn:{partition}:"));
+        include_str!("../../../../docs/aws.md").replace("arn:aws:", &format!("arn:{partition}:"));
     let excluded_sid_prefix = if has_shared_bucket {
         "OwnBuckets"
     } else {
@@ -69,7 +69,7 @@ pub fn denied(
 
 /// The accesses that the policy of docs/drill.md does not allow to `lookback drill --bucket`, a trial restore.
 pub fn denied_by_drill_policy(accesses: &BTreeSet<Access>) -> Vec<Access> {
-    let page = include_str!("../../../docs/drill.md");
+    let page = include_str!("../../../../docs/drill.md");
     not_allowed(&allowed_by(page, "OnlyWithoutBucket"), accesses)
 }
 

@@ -2,10 +2,10 @@
 
 use serde_json::json;
 
-use crate::command::isolated_lookback;
-use crate::drill::Account;
-use crate::gateway::ACCOUNT;
 use crate::hooks::proxy::edit_json;
+use crate::stand_in::command::isolated_lookback;
+use crate::stand_in::drill::Account;
+use crate::stand_in::gateway::ACCOUNT;
 
 #[tokio::test]
 async fn a_copy_that_something_else_restored_is_judged_and_only_read() {

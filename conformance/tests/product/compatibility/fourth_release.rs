@@ -6,7 +6,7 @@ use lookback_conformance::expectations::Expectations;
 use lookback_conformance::server::{Config, Server};
 use serde_json::Value;
 
-use crate::second_release::{assert_kept, lookback_in};
+use crate::compatibility::second_release::{assert_kept, lookback_in};
 
 fn path(name: &str) -> PathBuf {
     super::folder().join("07437955").join(name)
@@ -36,13 +36,17 @@ fn a_recording_is_judged_again() {
     );
 }
 
-/// The file's server is gone, so the plan is all that can be shown: it goes on with the file's copy.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_drill_is_resumed() {
+    assert_resumes_drill(path("drill-resume.json")).await;
+}
+
+/// The file's server is gone, so the plan is all that can be shown: it goes on with the file's copy.
+pub async fn assert_resumes_drill(file: PathBuf) {
     use lookback_client::{Identities, Request, Target as _, endpoint::Endpoint};
     use serde_json::json;
 
-    let state = value("drill-resume.json");
+    let state: Value = std::fs::read_to_string(&file).unwrap().parse().unwrap();
     let config = Config {
         start_us: state["instant_us"].as_i64().map(|it| it - 3_600_000_000),
         ..Config::default()
@@ -67,7 +71,7 @@ async fn a_drill_is_resumed() {
     }
     endpoint.buckets().unwrap().create("drills").await.unwrap();
     let folder = tempfile::tempdir().unwrap();
-    std::fs::copy(path("drill-resume.json"), folder.path().join("state")).unwrap();
+    std::fs::copy(file, folder.path().join("state")).unwrap();
     let line =
         format!("drill --endpoint {url} --table orders --bucket drills --resume state --dry-run");
     let (status, output) = tokio::task::block_in_place(|| lookback_in(folder.path(), &line));

@@ -1,18 +1,8 @@
 //! Soak runs against the reference server, with and without injected defects. The server's clock is advanced artificially,
 //! so minutes take seconds.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
 
 mod command;
 mod defective;
-#[path = "../process/guarded.rs"]
-mod guarded;
-#[path = "../hooks/mod.rs"]
-mod hooks;
 mod injected_defects;
 mod outcome;
 
@@ -33,8 +23,8 @@ use lookback_conformance::target::{Identities, Target};
 use lookback_reference::{Buckets, Choices, Service, Settings};
 use lookback_traffic::Profile;
 
-use hooks::modified_backend::ModifiedBackend;
-use hooks::modified_target::ModifiedTarget;
+use crate::hooks::modified_backend::ModifiedBackend;
+use crate::hooks::modified_target::ModifiedTarget;
 
 /// A 30-second run of four clients, with an admin operation every one to five seconds.
 fn plan(seed: u64) -> Plan {

@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use crate::drill::{Account, DENIED};
-use crate::gateway::Reply;
+use crate::stand_in::drill::{Account, DENIED};
+use crate::stand_in::gateway::Reply;
 
 #[tokio::test]
 async fn a_missing_right_or_a_small_disk_ends_the_drill_before_the_restore() {

@@ -15,9 +15,9 @@ use lookback_conformance::run::{Options, Shared, Verdict, run_many};
 use lookback_reference::{Choices, Settings, Throttling};
 use lookback_runner::recording::{Recorder, Recording};
 
-use crate::command::{CommandOutput, isolated_lookback, table_name_with_age};
-use crate::gateway::{ACCOUNT, Gateway, TOKEN};
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
+use crate::stand_in::command::{CommandOutput, isolated_lookback, table_name_with_age};
+use crate::stand_in::gateway::{ACCOUNT, Gateway, TOKEN};
 
 /// A command line for export and import cases that need no waits. The last case in id order sends no S3
 /// prefix, so it is unsupported in a shared bucket.
@@ -320,7 +320,7 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
             );
         }
         problems.extend(
-            crate::policy::denied(&gateway.log().accesses, "aws", false)
+            crate::stand_in::policy::denied(&gateway.log().accesses, "aws", false)
                 .iter()
                 .map(|it| format!("denied: {it:?}")),
         );

@@ -6,8 +6,8 @@ use lookback_conformance::server::clock::ClockKind;
 use lookback_traffic::AdminOperationKind::{Backup, RecoveryOn, RestoreToSecond};
 use lookback_traffic::{Family, Mix, Popularity, TableShape};
 
-use crate::defective::Defect;
-use crate::{findings, plan, record, serve, verdict, with_defect};
+use crate::soak::defective::Defect;
+use crate::soak::{findings, plan, record, serve, verdict, with_defect};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn injected_defects_are_found() {

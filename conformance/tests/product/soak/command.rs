@@ -12,9 +12,9 @@ use lookback_reference::Choices;
 use lookback_traffic::Profile;
 use serde_json::{Value, json};
 
-use crate::defective::Defect;
 use crate::guarded::Guarded;
-use crate::{endpoint, serve, service, with_defect};
+use crate::soak::defective::Defect;
+use crate::soak::{endpoint, serve, service, with_defect};
 
 /// Creates an empty temporary folder.
 pub fn folder(name: &str) -> PathBuf {
@@ -90,6 +90,24 @@ async fn an_interrupted_run_deletes_its_resources() {
         assert_eq!(answer.at(member), Some(&json!([])), "{operation}");
     }
     std::fs::remove_dir_all(&folder).unwrap();
+}
+
+#[test]
+fn output_files_are_tried_before_the_work() {
+    let folder = tempfile::tempdir().unwrap();
+    let assert_rejected = |output: std::process::Output| {
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert_eq!((output.status.code(), output.stdout.len()), (Some(2), 0));
+        assert!(error.contains("cannot write"), "{error}");
+    };
+    for option in ["--json", "--html", "--history"] {
+        let mut soak = lookback(&["--seconds", "5", option]);
+        assert_rejected(soak.arg(folder.path()).output().unwrap());
+    }
+    // The history does not exist, which shows that it was not opened first.
+    let mut check = std::process::Command::new(env!("CARGO_BIN_EXE_lookback"));
+    check.args(["history", "check", "missing.jsonl", "--html"]);
+    assert_rejected(check.arg(folder.path()).output().unwrap());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

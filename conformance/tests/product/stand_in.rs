@@ -1,38 +1,17 @@
 //! `lookback check --aws` and `lookback sweep` against a stand-in for DynamoDB: the reference server with realistic
 //! timing (restores take 200 seconds) and throttling. Runs are interrupted and killed, and must leave no resources behind.
 #![cfg(unix)]
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
 
-#[path = "process/closed_port.rs"]
-mod closed_port;
-#[path = "stand_in/command.rs"]
 mod command;
-#[path = "stand_in/drill.rs"]
 mod drill;
-#[path = "stand_in/drill_copy.rs"]
 mod drill_copy;
-#[path = "stand_in/drill_plan.rs"]
 mod drill_plan;
-#[path = "stand_in/emulator.rs"]
 mod emulator;
-#[path = "stand_in/gateway.rs"]
 mod gateway;
-#[path = "hooks/mod.rs"]
-mod hooks;
-#[path = "stand_in/policy.rs"]
 mod policy;
-#[path = "stand_in/reach.rs"]
 mod reach;
-#[path = "stand_in/service.rs"]
 mod service;
-#[path = "stand_in/suite.rs"]
 mod suite;
-#[path = "stand_in/unattended.rs"]
 mod unattended;
 
 use command::{Lookback, Running, lookback, table_name_with_age};
@@ -329,7 +308,7 @@ async fn a_named_profile_wins_over_keys_in_the_environment_and_is_printed_first(
     let profiles = format!(
         "[default]\nendpoint_url = {}\n\
          [profile other]\naws_access_key_id = 444455556666\naws_secret_access_key = x\nendpoint_url = {}\n",
-        closed_port::url(),
+        crate::closed_port::url(),
         service.url()
     );
     std::fs::write(config.path(), profiles).unwrap();

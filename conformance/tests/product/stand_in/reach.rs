@@ -8,10 +8,10 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::closed_port;
-use crate::command::isolated_lookback;
-use crate::drill::Account;
-use crate::emulator::Emulator;
-use crate::gateway::{ACCOUNT, Reply};
+use crate::stand_in::command::isolated_lookback;
+use crate::stand_in::drill::Account;
+use crate::stand_in::emulator::Emulator;
+use crate::stand_in::gateway::{ACCOUNT, Reply};
 
 /// Starts a proxy that leads to `server`, whatever a request names. Returns its URL, and the number of its connections.
 async fn proxy_to(server: &str) -> (String, Arc<AtomicUsize>) {

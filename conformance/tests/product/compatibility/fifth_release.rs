@@ -1,0 +1,45 @@
+//! Files that release 0.2.0 (commit 0be33f6e) wrote can still be read. They are in the folder `0be33f6e`, and are of moto.
+
+use std::path::PathBuf;
+
+use lookback_conformance::expectations::Expectations;
+
+use super::fourth_release::assert_resumes_drill;
+use super::second_release::{assert_kept, lookback_in};
+
+fn path(name: &str) -> PathBuf {
+    super::folder().join("0be33f6e").join(name)
+}
+
+#[test]
+fn expectations_keep_what_has_run() {
+    let old = std::fs::read_to_string(path("expectations.json")).unwrap();
+    let read = Expectations::read(&path("expectations.json")).unwrap();
+    let [old, new] = [old, read.unwrap().text()].map(|it| it.parse().unwrap());
+    assert_kept(&old, &new, "expectations.json");
+}
+
+#[test]
+fn a_recording_fails_in_the_ways_that_the_expectations_know() {
+    let line = "check --replay recording.jsonl --expectations expectations.json";
+    let (status, output) = lookback_in(&path(""), line);
+    assert_eq!(status, 0, "{output}");
+    assert!(output.contains("2 verdicts other than pass"), "{output}");
+}
+
+#[test]
+fn a_report_has_the_differences_of_the_recording() {
+    let folder = tempfile::tempdir().unwrap();
+    let now = folder.path().join("now.json").display().to_string();
+    let line = format!("check --replay recording.jsonl --json {now}");
+    assert_eq!(lookback_in(&path(""), &line).0, 1);
+    for reports in [format!("report.json {now}"), format!("{now} report.json")] {
+        let (status, output) = lookback_in(&path(""), &format!("compare {reports}"));
+        assert_eq!(status, 0, "{output}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_drill_is_resumed() {
+    assert_resumes_drill(path("drill-resume.json")).await;
+}

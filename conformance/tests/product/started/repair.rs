@@ -1,0 +1,94 @@
+//! What a report gives to whoever repairs the service: the request, the service's output, the first thing that went wrong, the
+//! order of the causes, and a short way back to the failures.
+
+use super::{run, service};
+
+/// The lines of a report that begin with one of these labels, each with the indented lines that continue it.
+fn labelled(report: &str, labels: &[&str]) -> String {
+    let mut is_shown = false;
+    let shown = report.lines().filter(|line| {
+        if !line.starts_with("      ") {
+            is_shown = labels.iter().any(|it| line.trim_start().starts_with(it));
+        }
+        is_shown
+    });
+    Vec::from_iter(shown).join("\n")
+}
+
+#[test]
+fn a_server_error_shows_the_one_request_and_the_traceback_as_text() {
+    let folder = tempfile::tempdir().unwrap();
+    let page = folder.path().join("report.html");
+    let options = format!("--case data-backup/story-short --html {}", page.display());
+    let ran = run("check", &service::command("fails-on=UpdateItem;"), &options);
+    assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
+    let request = labelled(&ran.out, &["request"]);
+    assert!(
+        request.contains("UpdateItem {\"") && !ran.out.contains("$write"),
+        "{}",
+        ran.out
+    );
+    let printed = labelled(&ran.out, &["printed"]);
+    let last_lines = Vec::from_iter(printed.lines().rev().take(2).map(str::trim));
+    insta::assert_debug_snapshot!(last_lines);
+    let page = std::fs::read_to_string(page).unwrap();
+    assert!(page.contains("in &lt;script&gt;") && !page.contains('\u{1b}'));
+}
+
+#[test]
+fn a_table_that_is_missing_is_explained_by_its_failed_import() {
+    let options = "--case import/a-wrong-item-is-left-out-alone";
+    let ran = run("check", &service::command("wrong-bucket"), options);
+    insta::assert_snapshot!(labelled(&ran.out, &["FAIL", "why"]));
+}
+
+#[test]
+fn a_cause_that_keeps_a_path_from_being_judged_comes_first() {
+    let traits = "empty-restores fails-on=UpdateContinuousBackups;";
+    let options = "--filter restore/all-* --filter restore/two-* --filter data-backup/restores-numbers \
+                   --filter data-pitr/story* --filter pitr-restore/data-*";
+    let ran = run("check", &service::command(traits), options);
+    let is_cause = |line: &&str| line.starts_with(|it: char| it.is_ascii_digit());
+    let causes = Vec::from_iter(ran.out.lines().filter(is_cause));
+    insta::assert_snapshot!(causes.join("\n"));
+    assert!(ran.out.contains("lookback cases --path "), "{}", ran.out);
+}
+
+#[test]
+fn only_the_failures_of_a_report_run_again() {
+    let folder = tempfile::tempdir().unwrap();
+    let report = folder.path().join("last.json");
+    let options = format!(
+        "--case restore/all-items --case wire/checksum-is-right --json {}",
+        report.display()
+    );
+    let broken = run("check", &service::command("empty-restores"), &options);
+    assert!(broken.out.contains("1 fail of 2 "), "{}", broken.out);
+    let options = format!("--failed {}", report.display());
+    let repaired = run("check", &service::command(""), &options);
+    assert!(repaired.out.contains("0 fail of 1 "), "{}", repaired.out);
+}
+
+#[test]
+fn a_folder_stands_for_its_case_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let options = format!("--case-file {}", folder.path().display());
+    let empty = run("check", &service::command(""), &options);
+    assert_eq!(empty.status, Some(2), "{}", empty.err);
+    let steps = serde_json::json!([{ "items": "${t}", "are": [] }]);
+    let case = serde_json::json!({ "title": "t", "clauses": ["WIRE-001"], "tables": { "t": {} }, "steps": steps });
+    for name in ["a.json", "b.json", "notes.txt"] {
+        std::fs::write(folder.path().join(name), case.to_string()).unwrap();
+    }
+    let ran = run("check", &service::command(""), &options);
+    assert!(ran.out.contains("0 fail of 2 "), "{}{}", ran.out, ran.err);
+}
+
+#[test]
+fn a_case_that_passes_only_in_its_second_run_is_named() {
+    let options = "--lacks movable-clock --case ttl/enabling-is-echoed-and-described --case wire/checksum-is-right";
+    let command = service::command("rejects-once=UpdateTimeToLive;");
+    let ran = run("check", &command, options);
+    let named = labelled(&ran.out, &["unsteady"]);
+    assert!(named.contains("ttl/enabling-"), "{}{}", ran.out, ran.err);
+}
