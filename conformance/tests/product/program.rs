@@ -31,6 +31,10 @@ pub fn program() -> Command {
         .env_remove("AWS_SESSION_TOKEN")
         .env("AWS_ENDPOINT_URL", closed_port::url())
         .env_remove("AWS_ENDPOINT_URL_S3");
+    // In CI, a report wraps its lines and adds to the job's summary.
+    for name in ["CI", "GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"] {
+        command.env_remove(name);
+    }
     command
 }
 

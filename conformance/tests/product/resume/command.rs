@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use serde_json::Value;
 
@@ -133,15 +133,8 @@ fn create_corpus(corpus: &Path, cases: &[&str]) {
 
 /// Runs `lookback` with dummy credentials, isolated from the developer's AWS profiles and instance role.
 pub fn lookback(service: &Service, args: &[&str]) -> Invocation {
-    let child = Command::new(env!("CARGO_BIN_EXE_lookback"))
+    let child = crate::program::program()
         .args(args)
-        .env("AWS_ACCESS_KEY_ID", "111122223333")
-        .env("AWS_SECRET_ACCESS_KEY", "lookback")
-        .env("AWS_CONFIG_FILE", "/nonexistent")
-        .env("AWS_SHARED_CREDENTIALS_FILE", "/nonexistent")
-        .env("AWS_EC2_METADATA_DISABLED", "true")
-        .env_remove("AWS_SESSION_TOKEN")
-        .env_remove("AWS_PROFILE")
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())

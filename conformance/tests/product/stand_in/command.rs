@@ -36,18 +36,9 @@ pub fn lookback(service: &StandIn, args: &[&str]) -> Lookback {
 
 /// `lookback` with only these arguments, isolated from the developer's AWS profile, from instance roles and from AWS.
 pub fn isolated_lookback(args: &[&str]) -> Lookback {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_lookback"));
+    let mut command = Command::from(crate::program::program());
     command
         .args(args)
-        .env("AWS_ACCESS_KEY_ID", "111122223333")
-        .env("AWS_SECRET_ACCESS_KEY", "lookback")
-        .env("AWS_CONFIG_FILE", "/nonexistent")
-        .env("AWS_SHARED_CREDENTIALS_FILE", "/nonexistent")
-        .env("AWS_EC2_METADATA_DISABLED", "true")
-        .env_remove("AWS_SESSION_TOKEN")
-        .env_remove("AWS_PROFILE")
-        // Requests that would go to AWS by default go to a local dummy address instead.
-        .env("AWS_ENDPOINT_URL", closed_port::url())
         .env("AWS_EC2_METADATA_SERVICE_ENDPOINT", closed_port::url())
         .env_remove("AWS_CA_BUNDLE")
         .env_remove("AWS_WEB_IDENTITY_TOKEN_FILE")
