@@ -1,9 +1,10 @@
 //! Sends the requests of a running case, and observes the service.
 //!
 //! [`session`] is the state of the case. [`send`] and [`poll`] make its requests, and allow for [`propagation`], [`real_time`],
-//! [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] reads what a live table shows, and [`detour`], [`lacks`]
-//! and [`omitted_indexes`] get past what the service does not offer.
+//! [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] reads what a live table shows, for the [`acquittal`] of
+//! a path. [`detour`], [`lacks`] and [`omitted_indexes`] get past what the service does not offer.
 
+pub(super) mod acquittal;
 pub(super) mod control;
 pub(super) mod detour;
 pub(super) mod identity;

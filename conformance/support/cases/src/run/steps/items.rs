@@ -8,7 +8,7 @@ use crate::finding::{Finding, Wanted};
 use crate::judge::insight;
 use crate::judge::listed::{self, ListedItems};
 use crate::judge::wrong::Compared;
-use crate::run::observe::control::blames_beside;
+use crate::run::observe::acquittal::blames_beside;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::{Session, Stop};
 use lookback_client::pagination::Cursors;

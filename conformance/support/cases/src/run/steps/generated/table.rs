@@ -17,7 +17,7 @@ use crate::judge::allowed_versions::AllowedVersions;
 use crate::judge::generated::{Comparison, format_brief, item_json, key_json};
 use crate::judge::wrong::{Compared, Found, Wrong};
 use crate::run::Answer;
-use crate::run::observe::control::blames_beside;
+use crate::run::observe::acquittal::blames_beside;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::{Session, Stop};
 use crate::target::Request;
