@@ -3,7 +3,9 @@
 //! A mutant cannot reach into the model's history. So it sends each call to a second table as well, which stands for the history,
 //! and takes restores and exports from there. The slip is in what that table is told.
 
-use crate::mutant::{MutantBuilder, ThreadSafe};
+use lookback_traffic::story::without_statements;
+
+use crate::mutant::{Layer, MutantBuilder, ThreadSafe};
 use crate::prelude::*;
 
 const WRITES: &str = "PutItem UpdateItem DeleteItem BatchWriteItem TransactWriteItems";
@@ -32,6 +34,9 @@ fn history_mutants() -> Vec<Mutant> {
                     }
                 }))
             }),
+        mutant("history-forgets-statements", "PITR-RESTORE-011")
+            .does("The service offers PartiQL, but its writes leave no version.")
+            .tells_history_and_offers_partiql(),
         mutant("history-keeps-cancelled-transactions", "PITR-RESTORE-011")
             .does("The writes of a cancelled transaction are rolled back, but their versions stay.")
             .tells_history(|_, call| match call.is("TransactWriteItems") {
@@ -144,6 +149,18 @@ fn empty_histories(model: &mut Model) {
 }
 
 impl MutantBuilder {
+    /// Keeps a faithful history of everything but statements.
+    fn tells_history_and_offers_partiql(self) -> Mutant {
+        let Layer::Model(faithful) = mutant("", "").tells_history(|_, call| Some(call)).layer
+        else {
+            panic!("not a mutant of the model");
+        };
+        self.handles(move |model, call| match without_statements(&call.body) {
+            Some(transaction) => model.call("TransactWriteItems", transaction),
+            None => faithful(model, call),
+        })
+    }
+
     /// Keeps a second table beside each one, which gets what `slip` makes of a call, if anything.
     fn tells_history(self, slip: impl Fn(&mut Model, Call) -> Option<Call> + ThreadSafe) -> Mutant {
         self.handles(move |model, call| {

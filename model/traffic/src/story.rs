@@ -1,7 +1,7 @@
 //! Stories: small tables in which every key stands for one combination of how it was written, when, and what it holds
 //! (docs/generated-data.md). One restore then proves hundreds of facts, and the wrong keys say what the defect is.
 //!
-//! - `keys` generates the combinations, and `writes` their requests;
+//! - `keys` generates the combinations, and `writes` and `statements` their requests;
 //! - `teller` and `recoveries` turn a plot into the steps of a case, and keep track of what each table holds;
 //! - `plots` and `imports` are the stories themselves;
 //! - `explain` finds what wrong items have in common.
@@ -11,6 +11,7 @@ mod imports;
 mod keys;
 mod plots;
 mod recoveries;
+mod statements;
 mod teller;
 #[cfg(test)]
 mod tests;
@@ -19,6 +20,7 @@ mod writes;
 use serde_json::{Map, Value};
 
 pub use explain::{Explanation, WrongKeys, explain};
+pub use statements::without_statements;
 use teller::Teller;
 
 /// Writes an item in DynamoDB JSON as a line of Ion, without its line feed. This crate does not know that format.

@@ -128,9 +128,9 @@ fn how(write: &Write) -> impl Iterator<Item = &'static str> {
     let twist = match write.way.twist {
         Twist::ByArn => Some("through the table's ARN"),
         Twist::Elsewhere => Some("in another table"),
-        Twist::None | Twist::Rejected => None,
+        Twist::None | Twist::Rejected | Twist::Partiql => None,
     };
-    let operation = write.change.operation(write.way.route).1;
+    let operation = write.change.operation(write.way).1;
     let action = write.way.action.words().1;
     twist.into_iter().chain([operation, action, write.when.1])
 }

@@ -39,6 +39,7 @@ pub(super) enum Twist {
     Rejected,
     /// The same request writes this key to another table.
     Elsewhere,
+    Partiql,
 }
 
 /// How a key is written.
@@ -56,6 +57,8 @@ pub(super) enum Cast {
     All,
     /// The four basic actions on each route.
     Few,
+    /// The three statements of PartiQL on each route.
+    Statements,
     /// Only this action, on so many keys.
     Only(Action, usize),
 }
@@ -115,6 +118,10 @@ impl Way {
         let is_possible = self.route != Route::Batch
             || (self.action != Action::Nested && self.twist != Twist::Rejected);
         let is_new = match (cast, self.twist) {
+            (Cast::Statements, twist) => {
+                twist == Twist::Partiql
+                    && matches!(self.action, Action::Insert | Action::Set | Action::Delete)
+            }
             (Cast::All, Twist::None) => is_basic || self.route == Route::Single,
             (Cast::All, Twist::ByArn | Twist::Rejected) => is_basic && self.action.needs_item(),
             (Cast::All, Twist::Elsewhere) => {
@@ -132,7 +139,7 @@ impl Way {
             Route::Transaction => "transact-",
         };
         let twist = match self.twist {
-            Twist::None => "",
+            Twist::None | Twist::Partiql => "",
             Twist::ByArn => "-arn",
             Twist::Rejected => "-rejected",
             Twist::Elsewhere => "-elsewhere",
@@ -147,7 +154,13 @@ impl Cast {
             return vec![Way::plain(Route::Batch, action); count];
         }
         let mut ways = Vec::new();
-        for twist in [Twist::None, Twist::Elsewhere, Twist::ByArn, Twist::Rejected] {
+        for twist in [
+            Twist::None,
+            Twist::Elsewhere,
+            Twist::ByArn,
+            Twist::Rejected,
+            Twist::Partiql,
+        ] {
             for route in [Route::Single, Route::Batch, Route::Transaction] {
                 let actions = Action::BASIC.into_iter().chain(Action::FURTHER);
                 ways.extend(actions.map(|action| Way {

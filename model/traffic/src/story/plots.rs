@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::imports;
-use super::keys::Cast::{All, Few, Only};
+use super::keys::Cast::{All, Few, Only, Statements};
 use super::keys::{Action, SortKey, When};
 use super::recoveries::{BAND, Kept, Margin, SECONDS};
 use super::teller::{Comparison, NEIGHBOUR, TABLE, Teller};
@@ -17,6 +17,7 @@ const OFF: When = ("off", "while recovery was off for a while");
 const FIRST: When = ("first", "in the first round of writes");
 const SECOND: When = ("second", "in the second round of writes");
 const THIRD: When = ("third", "in the third round of writes");
+const PARTIQL: When = ("partiql", "through PartiQL");
 const CHURN: When = ("often", "in a long run of batches");
 const LAST: When = ("last", "in the last round of writes");
 const COPY: When = ("copy", "in a restored table");
@@ -89,6 +90,7 @@ pub(super) fn backup_long() -> Teller {
         (SECOND, All, &[FIRST]),
         (LAST, Few, &[FIRST, SECOND]),
         (COPY, Few, &[SECOND]),
+        (PARTIQL, Statements, &[FIRST]),
     ];
     let mut it = Teller::new(SortKey::Bytes, &chapters);
     it.tell(FORMER, TABLE);
@@ -102,6 +104,7 @@ pub(super) fn backup_long() -> Teller {
     let [first] = it.backups([("first", TABLE)]);
     it.pause(BAND);
     it.tell(SECOND, TABLE);
+    it.tell(PARTIQL, TABLE);
     it.pause(BAND);
     let [second, twin, _] = it.backups([("second", TABLE), ("twin", TABLE), ("other", NEIGHBOUR)]);
     it.pause(BAND);
@@ -152,12 +155,14 @@ pub(super) fn system_backup_long() -> Teller {
         (LAST, Few, &[BEFORE, FIRST]),
         (SUCCESSOR, Few, &[]),
         (COPY, Few, &[LAST]),
+        (PARTIQL, Statements, &[FIRST]),
     ];
     let mut it = Teller::new(SortKey::Bytes, &chapters);
     it.interrupt_recovery();
     it.tell(FIRST, TABLE);
     it.wait_days(40);
     it.tell(LAST, TABLE);
+    it.tell(PARTIQL, TABLE);
     it.pause(BAND);
     let backup = it.delete_with_system_backup();
     let copy = it.restore_backup(&backup, "copy", "the restore of the SYSTEM backup");
@@ -207,6 +212,7 @@ pub(super) fn point_in_time_long() -> Teller {
         (CHURN, Only(Action::Churn, 4), &[SECOND]),
         (LAST, Few, &[FIRST, SECOND]),
         (COPY, Few, &[FIRST]),
+        (PARTIQL, Statements, &[FIRST]),
     ];
     let mut it = Teller::new(SortKey::Number, &chapters);
     it.interrupt_recovery();
@@ -214,6 +220,7 @@ pub(super) fn point_in_time_long() -> Teller {
     it.wait_days(40);
     let first = it.instant("first", TABLE, SECONDS);
     it.tell(SECOND, TABLE);
+    it.tell(PARTIQL, TABLE);
     let second = it.instant("second", TABLE, SECONDS);
     it.tell(CHURN, TABLE);
     // Turning on what is on must not start the history again (PITR-CFG-006).
@@ -296,11 +303,13 @@ pub(super) fn export_long() -> Teller {
         (OFF, Few, &[ONCE]),
         (FIRST, Few, &[OFF]),
         (LAST, Few, &[BEFORE, FIRST]),
+        (PARTIQL, Statements, &[OFF]),
     ];
     let mut it = Teller::new(SortKey::Bytes, &chapters);
     it.succeed_former_table();
     it.interrupt_recovery();
     it.tell(FIRST, TABLE);
+    it.tell(PARTIQL, TABLE);
     it.wait_days(40);
     let first = it.instant("first", TABLE, BAND);
     it.tell(LAST, TABLE);
@@ -350,6 +359,7 @@ pub(super) fn incremental() -> Teller {
         (SECOND, All, &[BEFORE, FIRST, SECOND]),
         (THIRD, Few, &[FIRST, SECOND]),
         (LAST, Few, &[SECOND, THIRD]),
+        (PARTIQL, Statements, &[FIRST]),
     ];
     let mut it = Teller::new(SortKey::Text, &chapters);
     it.succeed_former_table();
@@ -360,6 +370,7 @@ pub(super) fn incremental() -> Teller {
     it.wait_days(40);
     let start = it.instant("start", TABLE, BAND);
     it.tell(SECOND, TABLE);
+    it.tell(PARTIQL, TABLE);
     it.pause(PERIOD);
     let middle = it.instant("middle", TABLE, BAND);
     it.tell(THIRD, TABLE);

@@ -309,7 +309,7 @@ impl Teller {
         let address = |way: &Way| match way.twist {
             Twist::ByArn => "${t.arn}",
             Twist::Elsewhere => NEIGHBOUR,
-            Twist::None | Twist::Rejected => table,
+            Twist::None | Twist::Rejected | Twist::Partiql => table,
         };
         let changes = Vec::from_iter(writes.iter().map(|(_, way, it)| (address(way), it)));
         if let Some((_, way, _)) = writes.first() {

@@ -68,7 +68,7 @@ fn old_items_are_told_from_the_others() {
         } else {
             key.prepared.unwrap()
         };
-        when.0 != "second"
+        !["second", "partiql"].contains(&when.0)
     };
     let missing = comparison.expected.iter().filter(is_old);
     let missing = Vec::from_iter(missing.map(|(_, item)| item.clone()));

@@ -3,6 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::keys::{Action, Key, Route, Twist, Way};
+use super::statements::statement;
 
 /// The attribute that a filtered export selects by, and the value that it selects.
 pub(super) const TIER: (&str, &str) = ("tier", "gold");
@@ -139,8 +140,16 @@ impl Change {
     }
 
     /// The operation that sends it, and that as a phrase.
-    pub fn operation(&self, route: Route) -> (&'static str, &'static str) {
-        match (route, self.kind) {
+    pub fn operation(&self, way: Way) -> (&'static str, &'static str) {
+        let is_statement = way.twist == Twist::Partiql;
+        match (way.route, self.kind) {
+            (Route::Single, _) if is_statement => ("ExecuteStatement", "by ExecuteStatement"),
+            (Route::Batch, _) if is_statement => {
+                ("BatchExecuteStatement", "by BatchExecuteStatement")
+            }
+            (Route::Transaction, _) if is_statement => {
+                ("ExecuteTransaction", "by ExecuteTransaction")
+            }
             (Route::Import, _) => ("ImportTable", "by an import"),
             (Route::Batch, _) => ("BatchWriteItem", "by BatchWriteItem"),
             (Route::Transaction, _) => ("TransactWriteItems", "by TransactWriteItems"),
@@ -153,6 +162,22 @@ impl Change {
 
 /// The step that sends changes, each to its table, in one request of this way. A single write takes one change.
 pub(super) fn step(way: Way, changes: &[(&str, &Change)]) -> Value {
+    let operation = changes.first().map(|(_, it)| it.operation(way).0);
+    if way.twist == Twist::Partiql {
+        let mut statements = changes.iter().filter_map(|(table, it)| {
+            statement(
+                it.kind,
+                table,
+                it.result.as_ref().or(it.members.get("Key"))?,
+            )
+        });
+        let input = match way.route {
+            Route::Single | Route::Import => json!(statements.next()),
+            Route::Batch => json!({ "Statements": Value::from_iter(statements) }),
+            Route::Transaction => json!({ "TransactStatements": Value::from_iter(statements) }),
+        };
+        return json!({ "call": operation, "in": input });
+    }
     let is_rejected = way.twist == Twist::Rejected;
     // Only the last write of a cancelled transaction fails, so the others may already have left a trace.
     let request = |(position, (table, change)): (usize, &(&str, &Change))| {
@@ -178,7 +203,6 @@ pub(super) fn step(way: Way, changes: &[(&str, &Change)]) -> Value {
             json!({ "RequestItems": tables })
         }
     };
-    let operation = changes.first().map(|(_, it)| it.operation(way.route).0);
     let checks = if is_rejected {
         json!({ "expect": { "status": 400 } })
     } else if way.route == Route::Batch && changes.len() > 1 {

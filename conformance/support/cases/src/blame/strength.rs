@@ -177,6 +177,7 @@ fn clause_of_preparing_write(case: &Case, finding: &Finding) -> Option<&'static 
         "UpdateItem" => Some("ITEM-015"),
         "BatchWriteItem" => Some("ITEM-016"),
         "TransactWriteItems" => Some("ITEM-018"),
+        "ExecuteStatement" | "BatchExecuteStatement" | "ExecuteTransaction" => Some("ITEM-045"),
         _ => None,
     }
     // Several clauses make a write invalid, and the difference does not say which.

@@ -80,6 +80,10 @@ impl Session<'_> {
     /// Gives the items of a write the values that the model gives them. Returns whether the model knows those.
     async fn write_plainly(&mut self, call: &CallStep) -> Result<bool, Stop> {
         let input = self.value(&call.input).await?;
+        let (operation, input) = match lookback_traffic::story::without_statements(&input) {
+            Some(transaction) => ("TransactWriteItems", transaction),
+            None => (call.call.as_str(), input),
+        };
         let timeline = self.controls.timeline.as_ref();
         let keys = actions(&input).into_iter().map(|(table, item)| {
             let table = timeline?.table(timeline?.state_of(table)?)?;
@@ -103,7 +107,7 @@ impl Session<'_> {
             let answer = self.send(Request::of("GetItem", &input), |_| false).await?;
             keyed.item = answer.at("/Item").cloned();
         }
-        let Some(after) = on_the_model(&before, &call.call, &input).await else {
+        let Some(after) = on_the_model(&before, operation, &input).await else {
             return Ok(false);
         };
         for (Keyed { table, key, .. }, item) in before.into_iter().zip(after) {
