@@ -228,6 +228,9 @@ pub struct CheckArgs {
     /// Run the cases that fail in this report of --json
     #[arg(long, value_name = "FILE", help_heading = CASES)]
     pub failed: Option<PathBuf>,
+    /// The service of --start-cmd keeps its data through a crash: kill and start it again within the cases (docs/services.md)
+    #[arg(long, requires = "start_cmd", help_heading = CASES)]
+    pub persistent: bool,
     /// Run the cases of a level: accepts, restores, rewinds, exports or survives (docs/reports.md)
     #[arg(long, value_name = "NAME", value_parser = level, help_heading = CASES)]
     pub level: Option<Level>,

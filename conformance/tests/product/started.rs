@@ -432,3 +432,39 @@ fn a_service_that_is_said_to_persist_and_does_not_is_found_out() {
     );
     assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_a_persistent_service_keeps_has_to_survive_a_restart() {
+    use lookback_conformance::server::{Config, Server, clock::ClockKind};
+
+    let config = Config {
+        clock: ClockKind::Manual,
+        ..Config::default()
+    };
+    let disk = Server::start(config).await.unwrap();
+    for (traits, option, status) in [
+        ("protocol", "--persistent", 0),
+        ("protocol backups-in-memory", "", 0),
+        ("protocol backups-in-memory", "--persistent", 1),
+    ] {
+        let command = format!("MODEL_URL={} {}", disk.url(), service::command(traits));
+        let ran = run(
+            "check",
+            &command,
+            &format!("--case restore/all-items {option}"),
+        );
+        assert_eq!(
+            ran.status,
+            Some(status),
+            "{traits} {option}: {}{}",
+            ran.out,
+            ran.err
+        );
+        assert_eq!(
+            ran.out.contains("--persistent --case"),
+            status == 1,
+            "{}",
+            ran.out
+        );
+    }
+}

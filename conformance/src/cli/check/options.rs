@@ -79,10 +79,12 @@ impl CheckArgs {
             match corpus.cases.iter().any(|it| it.id == case.id) {
                 _ if case.verdict != Verdict::Fail => {}
                 true => ids.push(case.id),
-                false => lookback_command::print_diagnostic(&format!(
-                    "warning: {} of {path_text} is not run: it is not in the catalogue, and no --case-file has it",
-                    case.id
-                )),
+                false => {
+                    return Err(CommandError(format!(
+                        "--failed: {} fails in {path_text}, but is not in the catalogue; give its file with --case-file",
+                        case.id
+                    )));
+                }
             }
         }
         match ids.is_empty() {
@@ -228,8 +230,12 @@ impl CheckArgs {
         }
         if let Some(command) = &self.start_cmd {
             let lacks = missing_capabilities.into_iter().collect();
-            let started = Launcher::start_first(command, self.at.connect_options(), lacks).await?;
-            return Ok(TargetSetup::on_started(started));
+            let (mut launcher, first) =
+                Launcher::start_first(command, self.at.connect_options(), lacks).await?;
+            if self.persistent {
+                launcher.expect_persistence(&first);
+            }
+            return Ok(TargetSetup::on_started((launcher, first)));
         }
         match &self.at.endpoint {
             Some(url) => {

@@ -63,6 +63,9 @@ pub fn command(args: &CheckArgs) -> String {
     for name in &args.lacks {
         option("lacks", Some(name));
     }
+    if args.persistent {
+        arguments.push("--persistent".to_owned());
+    }
     if args.strict {
         arguments.push("--strict".to_owned());
     }

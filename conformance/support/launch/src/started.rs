@@ -47,6 +47,7 @@ pub struct Launcher {
     mover: Option<Mover>,
     /// By how much the service's timestamps were behind its clock in the proof.
     lag_s: f64,
+    is_persistent: bool,
 }
 
 impl Launcher {
@@ -71,6 +72,7 @@ impl Launcher {
             lacks,
             mover: None,
             lag_s: 0.0,
+            is_persistent: false,
         };
         let mut why_not = None;
         if !launcher.lacks.contains(&Need::MovableClock) {
@@ -167,6 +169,16 @@ impl Launcher {
         };
         print_diagnostic(&format!("clock of {}: {clock}", self.spec.name));
         (self, instance)
+    }
+
+    /// From now on, `first` and every further instance are killed and started again before they return what they have stored.
+    pub fn expect_persistence(&mut self, first: &Instance) {
+        self.is_persistent = true;
+        first.expect_persistence();
+        print_diagnostic(&format!(
+            "{} is killed and started again before each restore and export, and before backups and settings are read",
+            self.spec.name
+        ));
     }
 
     /// Starts another instance.

@@ -67,6 +67,16 @@ fn only_the_failures_of_a_report_run_again() {
     let options = format!("--failed {}", report.display());
     let repaired = run("check", &service::command(""), &options);
     assert!(repaired.out.contains("0 fail of 1 "), "{}", repaired.out);
+    // A failure that cannot run again must not look repaired.
+    let text = std::fs::read_to_string(&report).unwrap();
+    let text = text.replace("restore/all-items", "file/mine");
+    std::fs::write(
+        &report,
+        text.replace(r#""verdict": "pass""#, r#""verdict": "fail""#),
+    )
+    .unwrap();
+    let partial = run("check", &service::command(""), &options);
+    assert_eq!(partial.status, Some(2), "{}{}", partial.out, partial.err);
 }
 
 #[test]

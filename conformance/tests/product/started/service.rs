@@ -52,7 +52,8 @@ async fn serve() {
     let model = Server::start(config).await.unwrap();
     let front = Front {
         traits,
-        model_url: model.url(),
+        // A model in another process outlives a restart of this one.
+        model_url: std::env::var("MODEL_URL").unwrap_or_else(|_| model.url()),
         transport: Transport::default(),
         started: (Timestamp::now(), Instant::now()),
         jobs: Mutex::default(),
@@ -182,6 +183,11 @@ impl Front {
             && was_seen(format!("backup {}", input["BackupName"]))
         {
             Some("BackupInUseException")
+        } else if self.traits.contains("backups-in-memory")
+            && ["CreateBackup", "RestoreTableFromBackup"].contains(&operation)
+            && !was_seen("a backup".to_owned())
+        {
+            (operation != "CreateBackup").then_some("BackupNotFoundException")
         } else if self.traits.contains(&format!("rejects-once={operation};"))
             && !was_seen(operation.to_owned())
         {

@@ -1,8 +1,10 @@
 //! One running process of a started service.
 
 mod clock;
+mod restarts;
 
 use std::net::TcpStream;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
@@ -42,6 +44,9 @@ pub struct Instance {
     last_proof: Mutex<(Duration, f64)>,
     jumps: Mutex<Jumps>,
     care: Mutex<Care>,
+    is_persistent: AtomicBool,
+    /// Whether a request may have changed a persistent service since it was started.
+    has_changed: AtomicBool,
     running: Mutex<Option<Running>>,
     broken_requests: Mutex<Vec<BrokenRequest>>,
 }
@@ -224,6 +229,8 @@ impl Instance {
             last_proof: Mutex::new((Duration::ZERO, launcher.lag_s)),
             jumps: Mutex::default(),
             care: Mutex::default(),
+            is_persistent: launcher.is_persistent.into(),
+            has_changed: false.into(),
             running: Mutex::new(Some(running)),
             broken_requests: Mutex::default(),
         })
@@ -358,9 +365,12 @@ impl lookback_client::wrapper::Wrapper for Instance {
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
+            if self.is_persistent() {
+                self.restart_before(request).await?;
+            }
             let output_bytes = self.output_bytes();
             let answer = self.endpoint.call(request).await;
-            if let (Ok(raw), true) = (&answer, self.has_moved_clock) {
+            if let (Ok(raw), true) = (&answer, self.has_moved_clock || self.is_persistent()) {
                 lock(&self.jumps).note_call(request, raw);
             }
             if let Err(Unreachable::Broken(_)) = answer {

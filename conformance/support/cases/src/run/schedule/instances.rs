@@ -32,7 +32,8 @@ const FIRST_CASES: usize = 40;
 /// Cases, each with the number that makes its resource names unique.
 type Numbered<'a> = Vec<(usize, &'a Case)>;
 
-/// Runs the cases, at most `jobs` at a time. On the real clock they share one instance. The results are sorted by id.
+/// Runs the cases, at most `jobs` at a time. On the real clock they share one instance, unless that is restarted. The results are
+/// sorted by id.
 ///
 /// A run on a movable clock that only has to answer a `question` leaves out the cases that cannot change the answer.
 ///
@@ -57,11 +58,12 @@ pub async fn run_on_instances(
         has_movable_clock: first.describe().movable_clock,
         broken_operations: RefCell::default(),
     };
+    let runs_apart = pool.has_movable_clock || first.is_persistent();
     drop(first);
     let numbered = cases.iter().copied().enumerate();
     let (risky, mut safe): (Numbered<'_>, Numbered<'_>) =
         numbered.partition(|(_, case)| may_break_target(&case.steps));
-    if pool.has_movable_clock {
+    if runs_apart {
         // Without a question, the cheap cases give the first findings sooner than the stories.
         safe.sort_by_cached_key(|(_, case)| match Round::of(case) {
             Round::Story if question.is_none() => Round::GeneratedData,

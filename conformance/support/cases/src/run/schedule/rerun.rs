@@ -80,7 +80,14 @@ pub(in crate::run) async fn rerun_suspects(
     let is_throttled = |case: &Case| options.shared.is_throttled(&case.id);
     let is_long = |case: &Case| {
         let has_movable_clock = target().describe().movable_clock;
-        !has_movable_clock && case.waits_s() > SEQUENTIAL_WAIT_S_MAX && !is_throttled(case)
+        let is_restarted = health
+            .instance
+            .as_ref()
+            .is_some_and(|it| it.is_persistent());
+        !has_movable_clock
+            && !is_restarted
+            && case.waits_s() > SEQUENTIAL_WAIT_S_MAX
+            && !is_throttled(case)
     };
     let (concurrent, sequential): (Vec<_>, Vec<_>) =
         suspects.into_iter().partition(|(_, case, _)| is_long(case));
