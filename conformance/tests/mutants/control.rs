@@ -122,11 +122,11 @@ pub fn assert_path_stays_blamed(mutant: &Mutant, cases: &[Case], runs: &[CaseRun
     }
 }
 
-fn case<'c>(corpus: &'c Corpus, id: &str) -> &'c Case {
+pub fn case<'c>(corpus: &'c Corpus, id: &str) -> &'c Case {
     corpus.cases.iter().find(|it| it.id == id).expect(id)
 }
 
-fn judge(mutant: &Mutant, cases: &[&Case]) -> Vec<CaseResult> {
+pub fn judge(mutant: &Mutant, cases: &[&Case]) -> Vec<CaseResult> {
     let Layer::Model(behaviour) = &mutant.layer else {
         panic!("{} is no mutant of the model", mutant.name);
     };

@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use libtest_mimic::Trial;
 use lookback_conformance::case::Case;
+use lookback_conformance::expectations::{Policy, Standing};
 use lookback_conformance::run::{CaseRun, Verdict};
 use lookback_runner::check::SmokeProfile;
 
@@ -184,8 +185,12 @@ pub fn smoke_goals() -> impl Iterator<Item = Goal> {
 /// The test of each mutant, and tests that a mere change of encoding passes.
 ///
 /// The case that catches a defect has to be one that `--profile quick` runs on a real clock. Only incremental exports are exempt,
-/// since their period lasts at least a quarter of an hour.
-pub fn trials(cases: &'static [Case], smoke: &'static SmokeProfile) -> Vec<Trial> {
+/// since their period lasts at least a quarter of an hour. It also has to turn `released_gate` red.
+pub fn trials(
+    cases: &'static [Case],
+    smoke: &'static SmokeProfile,
+    released_gate: &'static Policy,
+) -> Vec<Trial> {
     let mut trials = drill::trials();
     trials.extend(situations::trials(cases));
     // A defect of writes is on every table, and so is the live table's.
@@ -222,8 +227,9 @@ pub fn trials(cases: &'static [Case], smoke: &'static SmokeProfile) -> Vec<Trial
                 "{case_id} is not quick"
             );
             let run = mutant.run(case);
-            let is_caught = shows_wrong_copy(&run);
+            let (is_caught, standing) = (shows_wrong_copy(&run), released_gate.standing(&run));
             assert!(is_caught, "not caught: {}", format_verdicts(&[run]));
+            assert_eq!(standing, Standing::Unexpected, "{case_id}");
         }));
     }
     trials.extend(MECHANISMS.map(|(mechanism, id_prefix)| {

@@ -10,6 +10,7 @@
 //! - [`content`]: mutations of backup content; [`hooks`]: mutations of HTTP responses and S3 objects;
 //! - [`data`]: defects in restored, exported and imported items, for the cases with generated data;
 //! - [`control`]: a defect of the live table is never blamed on a path, and hides none of a path;
+//! - [`gate`]: what expectations make of a mutant;
 //! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
 //! - [`smoke`]: computes the cases of `check --profile smoke` from the mutants;
 //! - [`runner`]: runs cases on a mutant; [`report`]: reports which cases catch which mutant.
@@ -41,6 +42,7 @@ mod dropped_settings;
 mod errors;
 mod export_files;
 mod exports;
+mod gate;
 #[path = "../hooks/mod.rs"]
 mod hooks;
 mod item_reads;
@@ -173,7 +175,13 @@ fn main() {
     trials.extend(promises::trials(corpus));
     trials.extend(blame::trials());
     trials.extend(control::trials(whole_corpus));
-    trials.extend(data::trials(generated_data_cases.leak(), smoke));
+    trials.extend(gate::trials(whole_corpus));
+    let released_gate = Box::leak(Box::new(gate::of_release(whole_corpus)));
+    trials.extend(data::trials(
+        generated_data_cases.leak(),
+        smoke,
+        released_gate,
+    ));
     trials.extend(smoke::trials(mutants, whole_corpus, smoke, folder));
     let mutant_trial = |mutant: &'static Mutant| {
         trial(mutant.name, || assert_caught(mutant, &corpus.cases, smoke))

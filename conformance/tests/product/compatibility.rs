@@ -2,6 +2,7 @@
 //! written by that commit. The simulation tests its own files.
 #![allow(deprecated)]
 
+mod demands;
 mod fifth_release;
 mod fourth_release;
 mod options;

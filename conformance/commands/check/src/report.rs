@@ -271,12 +271,16 @@ fn case_report(
         false => rules.reason(&run.id),
     };
     let compared = rules.compare_failure(run, policy.tier);
-    let changes = compared.map(|(_, changes)| changes).unwrap_or_default();
+    let mut changes = compared.map(|(_, changes)| changes).unwrap_or_default();
+    let mut run = run.clone();
+    if let Some((file, failure)) = rules.expectations.as_ref().zip(run.failure.as_mut()) {
+        file.show_new_losses(&run.id, failure, &mut changes);
+    }
     let reason = run
         .failure
         .as_ref()
         .and_then(|it| released::reason_of(it, &changes));
-    let run = policy.restricted_to_tiers(run);
+    let run = policy.restricted_to_tiers(&run);
     let (strength, clause_id) = case_evidence
         .stronger_clause_for_failure(run.failure.as_ref())
         .or_else(|| {

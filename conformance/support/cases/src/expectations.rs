@@ -10,6 +10,7 @@ mod policy;
 mod ran;
 mod rejections;
 pub mod standing;
+mod wrong_items;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
@@ -63,6 +64,9 @@ pub struct Expectations {
     /// Case id -> what is known to differ in a failing case. A failing case without an entry may fail in any way.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub differences: BTreeMap<String, KnownDifferences>,
+    /// Case id -> short checksums of the keys of its wrong items.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub wrong_items: BTreeMap<String, String>,
     /// Case id -> its verdict at the last update that ran it. Every step down from that is unexpected, even on weak evidence.
     /// Files of earlier releases do not say what ran.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -204,6 +208,8 @@ impl Expectations {
         let listed = &self.expectations;
         self.differences
             .retain(|id, _| listed.get(id).is_some_and(|it| it.verdict == Verdict::Fail));
+        self.wrong_items
+            .retain(|id, _| self.differences.contains_key(id));
         if self.expectations != previous_entries || self.measured_on.is_empty() {
             self.measured_on = today.to_owned();
         }
@@ -225,6 +231,7 @@ impl Expectations {
                 .update(failure),
             None => drop(self.differences.remove(id)),
         }
+        self.note_wrong_items(id, failure);
         self.revise_verdict(id, expected.verdict);
         match expected.verdict {
             Verdict::Pass => self.expectations.remove(id),
@@ -289,10 +296,13 @@ impl Expectations {
                 && known.reason.starts_with("steps/")
                 && !are_differences_unchanged;
             // A case that lacked a clock may now be unsupported for another reason.
-            let is_about_setup = matches!(
-                ReasonKind::parse(&known.reason),
-                ReasonKind::Missing(_) | ReasonKind::RejectsValidToo
-            );
+            let is_about_setup = run.missed_transient_status()
+                || matches!(
+                    ReasonKind::parse(&known.reason),
+                    ReasonKind::Missing(_)
+                        | ReasonKind::RejectsValidToo
+                        | ReasonKind::TransientStatusMissed
+                );
             known.verdict == run.verdict
                 && !known.reason.is_empty()
                 && !is_outdated

@@ -12,6 +12,7 @@ mod verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::verdict::reason::ReasonKind;
 pub use checksum::{checksum, mask_volatile};
 pub use path::RecoveryPath;
 pub use sides::{Got, Reply, Shown, Wanted};
@@ -47,6 +48,22 @@ pub struct Finding {
     /// The last lines that a started service has printed during the case. Only the first finding of a case has them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub printed: Vec<String>,
+    /// The first of the items that this finding counts. Reports leave them out.
+    #[serde(skip)]
+    pub items: Vec<WrongItem>,
+}
+
+/// The largest count of missing items that expectations record exactly. Larger counts can depend on timing, as when a table is
+/// ACTIVE while it is still being filled.
+pub(crate) const EXACT_COUNT_MAX: u64 = 100;
+
+/// One of the items of a [`Finding`], which can be its example.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WrongItem {
+    /// Of its key and its [`Mismatch`].
+    pub checksum: u32,
+    pub wanted: Wanted,
+    pub got: Got,
 }
 
 /// Where in a response a difference is.
@@ -193,6 +210,7 @@ impl Finding {
             request: None,
             response: None,
             printed: Vec::new(),
+            items: Vec::new(),
         }
     }
 
@@ -269,6 +287,11 @@ impl Finding {
         )
     }
 
+    /// Whether a relation between the members of calls has led to it, and no step.
+    pub fn is_broken_relation(&self) -> bool {
+        self.step.index.is_none() && self.clause.is_some() && self.pointer().is_some()
+    }
+
     pub fn is_wrong_status_or_error(&self) -> bool {
         matches!(self.place, Place::Status | Place::Error)
     }
@@ -291,6 +314,12 @@ impl Finding {
             Kind::EarlyEnd(verdict) => Some(verdict),
             _ => None,
         }
+    }
+
+    /// Whether the case ended here because a transient status, such as CREATING, was already over. That depends on latency.
+    pub fn is_missed_status(&self) -> bool {
+        self.early_end_verdict().is_some()
+            && ReasonKind::parse(self.why_unchecked()) == ReasonKind::TransientStatusMissed
     }
 
     /// Why a check was not made.

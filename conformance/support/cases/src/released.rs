@@ -9,8 +9,9 @@ pub mod outline;
 mod reading;
 pub mod wording;
 
+use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -154,6 +155,20 @@ impl fmt::Debug for RerunPolicy {
         let mut debug = formatter.debug_struct("Expecting");
         debug.field("proofs", &self.proofs).finish_non_exhaustive()
     }
+}
+
+/// Whether a case has changed in more than its names and remarks since release 0.1d; `None` if that release did not have it.
+pub(crate) fn has_changed_since_0_1d(id: &str) -> Option<bool> {
+    static CASES: LazyLock<BTreeMap<&str, bool>> = LazyLock::new(|| {
+        let lines = include_str!("released/cases-of-0.1d.txt").lines();
+        lines
+            .map(|it| {
+                it.strip_suffix(" changed")
+                    .map_or((it, false), |id| (id, true))
+            })
+            .collect()
+    });
+    CASES.get(id).copied()
 }
 
 /// Converts results to their released form, or back.

@@ -1,8 +1,14 @@
-//! Files that release 0.2.0 (commit 0be33f6e) wrote can still be read. They are in the folder `0be33f6e`, and are of moto.
+//! Files that release 0.2.0 (commit 0be33f6e) wrote can still be read. They are in the folder `0be33f6e`, and are of moto
+//! unless they have another name.
 
 use std::path::PathBuf;
 
-use lookback_conformance::expectations::Expectations;
+use lookback_conformance::corpus::{Corpus, Source};
+use lookback_conformance::expectations::standing::Rules;
+use lookback_conformance::expectations::{Expectations, Policy, Standing};
+use lookback_conformance::run::CaseResult;
+use lookback_conformance::tier::Tier;
+use lookback_runner::report::file::ReportFile;
 
 use super::fourth_release::assert_resumes_drill;
 use super::second_release::{assert_kept, lookback_in};
@@ -42,4 +48,40 @@ fn a_report_has_the_differences_of_the_recording() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_drill_is_resumed() {
     assert_resumes_drill(path("drill-resume.json")).await;
+}
+
+#[test]
+#[ignore = "needs the emulators' reports of .ci/run, in the folder LOOKBACK_REPORTS"]
+fn unchanged_emulators_are_green_with_their_released_expectations() {
+    let reports = PathBuf::from(std::env::var("LOOKBACK_REPORTS").unwrap());
+    let (corpus, mut red) = (Corpus::load(&Source::BuiltIn).unwrap(), Vec::new());
+    for name in ["moto", "ministack", "roto"] {
+        let file = std::fs::File::open(path(&format!("{name}.json.gz"))).unwrap();
+        let text = std::io::read_to_string(flate2::read::GzDecoder::new(file)).unwrap();
+        let rules = Rules {
+            expectations: Some(serde_json::from_str(&text).unwrap()),
+            wants_everything: true,
+            strict: false,
+        };
+        let policy = Policy::new(&corpus, &rules, Tier::Wording);
+        let report = ReportFile::read(&reports.join(format!("{name}.json")))
+            .unwrap()
+            .judged();
+        assert!(!report.cases.is_empty(), "{name}");
+        for case in report.cases {
+            let result = CaseResult {
+                id: case.view.id,
+                verdict: case.view.verdict,
+                reason: case.view.reason,
+                failure: case.failure,
+                observed: Vec::new(),
+                leftovers: Vec::new(),
+                took_s: 0.0,
+            };
+            if policy.standing_of(&result) != Standing::Expected {
+                red.push(format!("{name}: {}", result.id));
+            }
+        }
+    }
+    assert_eq!(red, [""; 0]);
 }

@@ -175,3 +175,24 @@ async fn rejecting_valid_restores_too_repairs_nothing() {
         assert_eq!(status(&worse, &known), 0);
     }
 }
+
+#[tokio::test]
+async fn a_file_that_does_not_say_what_ran_is_of_an_earlier_release() {
+    const ADDED_LATER: &str = "import/each-kind-of-index";
+    let all_passed = without_what_ran(expectations_from(&run(&[], RESTORE_CASE).await));
+    assert!(all_passed.is_of_earlier_release([RESTORE_CASE].into_iter()));
+    assert_eq!(
+        status(&run(&[DROP_ALL_ITEMS], ADDED_LATER).await, &all_passed),
+        0
+    );
+    let failed = run(&[DROP_ALL_ITEMS], RESTORE_CASE).await;
+    assert_eq!(status(&failed, &all_passed), 1);
+    let has_failed = without_what_ran(expectations_from(&failed));
+    assert_eq!(status(&run(&[], RESTORE_CASE).await, &has_failed), 0);
+    // Nothing is known about the age of a file that a user has written.
+    let by_hand = Expectations::default();
+    assert_eq!(
+        status(&run(&[DROP_ALL_ITEMS], ADDED_LATER).await, &by_hand),
+        1
+    );
+}

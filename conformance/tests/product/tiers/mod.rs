@@ -2,6 +2,7 @@
 
 mod gate;
 mod service;
+mod short_statuses;
 
 use lookback_conformance::expectations::{KnownDifferences, Standing};
 use lookback_conformance::pattern::Difference;

@@ -8,7 +8,6 @@ use super::known::{ABSENT, Entry, KnownDifferences, entries_of, wrong_count};
 use crate::finding::{Finding, Findings, Tier, mask_volatile};
 use crate::released::wording::{self, NOT_COMPARED};
 use crate::verdict::Verdict;
-use crate::verdict::reason::ReasonKind;
 
 /// The members of an export's or import's description that depend on how far the job is.
 const PROGRESS_MEMBERS: [&str; 12] = [
@@ -74,22 +73,23 @@ impl KnownDifferences {
     ) -> (Standing, Vec<Change>) {
         let found = Self::of(failure);
         let findings = failure.counted();
-        // Latency decides whether a short-lived status, such as CREATING, ends before the case can observe it.
-        let is_missed_status = |it: &Finding| {
-            it.early_end_verdict().is_some()
-                && ReasonKind::parse(it.why_unchecked()) == ReasonKind::TransientStatusMissed
-        };
         let early_end = findings.iter().copied().find(|it| {
-            it.early_end_verdict() == Some(Verdict::Indeterminate) || is_missed_status(it)
+            it.early_end_verdict() == Some(Verdict::Indeterminate) || it.is_missed_status()
         });
         let is_in_scope = |entry: &Entry<'_>| match entry.tier {
             Some(entry_tier) => entry_tier <= tier,
             None => early_end.is_none() && (tier > Tier::Data || entry.location == NOT_COMPARED),
         };
+        let first_unseen = self.first_unseen_step();
+        let was_unseen = |entry: &Entry<'_>| {
+            entry.tier != Some(Tier::Data)
+                && first_unseen
+                    .is_some_and(|first| entry.outline().step.index.is_none_or(|it| it >= first))
+        };
         let new: Vec<Entry<'_>> = found
             .not_covered_by(self)
             .filter(is_in_scope)
-            .filter(|entry| !self.is_excused(excuses, entry, &findings))
+            .filter(|entry| !was_unseen(entry) && !self.is_excused(excuses, entry, &findings))
             .collect();
         let all = failure.0.iter().enumerate();
         let counted = all.filter(|(_, it)| !new.is_empty() && findings.contains(it));
@@ -113,7 +113,7 @@ impl KnownDifferences {
         }
         changes.dedup();
         let is_known = |early_end: &Finding| {
-            is_missed_status(early_end)
+            early_end.is_missed_status()
                 || self.explains_timeout(early_end.why_unchecked())
                 || self.has(early_end)
         };

@@ -10,16 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::finding::{
-    Blamed, Finding, Findings, Got, Kind, RecoveryPath, StepKind, Tier, mask_volatile,
+    Blamed, EXACT_COUNT_MAX, Finding, Findings, Got, Kind, RecoveryPath, StepKind, Tier,
+    mask_volatile,
 };
 use crate::released::{origin_of, wording};
 use crate::verdict::Verdict;
 use crate::verdict::reason::ReasonKind;
 use crate::words::plain_names;
 
-/// The largest count of missing items that is recorded exactly. Larger counts can depend on timing, as when a table is ACTIVE
-/// while it is still being filled, and are rounded up to a power of ten.
-const EXACT_COUNT_MAX: u64 = 100;
 /// Replaces the tier in the entry of a check that could not be made.
 const SKIPPED_CHECK: &str = "unjudged";
 /// Follows the location of a member that is missing.
@@ -133,9 +131,10 @@ impl KnownDifferences {
     fn of_findings(findings: Vec<&Finding>) -> Self {
         let (mut entries, mut seen) = (BTreeMap::new(), BTreeSet::new());
         for finding in findings {
-            // A case ends early if it misses a short-lived status such as CREATING. That depends on timing, so it is not
-            // recorded. Items that were not compared as a result have their own entry.
-            if finding.early_end_verdict() == Some(Verdict::Unspecified) {
+            // Items that were not compared after such an end have their own entry.
+            if finding.early_end_verdict() == Some(Verdict::Unspecified)
+                && !finding.is_missed_status()
+            {
                 continue;
             }
             // The same member may differ in several elements of an array. The length of a listing is not the case's to decide.
@@ -222,6 +221,17 @@ impl KnownDifferences {
         finding.got == Got::OtherFormat
             || (has_ended && finding.step.index >= last_judged)
             || (finding.blamed == Blamed::LiveTable && (is_in_known_step || !finding.is_of_scan()))
+    }
+
+    /// The index of the step at which the recorded run has missed a transient status. Nothing is known from there on.
+    pub(super) fn first_unseen_step(&self) -> Option<usize> {
+        let mut ends = self
+            .entries()
+            .filter(|it| it.tier.is_none())
+            .map(|it| it.outline());
+        ends.find(|it| it.kind == Kind::EarlyEnd(Verdict::Unspecified))?
+            .step
+            .index
     }
 
     /// Whether a failure shows a loss of data that is not among the known differences: wrong items, or a restore, export or

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::changes::Change;
 use super::ran::Age;
 use super::standing::Rules;
-use super::{KnownDifferences, Standing};
+use super::{Expectations, KnownDifferences, Standing};
 use crate::blame::strength::CaseEvidence;
 use crate::corpus::Corpus;
 use crate::finding::{Finding, Got, Tier};
@@ -112,38 +112,48 @@ impl Policy {
             Age::Current => standing,
             Age::NoEntry => Standing::Expected,
             _ if run.verdict == Verdict::Pass => Standing::Expected,
-            Age::EarlierRelease if self.was_beyond_earlier_release(run) => Standing::Expected,
-            age => self.beside_earlier_failure(run, age).unwrap_or(standing),
+            _ if standing != Standing::Unexpected => standing,
+            age => self.beside_earlier_entry(run, age),
         }
     }
 
-    /// Whether a case that an earlier release has passed fails only for what that release did not look at.
-    fn was_beyond_earlier_release(&self, run: &CaseResult) -> bool {
-        let is_beyond = |it: &Finding| it.got == Got::OtherFormat;
-        self.rules.expected_verdict(&run.id).is_none()
-            && (run.failure.as_ref()).is_some_and(|it| it.0.iter().all(is_beyond))
+    /// The standing of a result that differs from what an earlier release has recorded. Only a step down is unexpected.
+    fn beside_earlier_entry(&self, run: &CaseResult, age: Age) -> Standing {
+        let known = self.rules.known_differences(&run.id);
+        let mut new = self.new_findings(run);
+        let file = self.rules.expectations.as_ref();
+        let had_relations = !file.is_some_and(Expectations::is_of_first_releases);
+        new.retain(|it| {
+            it.got != Got::OtherFormat
+                && (had_relations || !it.is_broken_relation())
+                && !(age == Age::EarlierRelease
+                    && known.is_some_and(|known| known.had_not_reached(it)))
+        });
+        // A difference may be a known one under another name, or one that the case did not look for.
+        let cannot_tell = age == Age::LaxerText
+            || (age == Age::EarlierText && known.is_some() && run.failure.is_some());
+        match cannot_tell {
+            true if new.iter().any(|it| it.tier() == Some(Tier::Data)) => Standing::Unsettled,
+            true => Standing::Expected,
+            false if new.is_empty() && run.failure.is_some() => Standing::Expected,
+            false => Standing::Unexpected,
+        }
     }
 
-    /// Against the failure that an earlier release has recorded, only a step down is unexpected.
-    fn beside_earlier_failure(&self, run: &CaseResult, age: Age) -> Option<Standing> {
-        let (Standing::Unexpected, changes) = self.rules.compare_failure(run, self.tier)? else {
-            return None;
+    /// The findings of a result that its entry does not list.
+    fn new_findings<'r>(&self, run: &'r CaseResult) -> Vec<&'r Finding> {
+        let all = run.failure.as_ref().map_or(&[][..], |it| &it.0);
+        let Some((_, changes)) = self.rules.compare_failure(run, self.tier) else {
+            return all
+                .iter()
+                .filter(|it| it.tier() <= Some(self.tier))
+                .collect();
         };
-        let (findings, known) = (
-            run.failure.as_ref()?,
-            self.rules.known_differences(&run.id)?,
-        );
-        let mut new = changes.iter().filter_map(|change| match change {
-            Change::New { position, .. } => findings.0.get(*position),
+        let new = changes.iter().filter_map(|change| match change {
+            Change::New { position, .. } => all.get(*position),
             Change::Gone { .. } => None,
         });
-        match age {
-            Age::EarlierRelease => new
-                .all(|it| known.had_not_reached(it))
-                .then_some(Standing::Expected),
-            _ if new.any(|it| it.tier() == Some(Tier::Data)) => Some(Standing::Unsettled),
-            _ => Some(Standing::Expected),
-        }
+        new.collect()
     }
 
     /// Whether a result differs from the expectation file, but does not count because the file is older than its case or this
@@ -183,7 +193,7 @@ mod tests {
 
     use super::*;
     use crate::corpus::Source;
-    use crate::expectations::{Expectations, Expected};
+    use crate::expectations::Expected;
 
     const ID: &str = "restore/all-items";
 

@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::{Expectations, OWN};
 use crate::case::Case;
+use crate::released;
 use crate::verdict::{CaseResult, Verdict};
 
 /// The members of a case file that do not decide which responses it accepts.
@@ -23,6 +24,8 @@ pub(super) enum Age {
     EarlierRelease,
     /// The case had another text. It demands no more than it did, but its differences may have other names.
     EarlierText,
+    /// Release 0.2.0 has changed the case since, and may have made it demand more.
+    LaxerText,
     /// The file does not know the case.
     NoEntry,
 }
@@ -112,10 +115,22 @@ impl Expectations {
         }
     }
 
-    /// The user's own cases are always current, and a file that does not say what ran cannot tell.
+    /// Whether an update of release 0.1d or earlier wrote this file. Those had no relations, and did not say what ran.
+    pub(super) fn is_of_first_releases(&self) -> bool {
+        self.ran.is_empty() && self.not_run.is_empty() && !self.measured_on.is_empty()
+    }
+
+    /// The user's own cases are always current, and so is a file that the user has written.
     pub(super) fn age_of(&self, id: &str) -> Age {
         match self.ran.get(id).map(|it| it.revision) {
-            _ if self.ran.is_empty() || id.starts_with(OWN) => Age::Current,
+            _ if id.starts_with(OWN) => Age::Current,
+            _ if self.is_of_first_releases() => match released::has_changed_since_0_1d(id) {
+                Some(false) => Age::EarlierRelease,
+                Some(true) => Age::LaxerText,
+                None if self.expectations.contains_key(id) => Age::Current,
+                None => Age::NoEntry,
+            },
+            _ if self.ran.is_empty() => Age::Current,
             None if self.not_run.contains(id) => Age::Current,
             None => Age::NoEntry,
             Some(EARLIER_TEXT) => Age::EarlierText,
@@ -127,7 +142,8 @@ impl Expectations {
     /// Whether an earlier release has recorded one of these cases.
     #[doc(hidden)]
     pub fn is_of_earlier_release<'i>(&self, mut ids: impl Iterator<Item = &'i str>) -> bool {
-        ids.any(|id| self.ran.get(id).is_some_and(|it| it.revision < REVISION))
+        self.is_of_first_releases()
+            || ids.any(|id| self.ran.get(id).is_some_and(|it| it.revision < REVISION))
     }
 
     /// Whether the file shows that a case which it does not list was not measured.

@@ -60,17 +60,17 @@ impl Rules {
         }
         let known = file.and_then(|file| file.expectations.get(&run.id));
         let expected_verdict = known.map_or(Verdict::Pass, |expected| expected.verdict);
+        let known_reason = known.map(|it| ReasonKind::parse(&it.reason));
+        let has_wrong_data = run.failure.iter().any(|it| it.tier() == Tier::Data);
         match (run.verdict, expected_verdict) {
-            // The case was listed only because an earlier run missed a short-lived status, such as CREATING, or because of
-            // what another case found.
-            (Verdict::Pass, _)
-                if known.is_some_and(|known| {
-                    matches!(
-                        ReasonKind::parse(&known.reason),
-                        ReasonKind::TransientStatusMissed | ReasonKind::RejectsValidToo
-                    )
-                }) =>
+            // The recorded run has missed a short-lived status, such as CREATING, and so cannot say how the service behaves in it.
+            (Verdict::Pass | Verdict::Fail, _)
+                if known_reason == Some(ReasonKind::TransientStatusMissed) && !has_wrong_data =>
             {
+                Standing::Expected
+            }
+            // The case was listed only because of what another case found.
+            (Verdict::Pass, _) if known_reason == Some(ReasonKind::RejectsValidToo) => {
                 Standing::Expected
             }
             // The case is suspended until a later `--resume` invocation.

@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_client::Request;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::finding::{Blamed, Counts, Finding, Got, Kind, Mismatch, Place, Wanted};
+use crate::finding::{
+    Blamed, Counts, EXACT_COUNT_MAX, Finding, Got, Kind, Mismatch, Place, Wanted, WrongItem,
+};
 use crate::pattern::item::items_equal;
 
 /// One item or export record that is not as the case expects.
@@ -46,6 +48,16 @@ impl Wrong {
             wanted,
             got,
             checksums: Vec::new(),
+        }
+    }
+
+    fn item(&self) -> WrongItem {
+        let mut key = self.key.clone();
+        key.sort_all_objects();
+        WrongItem {
+            checksum: crc32fast::hash(json!([self.mismatch, key]).to_string().as_bytes()),
+            wanted: self.wanted.clone(),
+            got: self.got.clone(),
         }
     }
 
@@ -126,6 +138,15 @@ impl Compared {
                 _ => self.one_for_each_item(&wrongs),
             };
             kinds.into_iter().map(move |(wrong, kind)| Finding {
+                items: match kind {
+                    // Among one more than the expectations know, at least one is new.
+                    Kind::Generated { mismatch, .. } => (wrongs.iter())
+                        .filter(|it| it.mismatch == mismatch)
+                        .take(EXACT_COUNT_MAX as usize + 1)
+                        .map(|it| it.item())
+                        .collect(),
+                    _ => vec![wrong.item()],
+                },
                 kind,
                 blamed,
                 ..Finding::new(self.place.clone(), wrong.wanted.clone(), wrong.got.clone())

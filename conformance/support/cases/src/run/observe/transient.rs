@@ -1,4 +1,4 @@
-//! A step that relies on a transient status fails only with proof that the status still held.
+//! A step that relies on a transient status is judged only with proof that the status still held.
 //!
 //! No minimum duration is promised for CREATING, UPDATING, DELETING or IN_PROGRESS, so a slow network can deliver a request after
 //! the status has ended. The proof is a DescribeTable or DescribeImport response that still shows the status after the mismatch.
@@ -135,7 +135,11 @@ impl TransientStatus {
         }
         let import_arn = answer.at("/ImportTableDescription/ImportArn");
         let mut transient = Self::after_accepted(request, import_arn, triggered_at_s)?;
-        transient.was_reported = transient.is_reported_in(answer);
+        // The response need not list a new index yet.
+        let is_updating = answer
+            .at("/TableDescription/TableStatus")
+            .is_some_and(|it| it == "UPDATING");
+        transient.was_reported = is_updating || transient.is_reported_in(answer);
         Some(transient)
     }
 
@@ -232,6 +236,15 @@ impl TransientStatus {
             step.else_unspecified.is_some() && matches!(self.status, "DELETING" | "IN_PROGRESS");
         is_timing_guard
             || (expectation.wants_error() && (self.is_asserted_by_case || expects_in_use_error))
+    }
+
+    /// Whether this is the error that a request gets anyway once the status is over, so that it may be right only by its timing.
+    pub fn may_have_ended_before(&self, answer: &Answer) -> bool {
+        let afterwards = match self.status {
+            "DELETING" => "NotFoundException",
+            _ => "AlreadyExistsException",
+        };
+        self.was_reported && answer.error().is_some_and(|it| it.ends_with(afterwards))
     }
 
     /// Whether a response shows the table, index or import in this status.

@@ -135,6 +135,14 @@ impl Session<'_> {
             let differences =
                 ignoring_backup_progress(&step.call, response::findings(&expectation, &answer));
             if differences.is_empty() {
+                // Recordings of earlier releases lack this proof.
+                if let Some(transient) =
+                    unverified_status.filter(|it| it.may_have_ended_before(&answer))
+                    && self.attempt.tape.flag("proves_status_of_pass", true)
+                {
+                    self.verify_status_held(transient, step, request, &answer)
+                        .await?;
+                }
                 return Ok(answer);
             }
             self.check_supported(request, &answer)?;
