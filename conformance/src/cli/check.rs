@@ -42,7 +42,7 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
         let (files, endpoint) = (&args.case_files, args.at.endpoint.as_deref());
         print(&match specification::of_clause(&corpus, id) {
             Some(clause) => clause,
-            None => explain::script_by_name(&mut corpus, id, files, endpoint)?,
+            None => explain::script_by_name(&mut corpus, id, files, endpoint, args.verbose)?,
         });
         return Ok(0);
     }
@@ -230,6 +230,10 @@ impl<'a> Check<'a> {
         // Expectations and recordings are about every case, and not only about the table of paths.
         let is_first_look =
             self.selection.smoke.is_some() && !self.output.has_expectations && recorder.is_none();
+        // Each of its cases has run alone anyway, so only a server error or a lost connection is worth a second run.
+        if is_first_look && movable_clock {
+            (options.policy, options.expecting) = (None, None);
+        }
         let table = TableOfPaths(self.corpus);
         let question = is_first_look.then_some(&table as &dyn PathQuestion);
 

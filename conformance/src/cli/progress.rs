@@ -46,7 +46,8 @@ impl Progress {
                 };
                 let message = progress_bar.message();
                 let failed = message.split(',').next().unwrap_or_default();
-                let state = lookback_command::sanitised(&state);
+                let state =
+                    lookback_command::sanitised(&lookback_runner::words::plain_names(&state));
                 progress_bar.set_message(format!("{failed}, {state}"));
             }
         });

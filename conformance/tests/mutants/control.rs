@@ -6,7 +6,8 @@ use std::sync::Arc;
 use libtest_mimic::Trial;
 use lookback_conformance::case::{Case, load};
 use lookback_conformance::corpus::Corpus;
-use lookback_conformance::expectations::KnownDifferences;
+use lookback_conformance::expectations::{Expectations, KnownDifferences};
+use lookback_conformance::report::paths::{self, Row};
 use lookback_conformance::run::{CaseResult, CaseRun, Verdict};
 use lookback_runner::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
 use lookback_runner::words;
@@ -307,8 +308,32 @@ fn an_ignored_member_is_the_exports_fault(corpus: &Corpus) {
     }
 }
 
+/// An update inside an item that an import has lost is rightly rejected.
+fn a_write_to_a_lost_item_is_not_the_live_tables(corpus: &Corpus) {
+    let case = case(corpus, "data-chain/story-imported");
+    let loses_documents = Layer::ImportSources(|text| {
+        text.split_inclusive('\n')
+            .filter(|it| !it.contains("nested/"))
+            .collect()
+    });
+    let mut file = Expectations::default();
+    file.update(
+        &runner::run(&loses_documents, &[case]),
+        &corpus.cases,
+        "mutant",
+        "2026-01-01",
+    );
+    assert!(file.text().contains("UpdateItem"), "{:?}", file.differences);
+    let table = paths::markdown(&[Row::of_expectations(corpus, &file)]);
+    let live_cell = table.lines().last().unwrap().split(" | ").nth(1).unwrap();
+    assert!(!live_cell.contains("wrong"), "{table}");
+}
+
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let mut trials = vec![
+        trial("control-blames-no-write-to-a-lost-item", || {
+            a_write_to_a_lost_item_is_not_the_live_tables(corpus)
+        }),
         trial(
             "control-judges-a-statement",
             a_statement_is_judged_by_the_control,

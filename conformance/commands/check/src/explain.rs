@@ -14,6 +14,7 @@ mod steps;
 
 use std::path::{Path, PathBuf};
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Map, Value};
 
 use crate::bind::mentions;
@@ -21,7 +22,7 @@ use crate::case::step::OtherCaller;
 use crate::case::{Case, Step, TableSpec, load, plain_data};
 use crate::check::{SelectionError, add_case_file, case_file_id, find_case};
 use crate::corpus::Corpus;
-use crate::run::relies_on_transient_status;
+use crate::run::{generated_objects, relies_on_transient_status};
 use crate::tier::path::flattened;
 pub use shell::quote;
 use shell::variable;
@@ -48,7 +49,7 @@ printf '[default]\nparameter_validation = false\ncli_timestamp_format = wire\n' 
 
 /// The script of a case. `endpoint` is the default of the variable ENDPOINT.
 pub fn script(case: &Case, endpoint: Option<&str>) -> String {
-    script_of_case_in(None, case, endpoint)
+    script_of_case_in(None, case, endpoint, false)
 }
 
 /// The script of the case with this id, or of the first case in this file. `case_files` are already in the corpus.
@@ -61,6 +62,7 @@ pub fn script_by_name(
     id_or_file: &str,
     case_files: &[PathBuf],
     endpoint: Option<&str>,
+    is_verbose: bool,
 ) -> Result<String, SelectionError> {
     let (mut id, path) = (id_or_file.to_owned(), Path::new(id_or_file));
     let mut file = case_files
@@ -78,11 +80,17 @@ pub fn script_by_name(
         file,
         find_case(&corpus.cases, &id)?,
         endpoint,
+        is_verbose,
     ))
 }
 
 /// `file` is the user's file that has the case, if it is not in the catalogue.
-fn script_of_case_in(file: Option<&Path>, case: &Case, endpoint: Option<&str>) -> String {
+fn script_of_case_in(
+    file: Option<&Path>,
+    case: &Case,
+    endpoint: Option<&str>,
+    is_verbose: bool,
+) -> String {
     let plain = case
         .has_generated_data()
         .then(|| plain_data::text(case))
@@ -108,6 +116,7 @@ fn script_of_case_in(file: Option<&Path>, case: &Case, endpoint: Option<&str>) -
         for step in steps.into_iter().flatten() {
             script.comment(&format!("  {step}"));
         }
+        write_generated_objects(&mut script, case, is_verbose);
         script.line(&format!("endpoint=${{ENDPOINT:-{default}}}"));
         let selection = match file {
             Some(file) => format!("--case-file {}", quote(&file.to_string_lossy())),
@@ -128,6 +137,26 @@ fn script_of_case_in(file: Option<&Path>, case: &Case, endpoint: Option<&str>) -
     script.line("");
     script.line(&body);
     script.text()
+}
+
+/// The commands that save the source objects of the case's imports as files. They may have megabytes.
+fn write_generated_objects(script: &mut Script, case: &Case, is_verbose: bool) {
+    let objects = case.steps.iter().filter_map(|step| match step {
+        Step::Put(put) => generated_objects(put.lines.as_ref()?.first()?, put.compress).ok(),
+        _ => None,
+    });
+    let mut objects = objects.flatten().peekable();
+    if objects.peek().is_none() {
+        return;
+    } else if !is_verbose {
+        return script
+            .comment("With --verbose, this script also saves the objects that the case imports.");
+    }
+    script.line(r#"objects=$(mktemp -d) && echo "the objects that the case imports are in $objects" || exit 2"#);
+    for (number, (_, bytes)) in objects.enumerate() {
+        let text = BASE64_STANDARD.encode(bytes);
+        script.line(&format!("base64 -d >\"$objects/{number}\" <<<'{text}'"));
+    }
 }
 
 /// The lines that are specific to the case: clean-up, set-up and steps.

@@ -171,8 +171,13 @@ pub enum Insight {
     UnreadableFile(String),
     /// The export has no file manifest, so that the files of other exports were read too.
     NoManifest,
-    /// The import that should have filled the table has ended as FAILED, with this code and message.
-    FailedImport(String),
+    /// The import that should have filled the table has ended as FAILED.
+    FailedImport {
+        code: String,
+        message: String,
+        /// What the missing items have in common, if others were imported.
+        of_items: Option<Box<Insight>>,
+    },
     /// What the keys of a story say, and each write of one wrong key: when it was made, and its call.
     Story {
         sentence: String,

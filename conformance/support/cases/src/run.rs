@@ -41,6 +41,8 @@ pub use steps::call::CALL_WITHIN_S;
 #[doc(hidden)]
 pub use steps::export::EXPORT_WITHIN_S;
 #[doc(hidden)]
+pub use steps::generated::source::generated_objects;
+#[doc(hidden)]
 pub use steps::table::TABLE_WITHIN_S;
 
 pub use crate::journal::resume::CreatedResources;

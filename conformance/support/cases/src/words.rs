@@ -80,6 +80,9 @@ pub fn wanted(finding: &Finding) -> String {
         Wanted::Elements(count, pattern) => {
             format!("{}: {}", counted(*count, "element"), pattern.json)
         }
+        Wanted::Element(pattern) if pattern.value().is_some_and(|it| it.get("$type").is_some()) => {
+            "an element".to_owned()
+        }
         Wanted::Element(pattern) => format!("an element {}", pattern.json),
         Wanted::NoFurtherElement => "no further element".to_owned(),
         Wanted::Array => "an array".to_owned(),
@@ -223,21 +226,47 @@ pub fn outcome(reply: &Reply) -> String {
 
 /// What the wrong items have in common.
 pub fn insight(finding: &Finding) -> Option<String> {
-    Some(match finding.insight.as_ref()? {
+    match (&finding.insight, &finding.kind) {
+        (Some(insight), _) => Some(insight_words(insight)),
+        (
+            None,
+            Kind::Generated {
+                mismatch: Mismatch::Missing,
+                count,
+                expected_count,
+                ..
+            },
+        ) if count == expected_count && *count > 1 => {
+            Some("every item is missing, so there is nothing special about this one".to_owned())
+        }
+        (None, _) => None,
+    }
+}
+
+fn insight_words(insight: &Insight) -> String {
+    match insight {
         Insight::NoDataFile => "the export is COMPLETED, but has written no data file".to_owned(),
         Insight::UnreadableFile(why) => format!("a data file cannot be read: {why}"),
         Insight::NoManifest => {
             "manifest-files.json is missing, so the data files of every export under this prefix were read".to_owned()
         }
-        Insight::FailedImport(why) if why.is_empty() => "the import has ended as FAILED".to_owned(),
-        Insight::FailedImport(why) => format!("the import has ended as FAILED, with {why}"),
+        Insight::FailedImport { code, message, of_items } => {
+            let of_items = of_items.as_ref().map(|it| insight_words(it) + "; ").unwrap_or_default();
+            let parts = [(", with ", code), (": ", message)].into_iter().filter(|(_, it)| !it.is_empty());
+            let why = String::from_iter(parts.flat_map(|(joint, text)| [joint, text]));
+            format!("{of_items}the import has ended as FAILED{why}")
+        }
         Insight::Story { sentence, .. } => sentence.clone(),
-    })
+    }
 }
 
 /// The writes that made the item that [`insight`] is about.
 pub fn writes(finding: &Finding) -> &[String] {
-    match &finding.insight {
+    let of_items = match &finding.insight {
+        Some(Insight::FailedImport { of_items, .. }) => of_items.as_deref(),
+        other => other.as_ref(),
+    };
+    match of_items {
         Some(Insight::Story { writes, .. }) => writes,
         _ => &[],
     }
@@ -294,10 +323,13 @@ pub fn cause(finding: &Finding) -> String {
     let is_from_call = finding.blamed == Blamed::Step && operation != "items";
     match (&finding.wanted, &finding.place) {
         _ if finding.kind == Kind::NotReturned => format!("{culprit}: {got}"),
-        _ if matches!(finding.insight, Some(Insight::FailedImport(_))) => match is_data {
-            true => format!("{culprit}: it ends as FAILED"),
-            false => "it ends as FAILED".to_owned(),
-        },
+        _ if let Some(Insight::FailedImport { code, .. }) = &finding.insight => {
+            let joint = if code.is_empty() { "" } else { " with " };
+            match is_data {
+                true => format!("{culprit}: it ends as FAILED{joint}{code}"),
+                false => format!("it ends as FAILED{joint}{code}"),
+            }
+        }
         _ if finding.got == Got::OtherFormat => format!("{culprit}: ExportFormat is ignored"),
         (_, Place::Read(it)) if finding.got.is_error() => {
             let by = read(&Read {

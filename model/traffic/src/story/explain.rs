@@ -89,7 +89,8 @@ fn explain_in(
     let mut groups =
         Vec::from_iter(kinds.map(|(keys, among, verb)| (narrowest(keys, among), verb)));
     let together = narrowest(&all, &facts);
-    if groups.len() > 1 && together.is_exact() {
+    // A later write may leave an item as it was, so not all of those show.
+    if groups.len() > 1 && (together.is_exact() || together.conditions == [CHANGED_LATER]) {
         groups = vec![(together, ["is wrong", "are wrong"])];
     }
     let noun = comparison.start.as_ref().map_or("item", |_| "record");
@@ -121,6 +122,7 @@ fn explain_in(
 
 /// The end of "the items that ...", in two parts, so that several facts can share their first.
 type Fact = (&'static str, &'static str);
+const CHANGED_LATER: Fact = ("were changed afterwards", "");
 /// The facts of each key, the more general ones first.
 type Facts = BTreeMap<usize, Vec<Fact>>;
 
@@ -191,11 +193,11 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
         }
         let is_later = position >= state.position;
         let verb = if is_later {
-            "were written afterwards"
+            CHANGED_LATER.0
         } else {
             "were written"
         };
-        facts.extend(is_later.then_some((verb, "")));
+        facts.extend(is_later.then_some(CHANGED_LATER));
         facts.extend(how(write).map(|it| (verb, it)));
     }
     if let Some(key) = teller.keys.get(key).filter(|_| !facts.is_empty()) {

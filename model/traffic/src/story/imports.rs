@@ -26,7 +26,7 @@ const OBJECTS: [(When, &str, bool); 4] = [
 #[rustfmt::skip]
 const CELLS: [Holding; 5] = [
     Holding { word: "plain", fact: "hold a plain string", value: || json!({ "S": "a" }) },
-    Holding { word: "text", fact: "hold text with line breaks, quotes and non-ASCII characters", value: || json!({ "S": HARD_TEXT }) },
+    Holding { word: "text", fact: "hold text with quotes, CRLF, a raw U+2028 and other non-ASCII characters", value: || json!({ "S": HARD_TEXT }) },
     Holding { word: "delimiters", fact: "hold every delimiter", value: || json!({ "S": "a,b;c:d|e\tf g" }) },
     Holding { word: "digits", fact: "hold text that looks like a number", value: || json!({ "S": "007" }) },
     Holding { word: "empty", fact: "have an empty cell", value: || Value::Null },

@@ -78,15 +78,15 @@ impl Action {
     /// Its word in a key, and its phrase in an explanation.
     pub fn words(self) -> (&'static str, &'static str) {
         match self {
-            Self::Insert => ("insert", "by a put of a new item"),
-            Self::Replace => ("replace", "by a put over an existing item"),
-            Self::Nested => ("nested", "by an update inside a map and a list"),
-            Self::Delete => ("delete", "by a deletion"),
-            Self::Upsert => ("upsert", "by an update that creates its item"),
-            Self::Set => ("set", "by an update with SET"),
-            Self::Add => ("add", "by an update with ADD"),
-            Self::Remove => ("remove", "by an update with REMOVE and DELETE"),
-            Self::Legacy => ("legacy", "by an update with AttributeUpdates"),
+            Self::Insert => ("insert", "with a put of a new item"),
+            Self::Replace => ("replace", "with a put over an existing item"),
+            Self::Nested => ("nested", "with an update inside a map and a list"),
+            Self::Delete => ("delete", "with a deletion"),
+            Self::Upsert => ("upsert", "with an update that creates its item"),
+            Self::Set => ("set", "with SET"),
+            Self::Add => ("add", "with ADD"),
+            Self::Remove => ("remove", "with REMOVE and DELETE"),
+            Self::Legacy => ("legacy", "with AttributeUpdates"),
             Self::PutAndDelete => ("put-delete", "right after another write"),
             Self::DeleteAndPut => ("delete-put", "right after another write"),
             Self::Churn => ("churn", "hundreds of times"),
@@ -188,7 +188,7 @@ pub(super) struct Holding {
 pub(super) const HOLDINGS: [Holding; 7] = [
     Holding { word: "plain", fact: "hold a plain string", value: || json!({ "S": "a" }) },
     Holding { word: "digits", fact: "hold a number of 38 digits", value: || json!({ "N": "-1234567890123456789.0123456789012345678" }) },
-    Holding { word: "text", fact: "hold text with line breaks, quotes and non-ASCII characters", value: || json!({ "S": HARD_TEXT }) },
+    Holding { word: "text", fact: "hold text with quotes, CRLF, a raw U+2028 and other non-ASCII characters", value: || json!({ "S": HARD_TEXT }) },
     Holding { word: "bytes", fact: "hold bytes that are no UTF-8", value: || json!({ "B": "++///wA=" }) },
     Holding { word: "empty", fact: "hold empty values, null and false", value: || json!({ "L": [{ "S": "" }, { "M": {} }, { "L": [] }, { "NULL": true }, { "BOOL": false }] }) },
     Holding { word: "sets", fact: "hold sets", value: || json!({ "L": [{ "SS": ["1", "a"] }, { "NS": ["0.1", "9007199254740993"] }, { "BS": ["/w=="] }] }) },

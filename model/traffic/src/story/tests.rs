@@ -220,6 +220,6 @@ fn the_second_comparison_of_a_list_knows_the_writes_since_the_first() {
     let is_wrong = |key: &str| key.starts_with("copy/") && key.contains("nested/");
     assert_eq!(
         explained(&teller, 1, is_wrong).sentence,
-        "both items that were written afterwards by an update inside a map and a list in a restored table are missing"
+        "both items that were changed afterwards with an update inside a map and a list in a restored table are missing"
     );
 }

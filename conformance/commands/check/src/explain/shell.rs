@@ -160,8 +160,23 @@ pub fn text_word(text: &str) -> String {
     word(&template)
 }
 
+/// Printing would replace such a character by its escape, and the script would then send other bytes than the case.
+fn with_hidden_characters_as_expansions(template: &str) -> String {
+    let mut is_in_expansion = false;
+    let parts = template.chars().map(String::from).map(|it| {
+        is_in_expansion ^= it == "\0";
+        if is_in_expansion || it == "\0" || lookback_command::sanitised(&it) == it {
+            return it;
+        }
+        let octal = String::from_iter(it.bytes().map(|byte| format!("\\{byte:03o}")));
+        format!("\0$(printf '{octal}')\0")
+    });
+    parts.collect()
+}
+
 /// A template as one shell word.
 pub fn word(template: &str) -> String {
+    let template = &with_hidden_characters_as_expansions(template);
     if !template.contains('\0') {
         return quote(template);
     }

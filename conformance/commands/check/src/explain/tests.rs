@@ -218,7 +218,14 @@ fn a_file_is_explained_with_its_generated_writes_unless_they_are_many() {
             { "items": "${t}", "are": [{ "$data": "${full}" }] },
         ] });
         std::fs::write(&path, case.to_string()).unwrap();
-        super::script_by_name(&mut Default::default(), path.to_str().unwrap(), &[], None).unwrap()
+        super::script_by_name(
+            &mut Default::default(),
+            path.to_str().unwrap(),
+            &[],
+            None,
+            false,
+        )
+        .unwrap()
     };
     let script = explain(2);
     assert!(
@@ -227,4 +234,31 @@ fn a_file_is_explained_with_its_generated_writes_unless_they_are_many() {
     );
     let command = format!("--case-file {}", super::quote(path.to_str().unwrap()));
     assert!(explain(2_000).contains(&command));
+}
+
+fn printed_by(script: &str) -> Vec<u8> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, lookback_command::sanitised(script)).unwrap();
+    std::process::Command::new("bash")
+        .arg(file.path())
+        .output()
+        .unwrap()
+        .stdout
+}
+
+#[test]
+fn a_printed_script_has_the_bytes_of_its_case() {
+    let text = "a\u{2028}'b\"\r\u{1b}";
+    let script = format!("printf %s {}", super::shell::text_word(text));
+    assert_eq!(printed_by(&script), text.as_bytes());
+}
+
+#[test]
+fn a_verbose_script_saves_the_generated_objects_of_an_import() {
+    let mut corpus = crate::corpus::Corpus::load(&crate::corpus::Source::BuiltIn).unwrap();
+    let script =
+        super::script_by_name(&mut corpus, "data-import/ion-numbers", &[], None, true).unwrap();
+    let script =
+        format!("lookback() {{ gzip -dcf \"$objects/0\"; rm -r \"$objects\"; }}\n{script}");
+    assert!(String::from_utf8_lossy(&printed_by(&script)).contains("{Item:"));
 }

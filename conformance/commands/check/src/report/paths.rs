@@ -45,6 +45,8 @@ enum Shows {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Answer {
     RightData,
+    /// The live table was right in the cases of the paths, but none of its own has run.
+    RightForPaths,
     WrongData,
     WrongResponses,
     NotOffered,
@@ -229,7 +231,10 @@ impl Row {
             .filter(|(_, it)| matches!(it, Shows::WrongData | Shows::WrongResponse))
             .map(|((case, ..), _)| case.id.clone())
             .collect();
-        let (mut cells, mut blocked_ids) = (vec![live_cell(&live)], Vec::new());
+        let has_own_case = cases
+            .iter()
+            .any(|(_, column, ending)| column.is_none() && ending.is_some());
+        let (mut cells, mut blocked_ids) = (vec![live_cell(&live, has_own_case)], Vec::new());
         let mut are_exports_offered = true;
         for column in columns() {
             let own = cases.iter().filter(|(_, it, _)| *it == Some(column));
@@ -290,7 +295,7 @@ impl Cell {
 
     fn word(&self) -> &'static str {
         match self.answer {
-            Answer::RightData => "right data",
+            Answer::RightData | Answer::RightForPaths => "right data",
             Answer::WrongData => "wrong data",
             Answer::WrongResponses => "wrong responses",
             Answer::NotOffered => "not offered",
@@ -307,6 +312,9 @@ impl Cell {
         );
         match (self.answer, self.wrong_count) {
             (Answer::NotProved(missing), _) => format!("{}: no case has {missing}", self.word()),
+            (Answer::RightForPaths, _) => {
+                format!("{}, as far as the cases of the paths use it", self.word())
+            }
             (_, 0) => self.word().to_owned(),
             (_, count) if count == self.no_data_count => format!("no data in {counts}"),
             _ => format!("{} in {counts}", self.word()),
@@ -316,7 +324,7 @@ impl Cell {
     /// Its class in a page.
     pub fn style(&self) -> &'static str {
         match self.answer {
-            Answer::RightData => "good",
+            Answer::RightData | Answer::RightForPaths => "good",
             Answer::WrongData | Answer::WrongResponses => "bad",
             _ => "quiet",
         }
@@ -348,9 +356,18 @@ fn of_live_table(corpus: &Corpus, case: &Case, ending: &Ending<'_>) -> Shows {
     };
     let is_strong = !corpus.strength(case).is_weak();
     let takes_a_path = !RecoveryPath::all_of(case).is_empty();
+    let losses = entries
+        .iter()
+        .filter(|it| it.tier == Some(Tier::Data) && it.recovery_path().is_some());
+    let first_loss = losses.filter_map(|it| it.outline().step.index).min();
     let mut shows = Shows::RightData;
     for entry in entries {
         let finding = entry.outline();
+        // A write may rightly get another response once a path has lost or changed its item.
+        if finding.blamed == Blamed::Step && first_loss.is_some() && finding.step.index > first_loss
+        {
+            continue;
+        }
         let is_item_call = match &finding.step.kind {
             StepKind::Call(operation) => {
                 operation.contains("Item") || ["Scan", "Query"].contains(&&**operation)
@@ -437,11 +454,15 @@ fn of_path(
     }
 }
 
-fn live_cell(shown: &[Shows]) -> Cell {
+fn live_cell(shown: &[Shows], has_own_case: bool) -> Cell {
+    let right = match has_own_case {
+        true => Answer::RightData,
+        false => Answer::RightForPaths,
+    };
     let answers = [
         (Shows::WrongData, Answer::WrongData),
         (Shows::WrongResponse, Answer::WrongResponses),
-        (Shows::RightData, Answer::RightData),
+        (Shows::RightData, right),
     ];
     let answer = answers.into_iter().find(|(it, _)| shown.contains(it));
     Cell::new(

@@ -27,7 +27,7 @@ pub(super) use summary::repairs;
 pub use crate::compat::laid_out;
 
 /// The length limit of requests and responses, in characters. The other formats show more.
-const SHOWN_CHARS_MAX: usize = 240;
+const SHOWN_CHARS_MAX: usize = 600;
 /// How many ids of unexpected cases, and of inconclusive ones, are listed at the end.
 const IDS_MAX: usize = 20;
 /// How many root causes of failures are listed. Causes of wrong data are always listed, and a verbose report lists all.

@@ -78,17 +78,19 @@ pub fn of_story(
     )?;
     let last = explanation.calls.iter().rev().take(WRITES_MAX).rev();
     let writes = last.map(|(when, step)| {
-        let (call, input) = (
-            step.get("call").and_then(Value::as_str),
-            step.get("in").unwrap_or(step),
-        );
-        shortened(
-            &format!("{when}: {} {input}", call.unwrap_or_default()),
-            KEPT_CHARS_MAX,
-        )
+        let text = |member| step.get(member).and_then(Value::as_str);
+        let write = match (text("call"), step.get("in").or(step.get("lines"))) {
+            (Some(call), Some(input)) => format!("{call} {input}"),
+            (_, lines) => format!(
+                "{} has the lines {}",
+                text("put").unwrap_or_default(),
+                lines.unwrap_or(step)
+            ),
+        };
+        shortened(&format!("{when}: {write}"), KEPT_CHARS_MAX)
     });
     Some(Insight::Story {
-        sentence: explanation.sentence,
+        sentence: format!("in {}, {}", note?, explanation.sentence),
         writes: writes.collect(),
     })
 }

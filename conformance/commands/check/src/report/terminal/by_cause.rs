@@ -12,6 +12,9 @@ use crate::run::Verdict;
 use crate::tier::Tier;
 use crate::tier::path::is_data_case_id;
 
+/// How many of the causes without an example get a line.
+const NAMED_CAUSES_MAX: usize = 5;
+
 /// Renders as many causes as fit into `lines_max` lines, and counts the others. A cause that keeps a path from being judged, in
 /// one of `blocked_ids`, comes first.
 pub(super) fn render(
@@ -81,7 +84,7 @@ fn size(case: &JudgedCase) -> impl Ord + '_ {
     )
 }
 
-/// Counts the causes that have no room, by tier.
+/// Counts the causes that have no room, by tier, and names the first ones.
 fn left_out(causes: &[Cause], columns: Option<usize>) -> String {
     if causes.is_empty() {
         return String::new();
@@ -99,5 +102,12 @@ fn left_out(causes: &[Cause], columns: Option<usize>) -> String {
             "case"
         ),
     );
-    wrapped(&text, 3, columns) + "\n"
+    let named = causes.iter().take(NAMED_CAUSES_MAX).filter_map(|it| {
+        Some(wrapped(
+            &format!("   {} (--case {})", it.title, it.cases.first()?),
+            5,
+            columns,
+        ))
+    });
+    wrapped(&text, 3, columns) + &String::from_iter(named) + "\n"
 }

@@ -15,7 +15,7 @@ const DIFFERENCES_MAX: usize = 12;
 const ALIKE_MAX: usize = 3;
 const DIFFERENCE_CHARS_MAX: usize = 600;
 /// The length limit of each text of an example, in characters.
-const EXAMPLE_CHARS_MAX: usize = 200;
+const EXAMPLE_CHARS_MAX: usize = 420;
 /// A traceback ends with its place, its code and its message.
 const EXAMPLE_PRINTED_LINES_MAX: usize = 3;
 
@@ -65,7 +65,7 @@ pub fn render(case: &JudgedCase, chars_max: usize, columns: Option<usize>) -> St
         lines.line("tier", failure.tier().word());
         differences(&mut lines, &failure.counted(), |_| None, chars_max);
     }
-    printed(&mut lines, case, usize::MAX);
+    printed(&mut lines, &Vec::from_iter(case.printed()));
     for observed in &case.observed {
         let answer = shortened(&observed.answer, chars_max);
         lines.line(
@@ -82,11 +82,18 @@ pub fn render(case: &JudgedCase, chars_max: usize, columns: Option<usize>) -> St
     lines.text()
 }
 
-/// The last lines that the service has printed during the case.
-fn printed(lines: &mut Lines, case: &JudgedCase, lines_max: usize) {
-    let all = case.printed();
-    let last = all.iter().skip(all.len().saturating_sub(lines_max));
-    for (index, line) in last.enumerate() {
+/// The last lines that the service has printed during the case, without those that its log marks as routine.
+fn last_complaints(case: &JudgedCase) -> Vec<&String> {
+    let is_routine = |line: &str| {
+        line.split(|it: char| !it.is_ascii_uppercase())
+            .any(|it| ["INFO", "DEBUG", "TRACE"].contains(&it))
+    };
+    let mut all = Vec::from_iter(case.printed().iter().filter(|it| !is_routine(it)));
+    all.split_off(all.len().saturating_sub(EXAMPLE_PRINTED_LINES_MAX))
+}
+
+fn printed(lines: &mut Lines, printed: &[&String]) {
+    for (index, line) in printed.iter().enumerate() {
         lines.command(if index == 0 { "printed" } else { "" }, line);
     }
 }
@@ -119,15 +126,16 @@ pub fn example(case: &JudgedCase, columns: Option<usize>) -> String {
             true => line("clause", &format!("{}: {}", case.clause, case.statement)),
         }
         line("why", &words::insight(finding).unwrap_or_default());
-        // The request of a comparison of items is only the Scan that has read them.
+        // The request of a comparison of items is only the Scan that has read them, unless another read differs.
         let of_step = case.findings().into_iter();
-        let mut calls = of_step.filter(|it| it.step == finding.step && it.is_of_call());
+        let mut calls =
+            of_step.filter(|it| it.step == finding.step && (it.is_of_call() || !it.is_of_scan()));
         let request = calls.find_map(|it| it.request.as_deref());
         line("request", request.unwrap_or_default());
         line("expected", &words::wanted_at_place(finding));
         line("got", &words::got(finding));
         line("count", &case.counts_of(finding).unwrap_or_default());
-        printed(&mut lines, case, EXAMPLE_PRINTED_LINES_MAX);
+        printed(&mut lines, &last_complaints(case));
     } else {
         line("because", &case.why().unwrap_or_default());
     }
@@ -139,7 +147,7 @@ pub fn example(case: &JudgedCase, columns: Option<usize>) -> String {
 pub fn render_changes(case: &JudgedCase, columns: Option<usize>) -> String {
     let mut lines = Lines::new(2, 9, columns);
     changes(&mut lines, case);
-    printed(&mut lines, case, EXAMPLE_PRINTED_LINES_MAX);
+    printed(&mut lines, &last_complaints(case));
     lines.command("repeat", &case.repeat);
     lines.text()
 }

@@ -23,11 +23,19 @@ impl Session<'_> {
             let was = self.step_aside();
             let why = self.failure_of_import(table).await;
             self.step_back(was);
-            first.insight = why.map(Insight::FailedImport).or(first.insight.take());
+            if let Some([code, message]) = why {
+                let of_items = first.insight.take().map(Box::new);
+                first.insight = Some(Insight::FailedImport {
+                    code,
+                    message,
+                    of_items,
+                });
+            }
         }
     }
 
-    async fn failure_of_import(&mut self, table: &str) -> Option<String> {
+    /// The code and the message.
+    async fn failure_of_import(&mut self, table: &str) -> Option<[String; 2]> {
         let table = self.text(table).await.ok()?;
         let timeline = self.controls.timeline.as_ref()?;
         let arn = &timeline.table(timeline.state_of(&table)?)?.import_arn;
@@ -36,9 +44,7 @@ impl Session<'_> {
         let description = answer.at("/ImportTableDescription")?;
         let text = |member| description.get(member).and_then(Value::as_str);
         let why = ["FailureCode", "FailureMessage"]
-            .into_iter()
-            .filter_map(text);
-        let why = shortened(&Vec::from_iter(why).join(": "), REASON_CHARS_MAX);
+            .map(|it| shortened(text(it).unwrap_or_default(), REASON_CHARS_MAX));
         (text("ImportStatus") == Some("FAILED")).then_some(why)
     }
 }

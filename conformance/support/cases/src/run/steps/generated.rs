@@ -1,7 +1,7 @@
 //! Steps with generated data: writing it, and comparing tables and exports with what was acknowledged.
 
 mod export;
-mod source;
+pub(in crate::run) mod source;
 mod table;
 mod write;
 

@@ -33,6 +33,9 @@ impl Session<'_> {
                     Step::Wait(WaitStep { why: Some(why), .. }) => {
                         format!("{} ({why})", self.step_label)
                     }
+                    _ if self.step_kind == StepKind::GeneratedWrites => {
+                        "generated writes".to_owned()
+                    }
                     _ => self.step_label.clone(),
                 };
                 let (shared, id) = (&self.options.shared, &self.case.id);

@@ -21,7 +21,7 @@ const ALLOWANCE_S_MIN: f64 = 300.0;
 impl Session<'_> {
     pub(in crate::run) async fn run_table(&mut self, step: &TableStep) -> Result<(), Stop> {
         let name = self.text(&step.table).await?;
-        let within_s = self
+        let mut within_s = self
             .quantity(step.within_s.as_ref(), TABLE_WITHIN_S)
             .await?;
         // If the table of a failed import is missing, the import's description says why.
@@ -31,6 +31,17 @@ impl Session<'_> {
                 .and_then(|it| it.at("/ImportTableDescription/ImportStatus"));
             status.is_some_and(|it| it == "FAILED")
         });
+        // Nothing is going to create that table any more.
+        if self
+            .attempt
+            .tape
+            .flag("looks_for_table", failed_import.is_some())
+        {
+            let request = Request::of("DescribeTable", &json!({ "TableName": name }));
+            if self.send(request, |_| false).await?.error() == Some("ResourceNotFoundException") {
+                within_s = 0.0;
+            }
+        }
         match self
             .wait_for_table_status(&name, &step.becomes, within_s)
             .await

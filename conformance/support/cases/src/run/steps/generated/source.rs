@@ -6,75 +6,87 @@ use std::sync::Arc;
 use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::value::{AttributeValue, Item};
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::case::files::Compress;
-use crate::case::generated::{CSV_NEEDS_FLAT_DATASET, SourceData, SourceFormat};
+use crate::case::generated::{self, CSV_NEEDS_FLAT_DATASET, SourceData, SourceFormat};
 use crate::judge::generated::escape_non_ascii;
 use crate::run::observe::session::{Session, Stop};
 use crate::run::steps::files::compressed;
 
 impl Session<'_> {
-    /// Builds the import's S3 objects, each with its key suffix. Every second object uses different, legal formatting: escapes in
-    /// JSON, CRLF and another column order in CSV, and no final line break.
     pub(in crate::run) async fn source_objects(
         &mut self,
         reference: &Value,
         compress: Option<Compress>,
     ) -> Result<Vec<(String, Vec<u8>)>, Stop> {
-        let source: SourceData = self.resolve(reference).await?;
-        let dataset = self.dataset(&source.data)?;
-        if source.format == SourceFormat::Csv && !dataset.is_flat() {
-            return Err(self.invalid_case(CSV_NEEDS_FLAT_DATASET));
-        }
-        let contents = dataset.contents();
-        let items: Vec<&Item> = contents.items().map(|(_, item)| item).collect();
-        let count = source
-            .objects
-            .map_or(1, |count| usize::from(count.get()))
-            .min(items.len());
-        let objects = (0..count).map(|number| {
-            let object_items: Vec<&Item> = items
-                .iter()
-                .rev()
-                .skip(number)
-                .step_by(count)
-                .copied()
-                .collect();
-            let uses_alternate_format = number % 2 == 1;
-            let mut bytes = match source.format {
-                SourceFormat::DynamodbJson if uses_alternate_format => escape_non_ascii(
-                    &String::from_utf8_lossy(&encode_lines(Format::DynamoDbJson, &object_items)),
-                )
-                .into_bytes(),
-                SourceFormat::DynamodbJson => encode_lines(Format::DynamoDbJson, &object_items),
-                SourceFormat::Ion => encode_lines(Format::Ion, &object_items),
-                SourceFormat::Csv => encode_csv(&object_items, uses_alternate_format)
-                    .map_err(|error| self.invalid_case(&error.to_string()))?,
-            };
-            while uses_alternate_format
-                && bytes.pop_if(|byte| matches!(byte, b'\r' | b'\n')).is_some()
-            {}
-            // The object is compressed in this many parts: concatenated gzip members or Zstandard frames.
-            let part_count = source.members.map_or(1, |count| usize::from(count.get()));
-            let rows: Vec<&[u8]> = bytes.split_inclusive(|byte| *byte == b'\n').collect();
-            let parts = rows.chunks(rows.len().div_ceil(part_count).max(1));
-            let bytes = parts
-                .map(|rows| compressed(rows.concat(), compress))
-                .collect::<Vec<_>>()
-                .concat();
-            // Each pair of objects has the same file name in different folders.
-            Ok((
-                format!(
-                    "{}part-{}",
-                    if uses_alternate_format { "more/" } else { "" },
-                    number / 2
-                ),
-                bytes,
-            ))
-        });
-        objects.collect()
+        let reference = self.value(reference).await?;
+        generated_objects(&reference, compress).map_err(|why| self.invalid_case(&why))
     }
+}
+
+/// Builds the S3 objects for the `$data` of a `put` step, each with its key suffix. Every second object uses different, legal
+/// formatting: escapes in JSON, CRLF and another column order in CSV, and no final line break.
+///
+/// # Errors
+/// The reference is invalid, or still has a variable.
+pub fn generated_objects(
+    reference: &Value,
+    compress: Option<Compress>,
+) -> Result<Vec<(String, Vec<u8>)>, String> {
+    let source = SourceData::deserialize(reference).map_err(|error| error.to_string())?;
+    let dataset = generated::dataset(&source.data)?;
+    if source.format == SourceFormat::Csv && !dataset.is_flat() {
+        return Err(CSV_NEEDS_FLAT_DATASET.to_owned());
+    }
+    let contents = dataset.contents();
+    let items: Vec<&Item> = contents.items().map(|(_, item)| item).collect();
+    let count = source
+        .objects
+        .map_or(1, |count| usize::from(count.get()))
+        .min(items.len());
+    let objects = (0..count).map(|number| {
+        let object_items: Vec<&Item> = items
+            .iter()
+            .rev()
+            .skip(number)
+            .step_by(count)
+            .copied()
+            .collect();
+        let uses_alternate_format = number % 2 == 1;
+        let mut bytes = match source.format {
+            SourceFormat::DynamodbJson if uses_alternate_format => escape_non_ascii(
+                &String::from_utf8_lossy(&encode_lines(Format::DynamoDbJson, &object_items)),
+            )
+            .into_bytes(),
+            SourceFormat::DynamodbJson => encode_lines(Format::DynamoDbJson, &object_items),
+            SourceFormat::Ion => encode_lines(Format::Ion, &object_items),
+            SourceFormat::Csv => encode_csv(&object_items, uses_alternate_format)
+                .map_err(|error| error.to_string())?,
+        };
+        while uses_alternate_format && bytes.pop_if(|byte| matches!(byte, b'\r' | b'\n')).is_some()
+        {
+        }
+        // The object is compressed in this many parts: concatenated gzip members or Zstandard frames.
+        let part_count = source.members.map_or(1, |count| usize::from(count.get()));
+        let rows: Vec<&[u8]> = bytes.split_inclusive(|byte| *byte == b'\n').collect();
+        let parts = rows.chunks(rows.len().div_ceil(part_count).max(1));
+        let bytes = parts
+            .map(|rows| compressed(rows.concat(), compress))
+            .collect::<Vec<_>>()
+            .concat();
+        // Each pair of objects has the same file name in different folders.
+        Ok((
+            format!(
+                "{}part-{}",
+                if uses_alternate_format { "more/" } else { "" },
+                number / 2
+            ),
+            bytes,
+        ))
+    });
+    objects.collect()
 }
 
 fn encode_lines(format: Format, items: &[&Item]) -> Vec<u8> {
