@@ -21,8 +21,8 @@ use lookback_bench::{table, usage};
 use lookback_client::ledger::Resource;
 use lookback_command::replace_section;
 use lookback_command::{INTERRUPTED, Signals, read, write};
+use lookback_gate::files::check_report_paths;
 
-use super::check::output::check_report_paths;
 use super::connection::{At, REGION};
 use super::owned::{OwnedRun, supervise};
 use super::{CommandError, listen, print};

@@ -13,9 +13,9 @@ use lookback_client::credentials::{CredentialCache, credentials};
 use lookback_command::{discard, listen, print_diagnostic, quote, sanitised, write};
 use lookback_drill::report::{Check, Status};
 use lookback_drill::{Drill, Options, Plan, Progress, Report};
+use lookback_gate::files::check_report_paths;
 
 use super::args::AwsArgs;
-use super::check::output::check_report_paths;
 use super::connection::At;
 use super::{CommandError, INTERRUPTED, print, setup};
 use crate::aws::shared_bucket::BucketLocation;

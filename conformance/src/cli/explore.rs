@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use lookback_command::{Signals, counted};
+use lookback_gate::causes::{self, Gate};
 use lookback_traffic::program::Programs;
 
 use super::connection::At;
@@ -50,30 +51,35 @@ pub async fn run(args: &ExploreArgs) -> Result<u8, CommandError> {
     }
     // The known differences of the target, and the compiled patterns that recognise them.
     let (known, matchers) = corpus::load(&corpus_source, args.target.as_deref())?;
-    let file = args
-        .expectations
-        .as_deref()
-        .filter(|path| path.exists() || !args.update_expectations);
-    let expectations = file
+    let options = causes::Options {
+        command: "explore",
+        expectations: args.expectations.as_ref(),
+        update_expectations: args.update_expectations,
+        junit: args.junit.as_ref(),
+    };
+    let gate = Gate::open(options, &[&args.json])?;
+    let expectations = gate
+        .file_to_read()?
         .map(Expectations::read)
         .transpose()?
         .unwrap_or_default();
-    // The gate decides which differences fail the run: unexpected ones that are at least as severe as `--tier`.
+    // Only unexpected differences that are at least as severe as `--tier` fail the run.
     let matchers = matchers.with_gate(expectations.gate(args.tier));
     let mut session = Session {
         args,
         corpus_source,
         known,
         expectations,
+        gate,
     };
-    match &args.report {
-        Some(path) => {
-            let mut run = Exploration::read(path)?;
+    let ended = match &args.report {
+        Some(path) => Exploration::read(path).and_then(|mut run| {
             run.classify(&matchers);
             session.report(&mut run, None)
-        }
+        }),
         None => session.explore(matchers).await,
-    }
+    };
+    session.gate.close(ended)
 }
 
 /// One invocation of `lookback explore`: its options, and the contents of the files that they name.
@@ -84,6 +90,7 @@ struct Session<'a> {
     known: KnownCauses,
     /// The differences that the file of `--expectations` lists as expected.
     expectations: Expectations,
+    gate: Gate<'a>,
 }
 
 impl Session<'_> {
@@ -159,6 +166,7 @@ impl Session<'_> {
             lookback_command::print_diagnostic(&format!(
                 "not judged, whatever the report says: {why}"
             ));
+            self.gate.set_incomplete(&format!("the clock: {why}"));
             return Ok(completion.status(crate::report::outcome::NOT_JUDGED));
         }
         Ok(completion.status(status.unwrap_or(Ok(INTERRUPTED))?))
@@ -309,30 +317,15 @@ impl Session<'_> {
         let args = self.args;
         let is_complete =
             !run.items.interrupted && run.items.lost.is_none() && run.recovery.lost.is_none();
-        let mut notes = Vec::new();
-        match &args.expectations {
-            Some(path) if args.update_expectations && is_complete => {
-                let updated = self.expectations.updated(run);
-                lookback_command::write(path, &updated.text())?;
-                run.classify(
-                    &corpus::load(&self.corpus_source, args.target.as_deref())?
-                        .1
-                        .with_gate(updated.gate(args.tier)),
-                );
-                notes.push(format!("the causes were written to {}\n", path.display()));
-            }
-            Some(path) if args.update_expectations => notes.push(format!(
-                "{} is unchanged, because the run ended early\n",
-                path.display()
-            )),
-            Some(_) if run.exit_status() == 0 => notes.extend(
-                self.expectations
-                    .unseen(run)
-                    .iter()
-                    .map(|cause| format!("expected, and not seen in this run: {cause}\n")),
-            ),
-            _ => {}
+        if args.update_expectations && is_complete {
+            let updated = self.expectations.updated(run);
+            self.gate.set_update(updated.text(), updated.cause_count());
+            let (_, matchers) = corpus::load(&self.corpus_source, args.target.as_deref())?;
+            run.classify(&matchers.with_gate(updated.gate(args.tier)));
         }
+        self.gate.set_unseen(self.expectations.unseen(run));
+        run.add_to(&mut self.gate);
+        let mut notes = Vec::new();
         if self.expectations.predates_every_state()
             && !args.update_expectations
             && run.recovery.programs > 0

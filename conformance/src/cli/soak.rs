@@ -3,6 +3,7 @@
 
 pub mod args;
 mod command;
+mod gate;
 mod report;
 mod saved;
 mod sql;
@@ -17,21 +18,21 @@ use lookback_checker::Contract;
 use lookback_checker::conclusion::VIOLATION;
 use lookback_checker::history::{Header, VERSION};
 use lookback_command::{counted, print_diagnostic};
+use lookback_gate::files::write_report;
 use lookback_traffic::Profile;
 use serde_json::{Value, json};
 
 use super::aws::{Location, confirm_cost};
-use super::check::output::check_report_paths;
 use super::history::check::contract;
 use super::owned::supervise;
 use super::{CommandError, INTERRUPTED, listen, print};
-use crate::aws::names::now_ms;
 use crate::aws::plan;
 use crate::serve::ChoiceMode;
 use crate::signals::Signals;
 use crate::soak::run::Progress;
 use crate::soak::{MissingCapabilities, Options, Plan, Recorded, Report, soak_with};
 use args::SoakArgs;
+use gate::SoakGate;
 use saved::SavedRun;
 use target::SoakTarget;
 
@@ -40,17 +41,22 @@ use target::SoakTarget;
 /// # Errors
 /// An option is invalid, or the run cannot start.
 pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
-    let files = [&args.history, &args.json, &args.html];
-    check_report_paths(files.into_iter().flatten(), None)?;
-    if let Some(profile) = &args.sql {
-        return sql::run(args, profile).await;
-    }
+    let mut gate = SoakGate::open(args)?;
+    let ended = match &args.sql {
+        Some(profile) => sql::run(args, profile, &mut gate).await,
+        None => run_loads(args, &mut gate).await,
+    };
+    gate.close(ended)
+}
+
+/// Repeats the saved runs, and then makes the requested one.
+async fn run_loads(args: &SoakArgs, gate: &mut SoakGate<'_>) -> Result<u8, CommandError> {
     let requested_contract = args.contract.as_deref();
     let contract = contract(
         Some(requested_contract.unwrap_or(default_contract(args))),
         &Header::default(),
     )?;
-    let seed = args.seed.unwrap_or_else(|| now_ms() % 1_000_000);
+    let seed = gate.seed;
     let requested_load = LoadSettings {
         seed,
         clients: args.clients,
@@ -97,13 +103,14 @@ pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
             }
             (Some(_), _) => contract.clone(),
         };
-        let outcome = load.run(args, &saved_contract, Some(&path)).await?;
+        let outcome = load.run(args, &saved_contract, Some(&path), gate).await?;
         worst_status = worse_status(worst_status, outcome.status);
         if outcome.interrupted {
+            gate.set_incomplete("the requested run was not begun");
             return Ok(worst_status);
         }
     }
-    let outcome = requested_load.run(args, &contract, None).await?;
+    let outcome = requested_load.run(args, &contract, None, gate).await?;
     Ok(worse_status(worst_status, outcome.status))
 }
 
@@ -195,6 +202,7 @@ impl LoadSettings {
         args: &SoakArgs,
         contract: &Contract,
         regression_file: Option<&Path>,
+        gate: &mut SoakGate<'_>,
     ) -> Result<RunOutcome, CommandError> {
         let mut options = Options::default();
         options.lacks = MissingCapabilities::declare(&args.lacks)
@@ -269,6 +277,7 @@ impl LoadSettings {
             && let Err(why) = instance.prove_clock_again().await
         {
             print_diagnostic(&format!("not judged: {why}"));
+            gate.set_incomplete(&format!("the clock: {why}"));
             return Ok(RunOutcome {
                 status: crate::report::outcome::NOT_JUDGED,
                 interrupted: false,
@@ -282,6 +291,7 @@ impl LoadSettings {
         report.command = command;
         report.took_s = took_s;
         report.has_crashed = ended_instance.is_some() && report.recorded.interrupted;
+        gate.compare(&mut report);
         let status = write_reports(args, &mut report, &json!(plan.profile), location)?;
         if let Some(worst) = report.worst()
             && let (Some(folder), None) = (&args.regressions, regression_file)
@@ -352,14 +362,12 @@ fn write_reports(
     }
     print(&report::text(report));
     if let Some((path, json)) = json {
-        lookback_command::write(path, &Location::add_to_json(location, json))?;
-        print(&format!("wrote {}\n", path.display()));
+        write_report(path, &Location::add_to_json(location, json))?;
     }
     if let Some(path) = &args.html {
         let history_file = args.history.as_ref().map(|path| path.display().to_string());
         let text = report.html(history_file.as_deref());
-        lookback_command::write(path, &text)?;
-        print(&format!("wrote {}\n", path.display()));
+        write_report(path, &text)?;
     }
     Ok(report.conclusion().status())
 }

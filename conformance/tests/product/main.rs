@@ -21,6 +21,7 @@ mod explore;
 mod explore_interrupted;
 mod explore_recovery;
 mod faulty_cases;
+mod gates;
 mod guard;
 mod guarded;
 #[path = "../hooks/mod.rs"]

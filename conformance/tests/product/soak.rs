@@ -3,6 +3,7 @@
 
 mod command;
 mod defective;
+mod expectations;
 mod injected_defects;
 mod outcome;
 

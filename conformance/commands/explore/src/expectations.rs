@@ -5,6 +5,7 @@ use std::path::Path;
 
 use lookback_cases::tier::Tier;
 use lookback_command::CommandError;
+use lookback_gate::causes::not_offered;
 use serde::{Deserialize, Serialize};
 
 use crate::exploration::Exploration;
@@ -40,12 +41,7 @@ impl Expectations {
     /// # Errors
     /// The file is missing or has another format.
     pub fn read(path: &Path) -> Result<Self, CommandError> {
-        let invalid = |reason: String| {
-            CommandError(format!(
-                "{}: {reason}; `lookback explore --update-expectations` writes this file; its format differs from the expectations of `check`",
-                path.display()
-            ))
-        };
+        let invalid = |why: String| lookback_gate::files::invalid(path, "explore", &why);
         let text = lookback_command::read(path).map_err(|error| invalid(error.to_string()))?;
         let expectations: Self =
             lookback_files::read(&text, VERSION).map_err(|error| invalid(error.to_string()))?;
@@ -77,12 +73,7 @@ impl Expectations {
                 .keys()
                 .chain(self.items.keys())
                 .cloned()
-                .chain(
-                    self.left_out
-                        .iter()
-                        .flatten()
-                        .map(|name| missing_feature_cause(name)),
-                )
+                .chain(self.left_out.iter().flatten().map(|name| not_offered(name)))
                 .collect(),
             has_recorded_features: self.left_out.is_some(),
         }
@@ -112,7 +103,7 @@ impl Expectations {
             updated.every_state = updated.situations;
         }
         for name in run.recovery.left_out.keys() {
-            updated.recovery.remove(&missing_feature_cause(name));
+            updated.recovery.remove(&not_offered(name));
         }
         if run.items.programs > 0 {
             updated.items = run
@@ -128,6 +119,12 @@ impl Expectations {
     /// The expected causes that did not occur in `run`.
     pub fn unseen(&self, run: &Exploration) -> BTreeSet<String> {
         &self.gate(Tier::Wording).expected - &self.updated(run).gate(Tier::Wording).expected
+    }
+
+    /// The number of expected causes.
+    #[doc(hidden)]
+    pub fn cause_count(&self) -> usize {
+        self.gate(Tier::Wording).expected.len()
     }
 
     /// The text of the file.
@@ -147,15 +144,10 @@ pub struct Gate {
     has_recorded_features: bool,
 }
 
-/// The text under which a missing feature is listed among the differences.
-fn missing_feature_cause(feature: &str) -> String {
-    format!("{feature}: not offered")
-}
-
 impl Gate {
     /// The cause to report for a missing feature, if the service had it when the expectations were recorded.
     pub(crate) fn withdrawn_feature_cause(&self, feature: &str) -> Option<String> {
-        Some(missing_feature_cause(feature))
+        Some(not_offered(feature))
             .filter(|cause| self.has_recorded_features && !self.expected.contains(cause))
     }
 

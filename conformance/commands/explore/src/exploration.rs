@@ -3,11 +3,13 @@
 use std::path::Path;
 
 use lookback_command::CommandError;
+use lookback_gate::causes::{Gate, not_offered};
+use lookback_gate::junit::Status;
 use serde::{Deserialize, Serialize};
 
 use crate::known::{KnownCauses, Matchers};
 use crate::recovery::Summary;
-use crate::report::{Report, VERSION};
+use crate::report::{Report, VERSION, truncate};
 
 /// The results of item programs and of recovery programs. A kind that
 /// did not run has a program count of zero.
@@ -96,6 +98,53 @@ impl Exploration {
             reasons.push("no restore, export or import returned the right items".to_owned());
         }
         reasons
+    }
+
+    /// Adds the causes, and what was not compared, to `gate`.
+    #[doc(hidden)]
+    pub fn add_to(&self, gate: &mut Gate<'_>) {
+        let (items, recovery) = (&self.items, &self.recovery);
+        let status = |is_new| match is_new {
+            true => Status::Unexpected,
+            false => Status::Expected,
+        };
+        for finding in &recovery.findings {
+            let example = format!("{}\n{}", truncate(&finding.detail), items.command);
+            gate.add("recovery", &finding.cause, status(finding.is_new), &example);
+        }
+        for (feature, reason) in &recovery.left_out {
+            // A feature that was withdrawn is among the findings.
+            let cause = not_offered(feature);
+            if recovery.findings.iter().all(|it| it.cause != cause) {
+                gate.add("recovery", &cause, Status::Expected, reason);
+            }
+        }
+        for report in &items.causes {
+            let mut example = String::new();
+            report.write(&mut example);
+            example += &items.command;
+            let cause = report.cause.to_string();
+            gate.add(
+                "items",
+                &cause,
+                status(report.judged.is_none()),
+                example.trim_start(),
+            );
+        }
+        let essential = self.not_compared();
+        for reason in essential
+            .iter()
+            .chain(&recovery.not_compared)
+            .chain(&items.gaps)
+        {
+            gate.add("run", &truncate(reason), Status::NotJudged, &items.command);
+        }
+        for reason in items.lost.iter().chain(&recovery.lost) {
+            gate.set_incomplete(reason);
+        }
+        if items.interrupted {
+            gate.set_incomplete("the run was interrupted");
+        }
     }
 
     /// The report for a terminal.

@@ -287,7 +287,7 @@ impl CauseReport {
         first.map_or((0, ""), |first| (first.program, first.request.as_str()))
     }
 
-    fn write(&self, text: &mut String) {
+    pub(crate) fn write(&self, text: &mut String) {
         let cause = &self.cause;
         let at = if cause.at.is_empty() {
             String::new()

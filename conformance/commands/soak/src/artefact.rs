@@ -34,7 +34,7 @@ use lookback_client::Answer;
 use lookback_client::Request;
 
 use admin_client::AdminClient;
-use error::{AdminError, require_success};
+use error::{AdminError, Cause, require_success};
 use source::SourceTable;
 pub use table::create;
 pub(crate) use table::create_within;
@@ -76,7 +76,7 @@ pub struct Driver {
     final_calls: AtomicUsize,
 }
 
-/// Findings that are not part of the history. Each map is from an error message to its number of occurrences.
+/// Findings that are not part of the history. They are counted by their error messages.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Notes {
     /// Operations and features that the target does not offer.
@@ -87,6 +87,8 @@ pub struct Notes {
     pub contradictions: BTreeMap<String, u32>,
     /// Failures of the clean-up, or caused by the run itself. They do not affect the outcome.
     pub skipped: BTreeMap<String, u32>,
+    /// For each message of `contradictions`, the causes that identify it in expectations.
+    pub causes: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Notes {
@@ -268,6 +270,7 @@ impl Driver {
     fn record_failure(&self, result: Result<(), AdminError>) {
         let Err(error) = result else { return };
         // A corrupt export or a missing SYSTEM backup is a violation only if the contract guarantees that feature.
+        // Unlike the checker, the run knows that no other client has disabled recovery: it owns its tables.
         let is_guaranteed = |kind| {
             self.options
                 .contract
@@ -280,8 +283,8 @@ impl Driver {
                 notes.lacks.insert(name.clone());
                 return;
             }
-            AdminError::Violation(_) => &mut notes.contradictions,
-            AdminError::CorruptExport(_)
+            AdminError::Violation(..) => &mut notes.contradictions,
+            AdminError::CorruptExport(..)
                 if is_guaranteed("export") || is_guaranteed("export-at") =>
             {
                 &mut notes.contradictions
@@ -289,7 +292,7 @@ impl Driver {
             AdminError::NoSystemBackup if is_guaranteed("system-backup") => {
                 &mut notes.contradictions
             }
-            AdminError::Skipped(_) | AdminError::CorruptExport(_) | AdminError::NoSystemBackup => {
+            AdminError::Skipped(_) | AdminError::CorruptExport(..) | AdminError::NoSystemBackup => {
                 &mut notes.skipped
             }
             AdminError::Rejected { .. }
@@ -304,7 +307,13 @@ impl Driver {
             message.ends_with("--max-wait") && without_times(other) == without_times(&message)
         };
         let first = counts.keys().find(is_alike).cloned();
-        *counts.entry(first.unwrap_or(message)).or_default() += 1;
+        let message = first.unwrap_or(message);
+        *counts.entry(message.clone()).or_default() += 1;
+        if let Some(cause) = error.cause()
+            && notes.contradictions.contains_key(&message)
+        {
+            notes.causes.entry(message).or_default().insert(cause);
+        }
     }
 
     /// Prevents the run from deleting a table while the guard is held.

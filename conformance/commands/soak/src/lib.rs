@@ -14,6 +14,7 @@ pub mod caller;
 pub mod client;
 mod compat;
 pub mod estimate;
+mod expectations;
 pub mod faults;
 mod lacks;
 pub mod pacer;
@@ -24,6 +25,8 @@ pub mod tasks;
 pub mod time;
 mod unrecorded;
 
+#[doc(hidden)]
+pub use expectations::Expectations;
 pub use lacks::{MissingCapabilities, UnknownCapability};
 pub use report::{Report, WrongItems};
 pub use run::{Options, Plan, Recorded, soak, soak_with};

@@ -1,5 +1,6 @@
 //! Checks a recorded run against a contract.
 
+pub(crate) mod causes;
 mod harm;
 mod page;
 mod timeline;
@@ -40,6 +41,7 @@ pub struct Report {
     /// Whether the run ended early because the process of its service did.
     #[doc(hidden)]
     pub has_crashed: bool,
+    compared: causes::Compared,
 }
 
 /// The wrong items of one backup, restore or export.
@@ -52,6 +54,8 @@ pub struct WrongItems<'a> {
     /// The ExportFormat of its request.
     #[serde(skip_serializing_if = "Option::is_none")]
     format: Option<String>,
+    #[serde(skip)]
+    is_export: bool,
     #[serde(flatten)]
     counts: Differences,
 }
@@ -69,14 +73,18 @@ impl fmt::Display for WrongItems<'_> {
     }
 }
 
+fn checker_options(steps_max: u64) -> Options {
+    Options {
+        threads: std::thread::available_parallelism().map_or(1, usize::from),
+        steps_max,
+        ..Options::default()
+    }
+}
+
 impl Report {
     /// Checks a run against a contract, on all cores. `search_steps_max` bounds each search for an order of operations.
     pub fn judge(recorded: Recorded, contract: &Contract, search_steps_max: u64) -> Self {
-        let options = Options {
-            threads: std::thread::available_parallelism().map_or(1, usize::from),
-            steps_max: search_steps_max,
-            ..Options::default()
-        };
+        let options = checker_options(search_steps_max);
         let mut verdict = judge(&recorded.history, contract, &options);
         verdict.violations.sort_by_key(Harm::of);
         Self {
@@ -87,6 +95,7 @@ impl Report {
             command: String::new(),
             took_s: 0.0,
             has_crashed: false,
+            compared: causes::Compared::default(),
             recorded,
         }
     }
@@ -120,6 +129,8 @@ impl Report {
         if self.worst_outside_history().is_some() {
             violated.rotate_left(of_history);
         }
+        violated.extend_from_slice(&self.compared.withdrawn);
+        unjudged.extend_from_slice(&self.compared.unjudged);
         let incomplete_checks: u32 = notes.oddities.values().sum();
         if incomplete_checks > 0 {
             let checks = counted(incomplete_checks, "check");
@@ -140,30 +151,39 @@ impl Report {
 
     /// The backups, restores and exports that have wrong items, in the order in which they were read.
     pub fn wrong_items(&self) -> Vec<WrongItems<'_>> {
+        let mut artefacts = self.artefacts();
+        artefacts.retain(|it| self.verdict.differences.contains_key(&it.artefact));
+        artefacts
+    }
+
+    /// Like [`Self::wrong_items`], with the artefacts whose counts are zero.
+    fn artefacts(&self) -> Vec<WrongItems<'_>> {
         let mut formats = BTreeMap::new();
-        let (mut kinds, mut wrong) = (Kinds::default(), Vec::new());
+        let (mut kinds, mut artefacts) = (Kinds::default(), Vec::new());
         for entry in &self.recorded.history.entries {
             match entry {
                 Entry::Call(call) if call.op == "ExportTableToPointInTime" => {
                     kinds.add(call);
                     let input: Value = serde_json::from_str(call.input.get()).unwrap_or_default();
                     let format = input.get("ExportFormat").and_then(Value::as_str);
-                    formats.extend(format.map(|format| (call.id, format.to_owned())));
+                    formats.insert(call.id, format.map(str::to_owned));
                 }
                 Entry::Artefact(artefact) => {
                     let counts = self.verdict.differences.get(&artefact.id);
-                    wrong.extend(counts.map(|counts| WrongItems {
+                    let format = artefact.call.and_then(|id| formats.get(&id));
+                    artefacts.push(WrongItems {
                         artefact: artefact.id,
                         kind: kinds.of(artefact),
                         table: &artefact.table,
-                        format: artefact.call.and_then(|id| formats.get(&id).cloned()),
-                        counts: *counts,
-                    }));
+                        format: format.cloned().flatten(),
+                        is_export: format.is_some(),
+                        counts: counts.copied().unwrap_or_default(),
+                    });
                 }
                 _ => {}
             }
         }
-        wrong
+        artefacts
     }
 
     /// If some checks could not be completed, suggests `--lacks` for each feature whose every use was rejected.

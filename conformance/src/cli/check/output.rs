@@ -1,14 +1,13 @@
 //! The output of `check`: terminal text, report files, and annotations and a summary for GitHub Actions.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use std::env;
 use std::fs::OpenOptions;
 use std::io::{IsTerminal as _, Write as _};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use lookback_command::{counted, print_verbatim, write};
-use lookback_runner::check::ensure_writable;
+use lookback_command::{counted, print_verbatim};
+use lookback_gate::files::{check_report_paths, write_junit, write_report};
 
 use crate::cli::aws::Location;
 use crate::cli::{CommandError, print};
@@ -143,11 +142,6 @@ impl Output {
         corpus: &Corpus,
     ) -> Result<(), CommandError> {
         let baseline = self.baseline.as_ref();
-        let write_report = |path: &Path, text: &str| {
-            write(path, text)?;
-            print(&format!("wrote {}\n", path.display()));
-            Ok::<_, CommandError>(())
-        };
         if let Some(baseline) = baseline {
             print(&format!(
                 "\nsince the baseline\n{}",
@@ -162,9 +156,7 @@ impl Output {
         }
         let report = &self.located(report);
         if let Some(path) = &self.junit {
-            let text = junit::render(report, outcome)
-                .map_err(|error| CommandError(format!("--junit: {error}")))?;
-            write_report(path, &text)?;
+            write_junit(path, junit::render(report, outcome))?;
         }
         if let Some(path) = &self.html {
             write_report(path, &page::render(report, corpus, baseline, outcome))?;
@@ -212,27 +204,4 @@ fn append_job_summary(text: &str) -> Result<(), CommandError> {
     let file = OpenOptions::new().create(true).append(true).open(&path);
     file.and_then(|mut file| file.write_all(text.as_bytes()))
         .map_err(|error| CommandError(format!("GITHUB_STEP_SUMMARY: {error}")))
-}
-
-/// Checks that each file can be written, is named only once, and is not the `input`.
-pub fn check_report_paths<'p>(
-    files: impl Iterator<Item = &'p PathBuf>,
-    input: Option<&'p PathBuf>,
-) -> Result<(), CommandError> {
-    let mut used_paths = BTreeSet::from_iter(input);
-    for path in files {
-        if !used_paths.insert(path) && !path.starts_with("/dev") {
-            return Err(CommandError(format!(
-                "two reports would be written to {}; give each a file of its own",
-                path.display()
-            )));
-        }
-        ensure_writable(path).map_err(|error| {
-            CommandError(format!(
-                "cannot write {}: {error}; give another file",
-                path.display()
-            ))
-        })?;
-    }
-    Ok(())
 }

@@ -137,6 +137,9 @@ pub struct ExploreArgs {
     /// Keep going, and write the seed and all causes to the file of --expectations
     #[arg(long, requires = "expectations", help_heading = KNOWN)]
     pub update_expectations: bool,
+    /// Write the report as JUnit XML
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["known", "agree"], help_heading = KNOWN)]
+    pub(crate) junit: Option<PathBuf>,
     /// Check only this tier and the more important ones: data, behaviour or wording
     #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN)]
     pub tier: Tier,

@@ -11,12 +11,12 @@ use lookback_checker::trace::Builder;
 use lookback_checker::verdict::{Remark, Rule};
 use lookback_checker::{Contract, Verdict};
 use lookback_command::print_diagnostic;
+use lookback_gate::files::check_report_paths;
 
 use super::args::CheckHistoryArgs;
 use super::conclusion::Conclusion;
 use super::run_summary::RunSummary;
 use super::{file, verdict};
-use crate::cli::check::output::check_report_paths;
 use crate::cli::{CommandError, print};
 use crate::report::page;
 

@@ -30,6 +30,7 @@ pub(super) const DEFAULT_MAX_WAIT_S: &str = "120";
 
 // Headings of options that only `--help` shows.
 const SQL_HEADING: &str = "With --sql";
+const KNOWN_HEADING: &str = "Known violations";
 const LOAD_HEADING: &str = "Load";
 const RESTART_HEADING: &str = "Restart";
 const MODEL_HEADING: &str = "Reference model, where no endpoint is given";
@@ -67,7 +68,7 @@ pub struct SoakArgs {
     /// Whether the command line left `--seconds` out.
     #[arg(skip)]
     pub(crate) has_default_seconds: bool,
-    /// The seed of load, backups, restores and faults [default: the time]
+    /// The seed of load, backups, restores and faults [default: that of --expectations, else the time]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
     /// Put a proxy between clients and service that loses responses, delays and repeats requests, and breaks connections
@@ -101,6 +102,15 @@ pub struct SoakArgs {
     /// First repeat the runs in this folder, which found violations before; a new violation is added, one JSON file each
     #[arg(long, value_name = "DIR")]
     pub regressions: Option<PathBuf>,
+    /// The violations that the service is known to have; only others fail the run
+    #[arg(long, value_name = "FILE", conflicts_with = "dry_run", help_heading = KNOWN_HEADING)]
+    pub(crate) expectations: Option<PathBuf>,
+    /// Write the seed and all causes to the file of --expectations
+    #[arg(long, requires = "expectations", help_heading = KNOWN_HEADING)]
+    pub(crate) update_expectations: bool,
+    /// Write the report as JUnit XML
+    #[arg(long, value_name = "FILE", conflicts_with = "dry_run", help_heading = KNOWN_HEADING)]
+    pub(crate) junit: Option<PathBuf>,
     /// Concurrent clients, each with one call at a time [default: 16; 8 with --sql]
     #[arg(long, value_name = "N", default_value = "16", hide_default_value = true, default_value_if("sql", IsPresent, "8"), value_parser = clap::value_parser!(u32).range(1..=1000), help_heading = LOAD_HEADING)]
     pub clients: u32,

@@ -53,11 +53,17 @@ pub fn repeat_command(args: &SoakArgs, load: &LoadSettings, contract: &Contract)
     let is_default_wait = !args.aws.aws && max_wait_s == DEFAULT_MAX_WAIT_S;
     option("max-wait", (!is_default_wait).then_some(max_wait_s));
     option("restart-cmd", args.restart_cmd.clone());
+    option("expectations", expectations_file(args));
     if load.faults {
         arguments.push("--faults".to_owned());
         arguments.extend(args.persistent.then(|| "--persistent".to_owned()));
     }
     arguments.join(" ") + &args.aws.rerun_options()
+}
+
+/// The value of `--expectations`.
+pub(super) fn expectations_file(args: &SoakArgs) -> Option<String> {
+    Some(args.expectations.as_ref()?.display().to_string())
 }
 
 /// The value of `--search-steps`, unless it is the default.

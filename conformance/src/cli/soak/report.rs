@@ -86,6 +86,9 @@ pub fn text(report: &Report) -> String {
     for hint in report.hints() {
         line("hint", &hint);
     }
+    for cause in report.expected().keys() {
+        line("expected", cause);
+    }
     let wrong_items = report.wrong_items();
     for wrong in wrong_items.iter().take(WRONG_ITEM_LINES_MAX) {
         line("items", &wrong.to_string());
@@ -109,14 +112,15 @@ pub fn text(report: &Report) -> String {
         line("ended", "early: what came after is not known");
     }
     text.push_str(&latency_table(stats));
-    let mut verdict_text = verdict::text(
+    let verdict_text = verdict::text(
         &checked_history(report),
         &report.conclusion(),
         DETAILED_VIOLATIONS_MAX,
         false, // Diagrams are not limited to ASCII.
     );
-    let _ = writeln!(verdict_text, "{:<9} {}", "again", report.command);
-    text + &verdict_text
+    let _ = writeln!(text, "{}{}", verdict_text.trim_end(), report.not_counted());
+    let _ = writeln!(text, "{:<9} {}", "again", report.command);
+    text
 }
 
 /// Calls and latencies by operation.
@@ -172,6 +176,7 @@ pub fn json(report: &Report, profile: &Value) -> String {
         "crashed": report.has_crashed,
         "profile": profile,
         "wrong_items": report.wrong_items(),
+        "expected": report.expected(),
         "lacks": report.recorded.notes.lacks,
         "skipped": report.recorded.notes.skipped,
         "left_out": report.recorded.notes.oddities,

@@ -8,9 +8,9 @@ use lookback_command::counted;
 use serde_json::json;
 
 use super::args::SoakArgs;
-use super::command::custom_search_steps;
+use super::command::{custom_search_steps, expectations_file};
+use super::gate::SoakGate;
 use super::{until_interrupted, with_progress_bar, write_reports};
-use crate::aws::names::now_ms;
 use crate::cli::history::check::contract;
 use crate::cli::{CommandError, listen, print};
 use crate::explain::quote;
@@ -37,7 +37,11 @@ const STATEMENTS: [(&str, &str); 8] = [
 ///
 /// # Errors
 /// The profile is invalid, or the run cannot start.
-pub async fn run(args: &SoakArgs, profile_name: &str) -> Result<u8, CommandError> {
+pub async fn run(
+    args: &SoakArgs,
+    profile_name: &str,
+    gate: &mut SoakGate<'_>,
+) -> Result<u8, CommandError> {
     let profile =
         Profile::load(profile_name).map_err(|error| CommandError(format!("--sql {error}")))?;
     if args.dry_run {
@@ -50,7 +54,7 @@ pub async fn run(args: &SoakArgs, profile_name: &str) -> Result<u8, CommandError
     }
     let contract_name = args.contract.clone().unwrap_or_else(|| profile.contract());
     let contract = contract(Some(&contract_name), &Header::default())?;
-    let seed = args.seed.unwrap_or_else(|| now_ms() % 1_000_000);
+    let seed = gate.seed;
     let plan = Plan {
         seed,
         clients: args.clients,
@@ -79,7 +83,7 @@ pub async fn run(args: &SoakArgs, profile_name: &str) -> Result<u8, CommandError
         // process (`crate::sql::guard`) still needs in order to stop the database servers.
         std::process::exit(lookback_command::INTERRUPTED.into());
     });
-    let status = run_plan(args, profile_name, &plan, async {
+    let status = run_plan(args, profile_name, &plan, gate, async {
         stop_receiver.await.unwrap_or_default()
     })
     .await;
@@ -91,6 +95,7 @@ async fn run_plan(
     args: &SoakArgs,
     profile_name: &str,
     plan: &Plan,
+    gate: &mut SoakGate<'_>,
     stop: impl Future<Output = ()>,
 ) -> Result<u8, CommandError> {
     let progress = Progress::default();
@@ -102,6 +107,7 @@ async fn run_plan(
     report.about = describe_run(plan, &report.stats);
     report.command = repeat_command(args, profile_name, plan.seed);
     report.took_s = took_s;
+    gate.compare(&mut report);
     write_reports(args, &mut report, &json!(profile_name), None)
 }
 
@@ -162,6 +168,8 @@ fn repeat_command(args: &SoakArgs, profile_name: &str, seed: u64) -> String {
         args.max_wait
     ));
     arguments.extend(custom_search_steps(args).map(|steps| format!("--search-steps {steps}")));
+    arguments
+        .extend(expectations_file(args).map(|file| format!("--expectations {}", quote(&file))));
     arguments.join(" ")
 }
 

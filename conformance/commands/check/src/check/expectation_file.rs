@@ -1,12 +1,12 @@
 //! Locates, reads and updates the expectation file of a run, which lists the cases that the target is known not to pass. It is a
 //! user's file, or one of `corpus/targets`.
 
-use std::fs::{self, OpenOptions};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use lookback_command::{CommandError, write};
+use lookback_gate::files;
 
 use crate::case::Case;
 use crate::corpus::{CorpusError, Source};
@@ -24,7 +24,7 @@ pub enum ExpectationFileError {
     #[error("--update-expectations has nothing to write to; give a file by --expectations FILE")]
     NoDestination,
     /// The file does not exist.
-    #[error("there is no {0}; --update-expectations makes one")]
+    #[error("{}", files::missing(.0))]
     Missing(String),
     /// The corpus lacks this expectation file. The list names the targets for which it has one.
     #[error("there is no {0} (known targets: {names}); --update-expectations makes one", names = .1.join(", "))]
@@ -55,22 +55,7 @@ pub struct ExpectationFile {
 /// # Errors
 /// The file or its folder cannot be opened or created.
 pub fn ensure_writable(path: &Path) -> io::Result<()> {
-    match fs::metadata(path) {
-        Ok(found) if found.is_file() || found.is_dir() => {
-            return OpenOptions::new().append(true).open(path).map(drop);
-        }
-        // Opening and closing a pipe would signal end of file to its reader.
-        Ok(_) => return Ok(()),
-        // A dangling link: its target is created by the write.
-        Err(_) if path.is_symlink() => return Ok(()),
-        Err(_) => {}
-    }
-    let folder = path.parent();
-    if let Some(folder) = folder.filter(|folder| !folder.as_os_str().is_empty()) {
-        fs::create_dir_all(folder)?;
-    }
-    OpenOptions::new().write(true).create_new(true).open(path)?;
-    fs::remove_file(path)
+    files::ensure_writable(path)
 }
 
 impl ExpectationFile {
@@ -178,14 +163,7 @@ impl ExpectationFile {
             known.versions = versions.to_vec();
         }
         write(destination, &known.text())?;
-        let cases = match known.expectations.len() {
-            1 => "1 case is".to_owned(),
-            count => format!("{count} cases are"),
-        };
-        Ok(format!(
-            "wrote {}: {cases} expected not to pass\n",
-            self.display_path
-        ))
+        Ok(files::updated(&self.display_path, known.expectations.len(), "case") + " not to pass\n")
     }
 
     /// A warning about cases that the file lists as failing without saying how they fail; empty if there are none.
@@ -235,7 +213,7 @@ mod tests {
     fn an_unwritable_file_is_reported_before_the_run() {
         let folder = tempfile::tempdir().unwrap();
         let blocked = folder.path().join("file");
-        fs::write(&blocked, "").unwrap();
+        std::fs::write(&blocked, "").unwrap();
         let error = open_file(&blocked.join("inside.json"), true).unwrap_err();
         assert!(error.to_string().contains("cannot write"), "{error}");
     }

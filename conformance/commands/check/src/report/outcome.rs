@@ -4,6 +4,7 @@
 //! unsupported and the target's expectation file lists none of them.
 
 use lookback_command::{EXIT_ERROR, INTERRUPTED, counted};
+use lookback_gate::outcome::{self, nothing_unexpected, worse};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -14,9 +15,9 @@ use crate::run::Verdict;
 use crate::tier::path::is_data_case_id;
 
 /// The exit status of a run that found something unexpected.
-pub const FAILED: u8 = 1;
+pub const FAILED: u8 = outcome::FAILED;
 /// The exit status of an inconclusive run: requested cases got neither a pass nor a failure.
-pub const NOT_JUDGED: u8 = 3;
+pub const NOT_JUDGED: u8 = outcome::NOT_JUDGED;
 
 const PENDING: &str = "pending";
 
@@ -53,9 +54,9 @@ impl Outcome {
                 "{PENDING}: {} to be judged by a later start; nothing unexpected so far",
                 counted(pending, "case")
             ),
-            0 => "nothing unexpected".to_owned(),
-            1 => "nothing unexpected (1 verdict other than pass was expected)".to_owned(),
-            known => format!("nothing unexpected ({known} verdicts other than pass were expected)"),
+            known => {
+                nothing_unexpected(known, "verdict other than pass", "verdicts other than pass")
+            }
         });
         outcome.is_pending = pending > 0;
         if let new @ 1.. = report.cases.iter().filter(|case| case.is_new()).count() {
@@ -141,12 +142,6 @@ impl Outcome {
     /// two other statuses the more severe one is kept.
     #[must_use]
     pub fn and(self, status: u8, text: &str) -> Self {
-        let precedence = |status: &u8| {
-            [0, NOT_JUDGED, FAILED, EXIT_ERROR, INTERRUPTED]
-                .iter()
-                .position(|it| it == status)
-                .unwrap_or(usize::MAX)
-        };
         match (self.status, status) {
             (_, 0) => self,
             (0, _) => Self {
@@ -155,7 +150,7 @@ impl Outcome {
                 ..self
             },
             (current, _) => Self {
-                status: std::cmp::max_by_key(current, status, precedence),
+                status: worse(current, status),
                 text: format!("{}; {text}", self.text),
                 ..self
             },

@@ -140,15 +140,17 @@ impl Driver {
         let name = format!("lookback_{}", planned.number);
         let folder = self.folder.join(&name);
         if let Err(error) = self.shell.make_folder(&folder) {
-            self.record_failure(&Failure::Inconclusive(format!(
-                "cannot make a folder: {error}"
-            )));
+            self.record_failure(
+                &commands.kind,
+                &Failure::Inconclusive(format!("cannot make a folder: {error}")),
+            );
             return Ok(false);
         }
         let Some(target_us) = self.clock.on_server_us(at_us, time) else {
-            self.record_failure(&Failure::Inconclusive(
-                "the server's clock cannot be read".to_owned(),
-            ));
+            self.record_failure(
+                &commands.kind,
+                &Failure::Inconclusive("the server's clock cannot be read".to_owned()),
+            );
             return Ok(false);
         };
         let variables = [
@@ -202,7 +204,7 @@ impl Driver {
         match &outcome {
             None => tokio::time::sleep(INTERRUPT_GRACE).await,
             Some(Ok(())) => {}
-            Some(Err(failure)) => self.record_failure(failure),
+            Some(Err(failure)) => self.record_failure(&commands.kind, failure),
         }
         let result = match outcome {
             Some(Err(harmful @ Failure::HarmsSource(_))) => {
@@ -320,13 +322,16 @@ impl Driver {
             .artefacts
             .get(planned.kind)
             .map_or("", |commands| &commands.kind);
-        self.record_failure(&Failure::Inconclusive(format!(
-            "{kind}: no time was left for it; raise --max-wait or lower times"
-        )));
+        self.record_failure(
+            kind,
+            &Failure::Inconclusive(format!(
+                "{kind}: no time was left for it; raise --max-wait or lower times"
+            )),
+        );
     }
 
     /// Counts a failure in `self.notes`. All failures of one step are counted under the first one's message.
-    fn record_failure(&self, failure: &Failure) {
+    fn record_failure(&self, kind: &str, failure: &Failure) {
         let message = failure
             .to_string()
             .replace(&*self.folder.to_string_lossy(), "$LB_DIR");
@@ -339,7 +344,12 @@ impl Driver {
             .keys()
             .find(|known_message| known_message.split(": ").next() == message.split(": ").next())
             .cloned();
-        *counts.entry(existing.unwrap_or(message)).or_default() += 1;
+        let message = existing.unwrap_or(message);
+        *counts.entry(message.clone()).or_default() += 1;
+        if matches!(failure, Failure::Violation(_)) {
+            let cause = format!("{kind}: cannot be restored");
+            notes.causes.entry(message).or_default().insert(cause);
+        }
     }
 }
 

@@ -4,7 +4,7 @@
 
 use std::ops::Deref;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use lookback_checker::history::Artefact;
 use lookback_formats::Format;
@@ -13,10 +13,13 @@ use lookback_protocol::value::Item;
 use lookback_protocol::wire::Request;
 use lookback_protocol::wire::backup::DeleteBackupInput;
 use lookback_traffic::AdminOperation;
-use lookback_traffic::artefact::{Admin, AdminResponse, items_implied_by_old_images};
+use lookback_traffic::artefact::{
+    Admin, AdminResponse, has_duplicate_key, items_implied_by_old_images,
+};
 use serde_json::json;
 
-use super::{AdminError, Driver};
+use super::export::corrupt_export;
+use super::{AdminError, Cause, Driver};
 use crate::caller::{micros, request_body};
 use crate::lacks::EXPORTS;
 use lookback_client::Answer;
@@ -31,6 +34,10 @@ pub(super) struct AdminClient<'a> {
     pub client: u32,
     /// The requested format of the operation's exports.
     pub format: Format,
+    /// Whether the last export that it requested is incremental.
+    pub is_incremental: AtomicBool,
+    /// Whether that export lists a key twice.
+    pub has_duplicates: AtomicBool,
 }
 
 impl Deref for AdminClient<'_> {
@@ -54,6 +61,8 @@ impl Admin for AdminClient<'_> {
             }
             Request::ExportTableToPointInTime(input) => {
                 let period = input.incremental_export_specification.as_ref();
+                self.is_incremental
+                    .store(period.is_some(), Ordering::Relaxed);
                 if let Some(end) = period.and_then(|period| period.export_to_time) {
                     self.wait_for_target_time(end.0).await;
                 }
@@ -83,13 +92,17 @@ impl Admin for AdminClient<'_> {
         let judge = |answer: Result<&Answer, &AdminError>| match answer.map(parse_response) {
             Ok(response) if wanted(&response) => Some(Ok(response)),
             Ok(response) if response.status.as_deref() == Some("COMPLETED") => {
-                Some(Err(AdminError::CorruptExport(
-                    "it is COMPLETED, and has no ExportManifest (EXPORT-FULL-014)".to_owned(),
+                Some(Err(corrupt_export(
+                    "no manifest",
+                    &"it is COMPLETED, and has no ExportManifest (EXPORT-FULL-014)",
                 )))
             }
-            Err(error) if error.is_rejection("BackupNotFoundException") => Some(Err(
-                AdminError::Violation(format!("an acknowledged backup is gone: {error}")),
-            )),
+            Err(error) if error.is_rejection("BackupNotFoundException") => {
+                Some(Err(AdminError::Violation(
+                    Cause::new("on-demand-backup", "gone"),
+                    format!("an acknowledged backup is gone: {error}"),
+                )))
+            }
             _ => None,
         };
         self.give_time_to_read(operation, &body, |answer| judge(answer).is_some())
@@ -134,7 +147,15 @@ impl Admin for AdminClient<'_> {
 
     /// Reads the records of a completed export.
     async fn records(&self, _table: &str, manifest: &str) -> Result<Vec<ExportRecord>, AdminError> {
-        self.read_export(manifest).await
+        let records = self.read_export(manifest).await?;
+        let changes = Vec::from_iter(records.iter().filter_map(|record| match record {
+            ExportRecord::Change(change) => Some(change.clone()),
+            ExportRecord::Item(_) => None,
+        }));
+        // `contradicted` gets only a message, from which no cause may be taken.
+        let has_duplicates = has_duplicate_key(&changes);
+        self.has_duplicates.store(has_duplicates, Ordering::Relaxed);
+        Ok(records)
     }
 
     /// Records the items of a backup, restore or export in the history.
@@ -154,7 +175,12 @@ impl Admin for AdminClient<'_> {
     }
 
     fn contradicted(&self, _table: &str, message: &'static str) {
-        self.record_failure(Err(AdminError::CorruptExport(message.to_owned())));
+        let kind = match self.has_duplicates.load(Ordering::Relaxed) {
+            true => "duplicate items",
+            false => "writes outside the period",
+        };
+        let error = corrupt_export(kind, &message);
+        self.record_failure(Err(error.on_path(&self.export_path())));
     }
 }
 
@@ -164,6 +190,8 @@ impl<'a> AdminClient<'a> {
             driver,
             client,
             format: Format::DynamoDbJson,
+            is_incremental: AtomicBool::new(false),
+            has_duplicates: AtomicBool::new(false),
         }
     }
 

@@ -20,18 +20,34 @@ pub(super) enum AdminError {
     #[error("{0}")]
     Inconclusive(String),
     /// An export's files are missing, unreadable or inconsistent with its manifests (EXPORT-FORMAT-017).
-    #[error("the files of an export contradict each other: {0}")]
-    CorruptExport(String),
+    #[error("the files of an export contradict each other: {1}")]
+    CorruptExport(Cause, String),
     #[error(
         "a table with point-in-time recovery was deleted, and no SYSTEM backup is listed (SYSTEM-BACKUP-001)"
     )]
     NoSystemBackup,
     /// Any other violation of a guarantee.
-    #[error("{0}")]
-    Violation(String),
+    #[error("{1}")]
+    Violation(Cause, String),
     /// There was nothing to check, and the service is not at fault.
     #[error("{0}")]
     Skipped(String),
+}
+
+/// What identifies a violation in users' expectations. Unlike its message, it must not be reworded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Cause {
+    path: String,
+    kind: String,
+}
+
+impl Cause {
+    pub fn new(path: impl Into<String>, kind: impl Into<String>) -> Self {
+        Self {
+            path: path.into(),
+            kind: kind.into(),
+        }
+    }
 }
 
 impl From<String> for AdminError {
@@ -41,6 +57,25 @@ impl From<String> for AdminError {
 }
 
 impl AdminError {
+    /// The cause, if this can be a violation.
+    pub fn cause(&self) -> Option<String> {
+        match self {
+            Self::Violation(it, _) | Self::CorruptExport(it, _) => {
+                Some(format!("{}: {}", it.path, it.kind))
+            }
+            Self::NoSystemBackup => Some("system-backup: not listed".to_owned()),
+            _ => None,
+        }
+    }
+
+    /// Assigns a violation to a path, for the steps that several paths share.
+    pub fn on_path(mut self, path: &str) -> Self {
+        if let Self::Violation(cause, _) | Self::CorruptExport(cause, _) = &mut self {
+            path.clone_into(&mut cause.path);
+        }
+        self
+    }
+
     /// Whether the service returned an error whose name contains `name`.
     pub fn is_rejection(&self, name: &str) -> bool {
         matches!(self, Self::Rejected { error, .. } if error.contains(name))
@@ -49,9 +84,10 @@ impl AdminError {
     /// The error for a paginated read that does not end. Many pages are legal, but a repeated cursor is not.
     pub fn endless_pagination(operation: &str, cause: EndlessListing) -> Self {
         match cause {
-            EndlessListing::RepeatedCursor(_) => {
-                Self::Violation(format!("{operation} repeats a cursor"))
-            }
+            EndlessListing::RepeatedCursor(_) => Self::Violation(
+                Cause::new(operation, "repeated cursor"),
+                format!("{operation} repeats a cursor"),
+            ),
             _ => Self::Inconclusive(format!("{operation} returns {cause}")),
         }
     }

@@ -2,6 +2,8 @@
 //!
 //! Exports, or those in Ion, are left out if the target does not offer them (see `--lacks`).
 
+use std::sync::atomic::Ordering;
+
 use lookback_client::ledger::Resource;
 use lookback_formats::manifest::{FileEntry, Summary};
 use lookback_formats::{Format, Md5, RecordReader};
@@ -12,9 +14,10 @@ use lookback_traffic::AdminOperation;
 use lookback_traffic::artefact::export;
 use serde_json::Value;
 
-use super::{AdminClient, AdminError, Driver};
+use super::{AdminClient, AdminError, Cause, Driver};
 use crate::caller::micros;
 use crate::lacks::{EXPORTS, ION};
+use crate::report::causes::export_path;
 use lookback_client::s3::{Buckets, S3Error};
 
 /// The shortest period of an incremental export, in microseconds (EXPORT-INCR-006).
@@ -86,7 +89,21 @@ impl AdminClient<'_> {
     ) -> Result<(), AdminError> {
         // JSON is the default, and works on a service that does not know the parameter.
         request.export_format = (format != Format::DynamoDbJson).then(|| format.name().to_owned());
-        export(&AdminClient { format, ..*self }, table, request, period_us).await
+        let admin = AdminClient {
+            format,
+            ..Self::new(self.driver, self.client)
+        };
+        let result = export(&admin, table, request, period_us).await;
+        result.map_err(|error| error.on_path(&admin.export_path()))
+    }
+
+    /// The path of the last export that this client requested.
+    pub(super) fn export_path(&self) -> String {
+        let kind = match self.is_incremental.load(Ordering::Relaxed) {
+            true => "incremental-export",
+            false => "export",
+        };
+        export_path(kind, self.format.name())
     }
 
     /// The name of this run's bucket, which is created on first use.
@@ -109,10 +126,12 @@ impl AdminClient<'_> {
         let buckets = self.caller.target.buckets();
         let buckets = buckets.ok_or_else(|| AdminError::Unsupported(OPERATION.to_owned()))?;
         let bucket = &self.bucket_name();
-        let summary = fetch(buckets, bucket, manifest).await?;
-        let summary = Summary::read(&summary).map_err(|error| corrupt_export(&error))?;
+        let summary = fetch(buckets, bucket, manifest, "no summary").await?;
+        let summary =
+            Summary::read(&summary).map_err(|error| corrupt_export("invalid summary", &error))?;
         let format = Format::from_name(&summary.output_format);
-        let format = format.ok_or_else(|| corrupt_export(&"outputFormat is not known"))?;
+        let format =
+            format.ok_or_else(|| corrupt_export("unknown format", &"outputFormat is not known"))?;
         if format != self.format {
             // The export's items are still checked, but they prove nothing about the requested format.
             self.record_failure(Err(AdminError::Inconclusive(format!(
@@ -121,21 +140,32 @@ impl AdminClient<'_> {
                 format.name()
             ))));
         }
-        let file_manifest = fetch(buckets, bucket, &summary.manifest_files_s3_key).await?;
-        let data_files =
-            FileEntry::read_all(&file_manifest).map_err(|error| corrupt_export(&error))?;
+        let file_manifest = fetch(
+            buckets,
+            bucket,
+            &summary.manifest_files_s3_key,
+            "no list of files",
+        )
+        .await?;
+        let data_files = FileEntry::read_all(&file_manifest)
+            .map_err(|error| corrupt_export("invalid manifest", &error))?;
         let mut records = Vec::new();
         for file in data_files {
-            let bytes = fetch(buckets, bucket, &file.data_file_s3_key).await?;
+            let bytes = fetch(buckets, bucket, &file.data_file_s3_key, "no data file").await?;
             let records_before = records.len();
             for record in RecordReader::new(&*bytes, format) {
-                records.push(record.map_err(|error| corrupt_export(&error))?);
+                records.push(record.map_err(|error| corrupt_export("invalid data file", &error))?);
             }
             let md5 = Md5::of(&bytes).to_base64();
             if md5 != file.md5_checksum
                 || (records.len() - records_before) as u64 != file.item_count
             {
+                let kind = match (records.len() - records_before) as u64 == file.item_count {
+                    true => "wrong checksum",
+                    false => "wrong item count",
+                };
                 return Err(corrupt_export(
+                    kind,
                     &"a data file's checksum or item count differs from the manifest",
                 ));
             }
@@ -143,6 +173,7 @@ impl AdminClient<'_> {
         let is_change = |record: &ExportRecord| matches!(record, ExportRecord::Change(_));
         if records.iter().any(is_change) && !records.iter().all(is_change) {
             return Err(corrupt_export(
+                "mixed records",
                 &"an export mixes items of a full export with changes of an incremental one",
             ));
         }
@@ -174,16 +205,24 @@ impl Driver {
     }
 }
 
-async fn fetch(buckets: &dyn Buckets, bucket: &str, key: &str) -> Result<Vec<u8>, AdminError> {
+/// Reads a file. `if_missing` is the kind of the violation if it does not exist.
+async fn fetch(
+    buckets: &dyn Buckets,
+    bucket: &str,
+    key: &str,
+    if_missing: &str,
+) -> Result<Vec<u8>, AdminError> {
     match buckets.get(bucket, key).await {
         Ok(fetched) => Ok(fetched.bytes),
-        Err(S3Error::Missing(_)) => Err(corrupt_export(&"a listed file does not exist")),
+        Err(S3Error::Missing(_)) => {
+            Err(corrupt_export(if_missing, &"a listed file does not exist"))
+        }
         Err(error) => Err(AdminError::Inconclusive(format!(
             "a file of an export: {error}"
         ))),
     }
 }
 
-fn corrupt_export(reason: &dyn std::fmt::Display) -> AdminError {
-    AdminError::CorruptExport(reason.to_string())
+pub(super) fn corrupt_export(kind: &str, reason: &dyn std::fmt::Display) -> AdminError {
+    AdminError::CorruptExport(Cause::new("export", kind), reason.to_string())
 }

@@ -80,8 +80,8 @@ impl Driver {
             let is_explained = matches!(
                 result,
                 Err(AdminError::Unsupported(_)
-                    | AdminError::Violation(_)
-                    | AdminError::CorruptExport(_)
+                    | AdminError::Violation(..)
+                    | AdminError::CorruptExport(..)
                     | AdminError::NoSystemBackup)
             );
             self.record_failure(result);

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use super::{AdminError, Driver};
+use super::{AdminError, Cause, Driver};
 use crate::caller::{request_body, set};
 
 /// The maximum number of repeated scans while waiting for a global index to stop changing.
@@ -44,7 +44,7 @@ impl Driver {
                 self.record_failure(read.map(|index| indexes.push(index)));
             }
         }
-        self.record_failure(self.check_index_definitions(&artefact.table, &description));
+        self.record_failure(self.check_index_definitions(&artefact, &description));
         self.caller.recorder.artefact(Artefact {
             items,
             indexes,
@@ -56,9 +56,13 @@ impl Driver {
 
     /// Checks that a restored table has every index of its source (RESTORE-017). The checker cannot: it sees only the
     /// indexes that were read.
-    fn check_index_definitions(&self, source: &str, restored: &Value) -> Result<(), AdminError> {
+    fn check_index_definitions(
+        &self,
+        artefact: &Artefact,
+        restored: &Value,
+    ) -> Result<(), AdminError> {
         let mut tables = self.traffic.names().iter().zip(self.traffic.tables());
-        let Some((_, create_table)) = tables.find(|(name, _)| *name == source) else {
+        let Some((_, create_table)) = tables.find(|(name, _)| **name == artefact.table) else {
             return Ok(());
         };
         let source: Value =
@@ -69,10 +73,14 @@ impl Driver {
                 let expected = Definition::of(index);
                 let mut copies = listed_indexes(restored, field).map(Definition::of);
                 if !copies.any(|copy| copy.is_consistent_with(&expected)) {
-                    return Err(AdminError::Violation(format!(
-                        "a restored table lacks one of its source's {field}, or has it with other keys or another \
+                    let cause = Cause::new(&artefact.kind, format!("wrong {field}"));
+                    return Err(AdminError::Violation(
+                        cause,
+                        format!(
+                            "a restored table lacks one of its source's {field}, or has it with other keys or another \
                          projection (RESTORE-017)"
-                    )));
+                        ),
+                    ));
                 }
             }
         }

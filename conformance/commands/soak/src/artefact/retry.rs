@@ -5,7 +5,7 @@ use std::time::Duration;
 use lookback_client::Answer;
 use lookback_protocol::wire::Request;
 
-use super::{AdminClient, AdminError, require_success};
+use super::{AdminClient, AdminError, Cause, require_success};
 use crate::caller::request_body;
 use crate::lacks::{INCREMENTAL_EXPORTS, ION};
 
@@ -43,9 +43,10 @@ impl AdminClient<'_> {
         }
         // Only AVAILABLE backups are restored, so a permanent failure of such a restore is a violation.
         let classify_failure = |reason: AdminError| match request {
-            Request::RestoreTableFromBackup(_) => {
-                AdminError::Violation(format!("an AVAILABLE backup cannot be restored: {reason}"))
-            }
+            Request::RestoreTableFromBackup(_) => AdminError::Violation(
+                Cause::new("on-demand-backup", "cannot be restored"),
+                format!("an AVAILABLE backup cannot be restored: {reason}"),
+            ),
             _ => reason,
         };
         let (mut server_errors, mut may_have_taken_effect) = (0, false);

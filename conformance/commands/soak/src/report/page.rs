@@ -41,7 +41,7 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
         main {
             header {
                 h1 { (headline(report)) }
-                p { (conclusion.sentence()) }
+                p { (conclusion.sentence()) (report.not_counted()) }
                 @if verdict.decided.artefacts > 0 { p { "Decided: " (verdict.decided) "." } }
                 p.quiet { (report.about) ", by the contract " (report.contract.name) }
                 dl.figures {
@@ -70,6 +70,10 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
             }
             @for violation in violations.iter().take(VIOLATIONS_MAX) { (violation_section(violation)) }
             @if violations.len() > VIOLATIONS_MAX { p { "And " (counted(violations.len() - VIOLATIONS_MAX, "more violation")) ": --json has all." } }
+            @if !report.expected().is_empty() {
+                h2 { "Expected" }
+                ul { @for (cause, example) in report.expected() { li { code { (cause) } br; (example) } } }
+            }
             (inconclusive_list(report))
             (note_list("Skipped", &report.recorded.notes.skipped))
             (operations(report))
@@ -87,8 +91,10 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
 
 fn headline(report: &Report) -> String {
     let without_violation = match report.conclusion().outcome() {
+        Outcome::Violation => "A feature is no longer offered",
+        Outcome::Pass if !report.expected().is_empty() => "Only expected violations were found",
         Outcome::Pass => "No violation was found",
-        _ => "Not everything could be judged",
+        Outcome::Unknown => "Not everything could be judged",
     };
     report
         .worst()

@@ -1,0 +1,63 @@
+//! The file of `--expectations`: the causes of the violations that a service is known to have.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use lookback_command::CommandError;
+use serde::{Deserialize, Serialize};
+
+const VERSION: u32 = 1;
+
+/// The contents of the file. Each cause is exact text, never a pattern.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Expectations {
+    #[serde(default)]
+    version: u32,
+    /// The seed of the run that the file was written from. Another seed may show further causes.
+    pub seed: u64,
+    /// The causes of that run.
+    causes: BTreeSet<String>,
+    /// The causes that only some runs show. The user lists them, and an update keeps them.
+    #[serde(default)]
+    intermittent: BTreeSet<String>,
+}
+
+impl Expectations {
+    /// Reads the file.
+    ///
+    /// # Errors
+    /// The file is missing or has another format.
+    pub fn read(path: &Path) -> Result<Self, CommandError> {
+        let invalid =
+            |why: &dyn std::fmt::Display| lookback_gate::files::invalid(path, "soak", why);
+        let text = lookback_command::read(path).map_err(|error| invalid(&error))?;
+        lookback_files::read(&text, VERSION).map_err(|error| invalid(&error))
+    }
+
+    /// Every cause that does not fail a run.
+    pub fn all(&self) -> BTreeSet<String> {
+        &self.causes | &self.intermittent
+    }
+
+    /// The causes that every run should show, and that are not among those `seen`.
+    pub fn unseen(&self, seen: &BTreeSet<String>) -> BTreeSet<String> {
+        &self.causes - seen
+    }
+
+    /// The expectations after a run of `seed`.
+    #[must_use]
+    pub fn updated(&self, seed: u64, seen: &BTreeSet<String>) -> Self {
+        Self {
+            version: VERSION,
+            seed,
+            causes: seen - &self.intermittent,
+            intermittent: self.intermittent.clone(),
+        }
+    }
+
+    /// The text of the file.
+    pub fn text(&self) -> String {
+        serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
+    }
+}

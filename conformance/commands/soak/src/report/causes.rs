@@ -1,0 +1,282 @@
+//! Identifies violations by their *causes*, and sets aside those that `--expectations` lists.
+//!
+//! A cause is `PATH: KIND`. Users keep these texts in files, so they must not change, and are never taken from a message.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_checker::differences::Differences;
+use lookback_checker::history::Entry;
+use lookback_checker::judge;
+use lookback_checker::verdict::{Rule, Source, Violation};
+use lookback_formats::Format;
+use lookback_gate::causes::{Gate, not_offered};
+use lookback_gate::junit::Status;
+
+use super::{Harm, Report, checker_options};
+
+const LIVE_TABLE: &str = "live table";
+/// The clause against an item that comes back twice, which [`Differences`] does not count.
+const DUPLICATE_CLAUSE: &str = "ITEM-021";
+
+/// What expectations have changed about a report.
+#[derive(Debug, Default)]
+pub(super) struct Compared {
+    /// The causes that were set aside, each with an example.
+    pub expected: BTreeMap<String, String>,
+    /// The causes of the features that are missing unexpectedly.
+    pub withdrawn: Vec<String>,
+    /// What an expected violation keeps from being judged.
+    pub unjudged: Vec<String>,
+}
+
+/// The path of an export, such as `export-at as ION`.
+pub(crate) fn export_path(kind: &str, format: &str) -> String {
+    format!("{kind} as {format}")
+}
+
+/// The path of each artefact, and its wrong items, by its id.
+struct Paths(BTreeMap<u64, (String, Differences)>);
+
+impl Paths {
+    fn of(report: &Report) -> Self {
+        let paths = report.artefacts().into_iter().map(|it| {
+            let path = match it.is_export {
+                true => export_path(
+                    it.kind,
+                    it.format.as_deref().unwrap_or(Format::DynamoDbJson.name()),
+                ),
+                false => it.kind.to_owned(),
+            };
+            (it.artefact, (path, it.counts))
+        });
+        Self(paths.collect())
+    }
+
+    /// One cause for each kind of wrong item in an artefact, so that a known kind cannot hide another.
+    fn causes_of_items(&self, id: u64) -> Vec<String> {
+        let Some((path, counts)) = self.0.get(&id) else {
+            return Vec::new();
+        };
+        let kinds = [
+            ("missing", counts.missing),
+            ("extra", counts.extra),
+            ("changed", counts.changed),
+        ];
+        let found = kinds.into_iter().filter(|(_, count)| *count > 0);
+        found
+            .map(|(kind, _)| format!("{path}: {kind} items"))
+            .collect()
+    }
+
+    /// The paths of the artefacts in a witness.
+    fn in_witness(&self, violation: &Violation) -> BTreeSet<&str> {
+        let artefacts = artefact_ids(violation).filter_map(|id| self.0.get(&id));
+        artefacts.map(|(path, _)| path.as_str()).collect()
+    }
+
+    /// The artefacts on these paths.
+    fn ids_on(&self, paths: &BTreeSet<&str>) -> BTreeSet<u64> {
+        let artefacts = self
+            .0
+            .iter()
+            .filter(|(_, it)| paths.contains(it.0.as_str()));
+        artefacts.map(|(id, _)| *id).collect()
+    }
+
+    /// The causes of a violation: at least one.
+    fn causes(&self, violation: &Violation) -> Vec<String> {
+        let paths = self.in_witness(violation);
+        let is_duplicate = violation.clauses == [DUPLICATE_CLAUSE];
+        let is_wrong_data = Harm::of(violation) == Harm::WrongData;
+        if is_wrong_data && !is_duplicate && violation.rule != Rule::IndexEntries {
+            // A path that returns wrong items also breaks the rules across items and artefacts, but which of them is chance.
+            for ids in [artefact_ids(violation).collect(), self.ids_on(&paths)] {
+                let causes =
+                    Vec::from_iter(ids.into_iter().flat_map(|id| self.causes_of_items(id)));
+                if !causes.is_empty() {
+                    return causes;
+                }
+            }
+        }
+        let kind = match violation.rule {
+            _ if is_duplicate => "duplicate items".to_owned(),
+            // The checker files the rules without a variant here, and their clauses tell them apart.
+            Rule::ItemOrder if paths.is_empty() && !violation.clauses.is_empty() => {
+                violation.clauses.join(", ")
+            }
+            rule => rule.name().to_owned(),
+        };
+        match (paths.is_empty(), is_wrong_data) {
+            (true, true) => vec![format!("{LIVE_TABLE}: {kind}")],
+            (true, false) => vec![format!("control plane: {kind}")],
+            _ => paths.iter().map(|path| format!("{path}: {kind}")).collect(),
+        }
+    }
+}
+
+fn artefact_ids(violation: &Violation) -> impl Iterator<Item = u64> {
+    violation
+        .witness
+        .facts
+        .iter()
+        .filter_map(|fact| match fact.source {
+            Source::Artefact(id) => Some(id),
+            _ => None,
+        })
+}
+
+impl Report {
+    /// Adds the violations that others have hidden. The checker reports only the first of some kinds, and orders
+    /// transactions only if it has found nothing else. So the history is judged again without the paths that are wrong.
+    #[doc(hidden)]
+    pub fn judge_remaining_paths(&mut self, search_steps_max: u64) {
+        let paths = Paths::of(self);
+        let mut history = self.recorded.history.clone();
+        loop {
+            let found = &self.verdict.violations;
+            let wrong = paths.ids_on(&found.iter().flat_map(|it| paths.in_witness(it)).collect());
+            let length = history.entries.len();
+            // A restore in place explains the reads after it.
+            let is_in_place =
+                |kind: &str| self.contract.promise(kind).is_some_and(|it| it.in_place);
+            history.entries.retain(|entry| match entry {
+                Entry::Artefact(it) => !wrong.contains(&it.id) || is_in_place(&it.kind),
+                _ => true,
+            });
+            if history.entries.len() == length {
+                return self.verdict.violations.sort_by_key(Harm::of);
+            }
+            let causes = BTreeSet::from_iter(found.iter().flat_map(|it| paths.causes(it)));
+            let mut rest = judge(&history, &self.contract, &checker_options(search_steps_max));
+            rest.violations
+                .retain(|it| paths.causes(it).iter().any(|it| !causes.contains(it)));
+            self.verdict.violations.append(&mut rest.violations);
+            // Its other unknowns are those of the first verdict, or about the artefacts that were taken out.
+            rest.unknowns.retain(|it| {
+                it.rule == Rule::TransactionInstant && !self.verdict.unknowns.contains(it)
+            });
+            self.verdict.unknowns.append(&mut rest.unknowns);
+        }
+    }
+
+    /// The causes of the violations, each with an example.
+    fn violated_causes(&self) -> BTreeMap<String, String> {
+        let (paths, mut examples) = (Paths::of(self), BTreeMap::new());
+        let mut add = |causes: Vec<String>, example: &str| {
+            for cause in causes {
+                examples.entry(cause).or_insert_with(|| example.to_owned());
+            }
+        };
+        for wrong in self.wrong_items() {
+            add(paths.causes_of_items(wrong.artefact), &wrong.to_string());
+        }
+        for violation in &self.verdict.violations {
+            add(paths.causes(violation), &violation.witness.summary);
+        }
+        for (message, causes) in &self.recorded.notes.causes {
+            add(causes.iter().cloned().collect(), message);
+        }
+        examples
+    }
+
+    fn missing_feature_causes(&self) -> impl Iterator<Item = String> {
+        self.recorded.notes.lacks.iter().map(|it| not_offered(it))
+    }
+
+    /// The causes that expectations can list. A lost table has none, because the run takes no path after it.
+    #[doc(hidden)]
+    pub fn causes(&self) -> BTreeSet<String> {
+        let violated = self.violated_causes().into_keys();
+        violated.chain(self.missing_feature_causes()).collect()
+    }
+
+    /// The causes that were set aside, each with an example.
+    #[doc(hidden)]
+    pub fn expected(&self) -> &BTreeMap<String, String> {
+        &self.compared.expected
+    }
+
+    /// The end of the verdict's sentence, which would otherwise deny the expected violations.
+    #[doc(hidden)]
+    pub fn not_counted(&self) -> String {
+        match self.expected().len() {
+            0 => String::new(),
+            count => format!(
+                "; not counted: {}",
+                lookback_command::counted(count, "expected cause")
+            ),
+        }
+    }
+
+    /// Adds the results to `gate`. If there are expectations, it first takes out the violations whose causes are all
+    /// `expected`, so that the outcome and every report are about the others.
+    #[doc(hidden)]
+    pub fn compare(&mut self, expected: Option<&BTreeSet<String>>, gate: &mut Gate<'_>) {
+        let (paths, causes) = (Paths::of(self), self.violated_causes());
+        let status = |is_expected| match is_expected {
+            true => Status::Expected,
+            false => Status::Unexpected,
+        };
+        for table in &self.recorded.lost {
+            gate.add(
+                "violations",
+                &format!("{LIVE_TABLE}: lost"),
+                Status::Unexpected,
+                table,
+            );
+        }
+        for (cause, example) in causes {
+            let is_expected = expected.is_some_and(|it| it.contains(&cause));
+            let details = format!("{example}\n{}", self.command);
+            gate.add("violations", &cause, status(is_expected), &details);
+            self.compared
+                .expected
+                .extend(is_expected.then_some((cause, example)));
+        }
+        for cause in Vec::from_iter(self.missing_feature_causes()) {
+            let is_expected = expected.is_none_or(|it| it.contains(&cause));
+            gate.add("features", &cause, status(is_expected), "");
+            self.compared
+                .withdrawn
+                .extend((!is_expected).then_some(cause));
+        }
+        if let Some(expected) = expected {
+            self.set_aside(&paths, expected);
+        }
+        let conclusion = self.conclusion();
+        let details = Vec::from_iter(self.recorded.notes.oddities.keys().cloned()).join("\n");
+        for reason in &conclusion.unjudged {
+            gate.add("run", reason, Status::NotJudged, &details);
+        }
+        if self.recorded.interrupted || !self.recorded.lost.is_empty() {
+            gate.set_incomplete("the run did not take every path");
+        }
+    }
+
+    fn set_aside(&mut self, paths: &Paths, expected: &BTreeSet<String>) {
+        let has_new = |causes: Vec<String>| causes.iter().any(|it| !expected.contains(it));
+        let (verdict, notes) = (&mut self.verdict, &mut self.recorded.notes);
+        // The checker does not judge the copies of an item whose ordinary reads contradict its writes.
+        let live_cause = format!("{LIVE_TABLE}: {}", Rule::ItemOrder.name());
+        let live = verdict
+            .violations
+            .iter()
+            .filter(|it| paths.causes(it).contains(&live_cause));
+        if let count @ 1.. = live.map(|it| 1 + it.also).sum::<u64>() {
+            let items = lookback_command::counted(count, "item");
+            self.compared.unjudged.push(format!(
+                "the copies of {items} were not judged, because the live table is wrong"
+            ));
+        }
+        verdict.violations.retain(|it| has_new(paths.causes(it)));
+        verdict
+            .differences
+            .retain(|id, _| has_new(paths.causes_of_items(*id)));
+        notes.contradictions.retain(|message, _| {
+            notes
+                .causes
+                .get(message)
+                .is_none_or(|it| !it.is_subset(expected))
+        });
+    }
+}
