@@ -187,6 +187,7 @@ impl Session<'_> {
         let mut settings =
             args.recovery_settings(seed, target.has_movable_clock, Some(&target.prefix))?;
         settings.gate = self.expectations.gate(args.tier);
+        settings.gate.judges_whole_programs |= args.update_expectations;
         settings.programs.has_situations =
             args.update_expectations || !self.expectations.predates_situations();
         settings.programs.has_every_state =
@@ -326,13 +327,16 @@ impl Session<'_> {
         self.gate.set_unseen(self.expectations.unseen(run));
         run.add_to(&mut self.gate);
         let mut notes = Vec::new();
-        if self.expectations.predates_every_state()
+        if self.expectations.predates_whole_programs()
             && !args.update_expectations
             && run.recovery.programs > 0
         {
             let omitted = match self.expectations.predates_situations() {
                 true => "situations",
-                false => "the states before and after situations",
+                false if self.expectations.predates_every_state() => {
+                    "the states before and after situations"
+                }
+                false => "the steps after an expected loss of data",
             };
             notes.push(format!("{omitted} were left out, because the expectations were written without them: run once with --update-expectations\n"));
         }

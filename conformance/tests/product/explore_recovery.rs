@@ -151,6 +151,20 @@ async fn recorded_expectations_excuse_known_failures_but_not_new_ones() {
 }
 
 #[tokio::test]
+async fn with_expectations_a_program_is_judged_after_its_first_loss() {
+    let count = |run: &Exploration| run.recovery.findings.iter().map(|it| it.count).sum::<u64>();
+    let mut settings = settings(200);
+    settings.seed = 7;
+    let plain = explore(service(IGNORES_RESTORE_TIME), settings.clone()).await;
+    settings.gate.judges_whole_programs = true;
+    let whole = explore(service(IGNORES_RESTORE_TIME), settings).await;
+    assert!(count(&whole) > count(&plain));
+    // A file that was written without the later steps must keep its verdict.
+    let gate = |run| Expectations::default().updated(run).gate(Tier::Data);
+    assert!(gate(&whole).judges_whole_programs && !gate(&plain).judges_whole_programs);
+}
+
+#[tokio::test]
 async fn a_program_with_a_finding_and_an_unsupported_call_is_reported_for_both() {
     let drops_indexes_and_lacks_compression: Defect = |_, operation, request| {
         if operation.starts_with("Restore") {

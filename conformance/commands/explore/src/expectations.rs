@@ -33,6 +33,9 @@ pub struct Expectations {
     /// Whether they also recovered the states before and after each situation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     every_state: bool,
+    /// Whether they were also judged after their first wrong data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    whole_programs: bool,
 }
 
 impl Expectations {
@@ -64,6 +67,12 @@ impl Expectations {
         self.seed.is_some() && !self.every_state
     }
 
+    /// Like [`Self::predates_situations`], for the steps after a program's first wrong data.
+    #[doc(hidden)]
+    pub fn predates_whole_programs(&self) -> bool {
+        self.seed.is_some() && !self.whole_programs
+    }
+
     /// A filter that fails the run on any unexpected difference of severity `tier` or higher.
     pub fn gate(&self, tier: Tier) -> Gate {
         Gate {
@@ -76,6 +85,7 @@ impl Expectations {
                 .chain(self.left_out.iter().flatten().map(|name| not_offered(name)))
                 .collect(),
             has_recorded_features: self.left_out.is_some(),
+            judges_whole_programs: self.whole_programs,
         }
     }
 
@@ -90,6 +100,7 @@ impl Expectations {
         };
         if run.recovery.programs > 0 {
             updated.recovery.clear();
+            updated.whole_programs = run.recovery.whole_programs;
         }
         updated.recovery.extend(
             run.recovery
@@ -142,6 +153,9 @@ pub struct Gate {
     expected: BTreeSet<String>,
     /// Whether the expectations record which features the service did not offer.
     has_recorded_features: bool,
+    /// Whether a program is judged after its first wrong data. Otherwise an expected loss would hide every later one.
+    #[doc(hidden)]
+    pub judges_whole_programs: bool,
 }
 
 impl Gate {

@@ -143,10 +143,11 @@ impl Explorer {
                 .entry(pair.name().to_owned())
                 .or_default() += 1;
         }
-        let findings = execution.findings();
-        // An inconclusive ending is reported as "not compared", unless the program had already returned wrong data: the
+        let findings = execution.findings(&self.settings.gate);
+        summary.whole_programs = self.settings.gate.judges_whole_programs;
+        // An inconclusive ending is reported as "not compared", unless the program had already returned wrong data and the
         // steps after that are ignored anyway.
-        if findings.iter().all(|finding| finding.tier != Tier::Data) {
+        if summary.whole_programs || findings.iter().all(|finding| finding.tier != Tier::Data) {
             summary.not_compared.extend(
                 execution
                     .inconclusive_verdict()

@@ -14,6 +14,7 @@ use lookback_cases::tier::Tier;
 use lookback_traffic::recovery::{Origin, Program, Script};
 
 use super::{Explorer, Finding};
+use crate::expectations::Gate;
 
 /// Why a run ends early.
 #[derive(Debug, thiserror::Error)]
@@ -126,8 +127,8 @@ pub(super) fn explanation(run: &CaseResult) -> String {
 
 impl Execution {
     /// The findings up to the first step with wrong or unrecoverable data ([`Tier::Data`]). Later findings are dropped, because
-    /// they may only be consequences.
-    pub fn findings(&self) -> Vec<Finding> {
+    /// they may only be consequences, unless the gate judges whole programs.
+    pub fn findings(&self, gate: &Gate) -> Vec<Finding> {
         let mut findings = Vec::new();
         let mut step_with_wrong_data = None;
         for difference in self.run.failure.iter().flat_map(by_step) {
@@ -149,7 +150,7 @@ impl Execution {
             };
             // The paths are still judged after a defect of the live table.
             let is_live = difference.blamed == Blamed::LiveTable;
-            if tier == Tier::Data && !is_live {
+            if tier == Tier::Data && !is_live && !gate.judges_whole_programs {
                 step_with_wrong_data = Some(difference.step);
             }
             let step_description = if is_live {

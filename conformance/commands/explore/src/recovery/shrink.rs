@@ -63,7 +63,7 @@ impl Explorer {
             };
             for execution in executions {
                 let same_finding = execution
-                    .findings()
+                    .findings(&self.settings.gate)
                     .into_iter()
                     .find(|it| it.cause == finding.cause);
                 if let Some(same_finding) = same_finding

@@ -96,6 +96,9 @@ pub struct Summary {
     pub lost: Option<String>,
     /// Whether the run was interrupted.
     pub interrupted: bool,
+    /// Whether the programs were also judged after their first wrong data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) whole_programs: bool,
 }
 
 impl Summary {
