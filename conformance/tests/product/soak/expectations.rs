@@ -105,3 +105,21 @@ fn what_was_not_judged_never_passes() {
     let wrong_table = || run("a", &[(BACKUP, "a")]);
     assert_eq!(status(wrong_table(), &wrong_table().causes()), 3);
 }
+
+#[test]
+fn a_known_failure_hides_none_with_the_same_message() {
+    let failing = |causes: &[&str]| {
+        let mut report = run("ab", &[(BACKUP, "ab")]);
+        let (notes, message) = (&mut report.recorded.notes, "a listed file does not exist");
+        notes.contradictions.insert(message.to_owned(), 2);
+        notes.causes.insert(
+            message.to_owned(),
+            causes.iter().map(|it| it.to_string()).collect(),
+        );
+        report
+    };
+    let (known, new) = ("export as ION: no summary", "export as ION: no data file");
+    let expected = failing(&[known]).causes();
+    assert_eq!(status(failing(&[known]), &expected), 0);
+    assert_eq!(status(failing(&[known, new]), &expected), 1);
+}
