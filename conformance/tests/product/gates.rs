@@ -18,7 +18,8 @@ fn run(folder: &Path, line: &str) -> CommandOutput {
 fn files_are_tried_before_the_work() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("file"), "").unwrap();
-    for command in [CHECK, EXPLORE, SOAK] {
+    // `check` has tests of its own, and takes seconds to load its cases.
+    for command in [EXPLORE, SOAK] {
         for (options, message) in [
             ("--junit file/a", "cannot write"),
             ("--json file/a", "cannot write"),
