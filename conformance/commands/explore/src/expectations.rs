@@ -5,6 +5,7 @@ use std::path::Path;
 
 use lookback_cases::tier::Tier;
 use lookback_command::CommandError;
+use lookback_gate::causes::not_offered;
 use serde::{Deserialize, Serialize};
 
 use crate::exploration::Exploration;
@@ -32,6 +33,9 @@ pub struct Expectations {
     /// Whether they also recovered the states before and after each situation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     every_state: bool,
+    /// Whether they were also judged after their first wrong data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    whole_programs: bool,
 }
 
 impl Expectations {
@@ -40,12 +44,7 @@ impl Expectations {
     /// # Errors
     /// The file is missing or has another format.
     pub fn read(path: &Path) -> Result<Self, CommandError> {
-        let invalid = |reason: String| {
-            CommandError(format!(
-                "{}: {reason}; `lookback explore --update-expectations` writes this file; its format differs from the expectations of `check`",
-                path.display()
-            ))
-        };
+        let invalid = |why: String| lookback_gate::files::invalid(path, "explore", &why);
         let text = lookback_command::read(path).map_err(|error| invalid(error.to_string()))?;
         let expectations: Self =
             lookback_files::read(&text, VERSION).map_err(|error| invalid(error.to_string()))?;
@@ -68,6 +67,12 @@ impl Expectations {
         self.seed.is_some() && !self.every_state
     }
 
+    /// Like [`Self::predates_situations`], for the steps after a program's first wrong data.
+    #[doc(hidden)]
+    pub fn predates_whole_programs(&self) -> bool {
+        self.seed.is_some() && !self.whole_programs
+    }
+
     /// A filter that fails the run on any unexpected difference of severity `tier` or higher.
     pub fn gate(&self, tier: Tier) -> Gate {
         Gate {
@@ -77,14 +82,10 @@ impl Expectations {
                 .keys()
                 .chain(self.items.keys())
                 .cloned()
-                .chain(
-                    self.left_out
-                        .iter()
-                        .flatten()
-                        .map(|name| missing_feature_cause(name)),
-                )
+                .chain(self.left_out.iter().flatten().map(|name| not_offered(name)))
                 .collect(),
             has_recorded_features: self.left_out.is_some(),
+            judges_whole_programs: self.whole_programs,
         }
     }
 
@@ -99,6 +100,7 @@ impl Expectations {
         };
         if run.recovery.programs > 0 {
             updated.recovery.clear();
+            updated.whole_programs = run.recovery.whole_programs;
         }
         updated.recovery.extend(
             run.recovery
@@ -112,7 +114,7 @@ impl Expectations {
             updated.every_state = updated.situations;
         }
         for name in run.recovery.left_out.keys() {
-            updated.recovery.remove(&missing_feature_cause(name));
+            updated.recovery.remove(&not_offered(name));
         }
         if run.items.programs > 0 {
             updated.items = run
@@ -130,6 +132,12 @@ impl Expectations {
         &self.gate(Tier::Wording).expected - &self.updated(run).gate(Tier::Wording).expected
     }
 
+    /// The number of expected causes.
+    #[doc(hidden)]
+    pub fn cause_count(&self) -> usize {
+        self.gate(Tier::Wording).expected.len()
+    }
+
     /// The text of the file.
     pub fn text(&self) -> String {
         serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
@@ -145,17 +153,15 @@ pub struct Gate {
     expected: BTreeSet<String>,
     /// Whether the expectations record which features the service did not offer.
     has_recorded_features: bool,
-}
-
-/// The text under which a missing feature is listed among the differences.
-fn missing_feature_cause(feature: &str) -> String {
-    format!("{feature}: not offered")
+    /// Whether a program is judged after its first wrong data. Otherwise an expected loss would hide every later one.
+    #[doc(hidden)]
+    pub judges_whole_programs: bool,
 }
 
 impl Gate {
     /// The cause to report for a missing feature, if the service had it when the expectations were recorded.
     pub(crate) fn withdrawn_feature_cause(&self, feature: &str) -> Option<String> {
-        Some(missing_feature_cause(feature))
+        Some(not_offered(feature))
             .filter(|cause| self.has_recorded_features && !self.expected.contains(cause))
     }
 
