@@ -175,6 +175,7 @@ fn main() {
     trials.extend(promises::trials(corpus));
     trials.extend(blame::trials());
     trials.extend(control::trials(whole_corpus));
+    trials.extend(stories::trials(whole_corpus));
     trials.extend(gate::trials(whole_corpus));
     let released_gate = Box::leak(Box::new(gate::of_release(whole_corpus)));
     trials.extend(data::trials(

@@ -151,7 +151,10 @@ impl CheckArgs {
             html: self.html.clone(),
             badge: self.badge.clone(),
         };
-        output.check_paths(self.record.as_ref(), self.replay.as_ref())?;
+        output.check_paths(
+            self.record.as_ref(),
+            [self.replay.as_ref(), self.expectations.as_ref()],
+        )?;
         Ok(output)
     }
 

@@ -125,10 +125,13 @@ impl Output {
     pub fn check_paths(
         &self,
         record: Option<&PathBuf>,
-        replay: Option<&PathBuf>,
+        inputs: [Option<&PathBuf>; 2],
     ) -> Result<(), CommandError> {
         let files = [&self.json, &self.junit, &self.html, &self.badge];
-        check_report_paths(files.into_iter().flatten().chain(record), replay)
+        let files = || files.into_iter().flatten().chain(record);
+        inputs
+            .into_iter()
+            .try_for_each(|input| check_report_paths(files(), input))
     }
 
     /// Prints the changes since the baseline, and writes the report files.

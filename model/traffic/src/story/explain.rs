@@ -13,7 +13,7 @@ use super::writes;
 
 /// The longest recovery window (PITR-CFG-009).
 const WINDOW_S: u64 = 35 * DAY_S;
-/// A sentence with more conditions describes an accident, and not a cause.
+/// A sentence with more conditions, or with more than it has wrong keys, describes an accident, and not a cause.
 const CONDITIONS_MAX: usize = 3;
 
 /// The keys of the wrong items or records, in DynamoDB JSON. A whole item will do for its key.
@@ -95,14 +95,19 @@ fn explain_in(
     }
     let noun = comparison.start.as_ref().map_or("item", |_| "record");
     let mut clauses = Vec::from_iter(groups.iter().map(|(it, verb)| it.clause(noun, *verb)));
-    let foreign = lists
-        .into_iter()
-        .flatten()
-        .filter(|it| number(it).is_none());
-    clauses.extend(match foreign.count() {
-        0 => None,
-        1 => Some("1 key was never written".to_owned()),
-        count => Some(format!("{count} keys were never written")),
+    let foreign = Vec::from_iter(
+        lists
+            .into_iter()
+            .flatten()
+            .filter(|it| number(it).is_none()),
+    );
+    clauses.extend(match foreign.as_slice() {
+        [] => None,
+        [key] => Some(format!("the key {key} was never written")),
+        [key, ..] => Some(format!(
+            "{} keys were never written, such as {key}",
+            foreign.len()
+        )),
     });
 
     let writes = teller.log.iter().take(comparison.position);
@@ -230,7 +235,9 @@ fn narrowest(wrong: &BTreeSet<usize>, among: &Facts) -> Group {
     };
     let mut choices = vec![Vec::new()];
     for fact in common {
-        let open = choices.iter().filter(|it| it.len() < CONDITIONS_MAX);
+        let open = choices
+            .iter()
+            .filter(|it| it.len() < CONDITIONS_MAX.min(wrong.len()));
         let longer = Vec::from_iter(open.map(|it| [it.as_slice(), &[fact]].concat()));
         choices.extend(longer);
     }

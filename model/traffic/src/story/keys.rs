@@ -29,6 +29,8 @@ pub(super) enum Action {
     /// Hundreds of versions, which overflow a history of limited length.
     Churn,
     Expire,
+    /// No write. The item stays while others in its partition change.
+    Keep,
 }
 
 /// What is unusual about the request.
@@ -90,6 +92,7 @@ impl Action {
             Self::PutAndDelete => ("put-delete", "right after another write"),
             Self::DeleteAndPut => ("delete-put", "right after another write"),
             Self::Churn => ("churn", "hundreds of times"),
+            Self::Keep => ("keep", "never again"),
             Self::Expire => ("expire", "with a time to live that has passed"),
         }
     }
@@ -208,6 +211,8 @@ pub(super) enum SortKey {
 /// Two keys that a careless history takes for one, each as the end of its partition key and its sort key.
 type Twins = (&'static str, [(&'static str, &'static str); 2]);
 
+const SHARED: &str = "share their partition key with another item";
+
 impl SortKey {
     pub fn descriptor(self) -> &'static str {
         match self {
@@ -225,10 +230,13 @@ impl SortKey {
         self.value(if self == Self::Bytes { "AQ==" } else { "1" })
     }
 
+    fn second(self) -> Value {
+        self.value(if self == Self::Bytes { "Ag==" } else { "2" })
+    }
+
     #[rustfmt::skip]
     fn twins(self) -> &'static [Twins] {
         const JOINED: &str = "have a key that equals another one when its two parts are joined";
-        const SHARED: &str = "share their partition key with another item";
         match self {
             Self::Text => &[
                 (SHARED, [("", "a"), ("", "A ")]),
@@ -284,28 +292,42 @@ pub(super) fn generate(sort: SortKey, chapters: &[Chapter]) -> Vec<Key> {
     let mut keys = Vec::new();
     for (number, &(when, cast, earlier)) in chapters.iter().enumerate() {
         let mut holdings = HOLDINGS.iter().cycle().skip(number);
+        let earliest = earlier.first();
         let mut earlier = earlier.iter().cycle().skip(number);
         let mut add = |way: Way, name: Option<String>, sort_key, fact: Option<&'static str>| {
-            let Some(holding) = holdings.next() else {
+            // A key that is hard by itself has nothing else that could be the reason.
+            let Some(holding) = fact.map_or_else(|| holdings.next(), |_| HOLDINGS.first()) else {
                 return;
             };
             let name = name.unwrap_or_else(|| format!("{}/{}", way.word(), holding.word));
-            let prepared = way.action.needs_item().then(|| earlier.next());
+            let prepared = match way.action {
+                Action::Keep => Some(earliest),
+                action => action.needs_item().then(|| earlier.next()),
+            };
             keys.push(Key {
                 prepared: prepared.map(|it| *it.unwrap_or(&when)),
                 held: (holding.value)(),
-                facts: fact.into_iter().chain([holding.fact]).collect(),
+                facts: vec![fact.unwrap_or(holding.fact)],
                 ..Key::new(&format!("{}/{name}", when.0), sort_key, way, when)
             });
         };
         for way in cast.ways() {
             add(way, None, sort.plain(), None);
         }
+        let [insert, delete, keep] =
+            [Action::Insert, Action::Delete, Action::Keep].map(|it| Way::plain(Route::Single, it));
+        // A store that keeps a partition as one object may take all of it for one item.
+        for way in [insert, delete]
+            .into_iter()
+            .filter(|_| matches!(cast, Cast::All | Cast::Few))
+        {
+            let name = format!("siblings/{}", way.word());
+            add(way, Some(name.clone()), sort.plain(), Some(SHARED));
+            add(keep, Some(name), sort.second(), Some(SHARED));
+        }
         if cast != Cast::All {
             continue;
         }
-        let [insert, delete] =
-            [Action::Insert, Action::Delete].map(|it| Way::plain(Route::Single, it));
         // The deletion of one twin takes the other with it, if the two are confused.
         for (pair, (fact, twins)) in sort.twins().iter().enumerate() {
             for (way, (end, sort_key)) in [insert, delete].into_iter().zip(twins) {

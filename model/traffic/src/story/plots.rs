@@ -19,6 +19,7 @@ const SECOND: When = ("second", "in the second round of writes");
 const THIRD: When = ("third", "in the third round of writes");
 const PARTIQL: When = ("partiql", "through PartiQL");
 const CHURN: When = ("often", "in a long run of batches");
+const SAME_SIZE: When = ("same-size", "in a round that adds and removes no item");
 const LAST: When = ("last", "in the last round of writes");
 const COPY: When = ("copy", "in a restored table");
 const IMPORTED: When = ("imported", "when the table was created");
@@ -91,6 +92,7 @@ pub(super) fn backup_long() -> Teller {
         (LAST, Few, &[FIRST, SECOND]),
         (COPY, Few, &[SECOND]),
         (PARTIQL, Statements, &[FIRST]),
+        (SAME_SIZE, Only(Action::Replace, 2), &[FIRST]),
     ];
     let mut it = Teller::new(SortKey::Bytes, &chapters);
     it.tell(FORMER, TABLE);
@@ -100,6 +102,10 @@ pub(super) fn backup_long() -> Teller {
     it.delete_table(TABLE);
     it.create_table(TABLE);
     it.tell(FIRST, TABLE);
+    it.pause(BAND);
+    let [_, empty] = it.backups([("outdated", TABLE), ("empty", NEIGHBOUR)]);
+    it.pause(BAND);
+    it.tell(SAME_SIZE, TABLE);
     it.pause(BAND);
     let [first] = it.backups([("first", TABLE)]);
     it.pause(BAND);
@@ -121,6 +127,13 @@ pub(super) fn backup_long() -> Teller {
     it.wait_days(40);
     let subject = "the restore of a backup that has outlived its table, an earlier backup and one of the same second";
     let copy = it.restore_backup(&second, "second", subject);
+    it.create_unlike_table(TABLE);
+    it.restore_backup(
+        &former,
+        "unlike",
+        "the restore beside a later table with other keys",
+    );
+    it.restore_backup(&empty, "empty", "the restore of an empty table's backup");
     it.tell(COPY, &copy);
     it.pause(BAND);
     let [of_copy] = it.backups([("of_copy", copy.as_str())]);
@@ -156,6 +169,7 @@ pub(super) fn system_backup_long() -> Teller {
         (SUCCESSOR, Few, &[]),
         (COPY, Few, &[LAST]),
         (PARTIQL, Statements, &[FIRST]),
+        (SAME_SIZE, Only(Action::Replace, 2), &[FIRST]),
     ];
     let mut it = Teller::new(SortKey::Bytes, &chapters);
     it.interrupt_recovery();
@@ -163,6 +177,11 @@ pub(super) fn system_backup_long() -> Teller {
     it.wait_days(40);
     it.tell(LAST, TABLE);
     it.tell(PARTIQL, TABLE);
+    it.pause(BAND);
+    // The SYSTEM backup must not reuse this one, whose own fate is for another story to judge.
+    it.push(json!({ "call": "CreateBackup", "in": { "TableName": TABLE, "BackupName": "${unique:outdated}" }, "observe": true }));
+    it.wait(3600, "The backup is then complete");
+    it.tell(SAME_SIZE, TABLE);
     it.pause(BAND);
     let backup = it.delete_with_system_backup();
     let copy = it.restore_backup(&backup, "copy", "the restore of the SYSTEM backup");
@@ -172,6 +191,7 @@ pub(super) fn system_backup_long() -> Teller {
     it.tell(SUCCESSOR, TABLE);
     it.pause(BAND);
     it.delete_table(TABLE);
+    it.create_unlike_table(TABLE);
     it.wait_days(34);
     let subject =
         "the restore of the SYSTEM backup 34 days after its table's successor was deleted";
@@ -218,6 +238,8 @@ pub(super) fn point_in_time_long() -> Teller {
     it.interrupt_recovery();
     it.tell(FIRST, TABLE);
     it.wait_days(40);
+    it.set_recovery(NEIGHBOUR, true);
+    let empty = it.instant("empty", NEIGHBOUR, SECONDS);
     let first = it.instant("first", TABLE, SECONDS);
     it.tell(SECOND, TABLE);
     it.tell(PARTIQL, TABLE);
@@ -231,6 +253,12 @@ pub(super) fn point_in_time_long() -> Teller {
     let subject = "the restore to an instant of 34 days ago";
     let copy = it.restore_instant(TABLE, &first, "first", subject);
     it.restore_instant(TABLE, &second, "second", subject);
+    it.restore_instant(
+        NEIGHBOUR,
+        &empty,
+        "empty",
+        "the restore to an instant without items",
+    );
     it.set_recovery(&copy, true);
     let restored = it.instant("restored", &copy, SECONDS);
     it.tell(COPY, &copy);
@@ -306,6 +334,8 @@ pub(super) fn export_long() -> Teller {
         (PARTIQL, Statements, &[OFF]),
     ];
     let mut it = Teller::new(SortKey::Bytes, &chapters);
+    it.prepared.push("t2");
+    it.set_recovery(NEIGHBOUR, true);
     it.succeed_former_table();
     it.interrupt_recovery();
     it.tell(FIRST, TABLE);
@@ -319,6 +349,10 @@ pub(super) fn export_long() -> Teller {
     it.exports(vec![
         (json!({ "ExportTime": first.0 }), earlier),
         (json!({ "ExportType": "FULL_EXPORT" }), present),
+        (
+            json!({ "TableArn": "${t2.arn}" }),
+            it.comparison("the export of an empty table", &it.state(NEIGHBOUR)),
+        ),
     ]);
     it
 }
@@ -368,6 +402,8 @@ pub(super) fn incremental() -> Teller {
     it.tell(FIRST, TABLE);
     // The old images are then older than the recovery window.
     it.wait_days(40);
+    let quiet = it.instant("quiet", TABLE, BAND);
+    it.pause(PERIOD);
     let start = it.instant("start", TABLE, BAND);
     it.tell(SECOND, TABLE);
     it.tell(PARTIQL, TABLE);
@@ -385,7 +421,9 @@ pub(super) fn incremental() -> Teller {
     let (members, mut comparison) = it.period(&middle, &end, Some("NEW_AND_OLD_IMAGES"));
     comparison.subject.push_str(" as ION");
     let members = with(&members, json!({ "ExportFormat": "ION" }));
-    it.exports(vec![(members, comparison)]);
+    let (of_nothing, mut nothing) = it.period(&quiet, &start, None);
+    nothing.subject.push_str(" of a period without writes");
+    it.exports(vec![(members, comparison), (of_nothing, nothing)]);
     it
 }
 

@@ -69,7 +69,7 @@ pub(super) struct Teller {
     tables: BTreeMap<String, State>,
     steps: Vec<Value>,
     /// The entries of the case's `tables`.
-    prepared: Vec<&'static str>,
+    pub prepared: Vec<&'static str>,
     pub has_bucket: bool,
     waited_s: u64,
 }
@@ -201,6 +201,17 @@ impl Teller {
 
     pub fn create_table(&mut self, table: &str) {
         self.push(json!({ "call": "CreateTable", "in": self.definition(table) }));
+        self.await_table(table, "ACTIVE");
+    }
+
+    /// Gives the name of a deleted table to one that has nothing else in common with it.
+    pub fn create_unlike_table(&mut self, table: &str) {
+        let keys = json!({
+            "KeySchema": [{ "AttributeName": "id", "KeyType": "HASH" }],
+            "AttributeDefinitions": [{ "AttributeName": "id", "AttributeType": "N" }],
+        });
+        let why = "The name now belongs to a table with other keys";
+        self.push(json!({ "call": "CreateTable", "in": writes::with(&self.definition(table), keys), "note": why }));
         self.await_table(table, "ACTIVE");
     }
 

@@ -42,7 +42,11 @@ fn keys_are_distinct_and_each_is_written_and_each_story_is_recognised() {
         let written = BTreeSet::from_iter(teller.log.iter().map(|it| it.key));
         assert_eq!(written.len(), teller.keys.len(), "{story}");
         // Each explanation tells the stories again, so one for each has to do.
-        let comparison = teller.comparisons.last().unwrap();
+        let comparison = teller
+            .comparisons
+            .iter()
+            .rfind(|it| !it.expected.is_empty())
+            .unwrap();
         let key = *comparison.expected.keys().next().unwrap();
         let missing = [teller.keys[key].attributes.clone()];
         let wrong = WrongKeys {
@@ -114,7 +118,7 @@ fn sentences_name_what_the_wrong_keys_share() {
         &restore,
         0,
         |key| key.starts_with("former/"),
-        "all 11 items that were written in a former table of the same name are there but should not be",
+        "all 15 items that were written in a former table of the same name are there but should not be",
     );
     check(
         &import,
@@ -169,7 +173,7 @@ fn a_key_is_found_by_its_value_and_a_foreign_one_is_counted() {
         .unwrap()
         .sentence,
         "the only one of the items that have a number key that was spelled in two ways is there but should not be; \
-         1 key was never written"
+         the key {\"pk\":{\"S\":\"other\"}} was never written"
     );
 }
 

@@ -103,6 +103,7 @@ impl Change {
         };
         match key.way.action {
             Action::Insert | Action::Replace | Action::Churn => vec![put()],
+            Action::Keep => Vec::new(),
             Action::Delete => vec![delete()],
             Action::PutAndDelete => vec![put(), delete()],
             Action::DeleteAndPut => vec![delete(), put()],

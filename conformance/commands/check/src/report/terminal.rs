@@ -38,6 +38,8 @@ const LIVE_DEFECTS_MAX: usize = 3;
 /// Up to this many cases are shown in full. More are shown by cause.
 #[doc(hidden)]
 pub const FEW_CASES: usize = 5;
+/// What the tables of a smoke run leave of 100 lines for cases in full.
+const FULL_LINES_MAX: usize = 35;
 /// The length limit of a report by cause. It leaves room, within 100 lines, for what `check` prints around the report.
 const LINES_MAX: usize = 88;
 
@@ -92,7 +94,15 @@ pub(super) fn render(
     if is_gate {
         cases.sort_by_key(|case| !case.needs_attention());
     }
-    let shows_each = layout.verbose || cases.len() <= FEW_CASES;
+    let line_count = || {
+        cases
+            .iter()
+            .map(|it| in_full(it, layout).lines().count())
+            .sum::<usize>()
+    };
+    let is_first_look = report.profile.starts_with("smoke") && !is_gate;
+    let are_few = cases.len() <= FEW_CASES && !(is_first_look && line_count() > FULL_LINES_MAX);
+    let shows_each = layout.verbose || are_few;
     let form = match (is_gate && !layout.verbose, shows_each) {
         (true, _) => Form::Gate,
         (false, true) => Form::Full,

@@ -1,6 +1,6 @@
 //! What a live table has shown, and which wrong items of a path that explains.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -56,10 +56,23 @@ impl Control {
     ) -> Vec<bool> {
         let is_read = self.0.is_ok() && before.0.is_ok();
         let (mut before, mut after) = (ByKey::of(before), ByKey::of(self));
+        // A part of a key would find its item too.
+        let names = |it: &Wrong| {
+            it.key
+                .as_object()
+                .map(|it| BTreeSet::from_iter(it.keys().cloned()))
+        };
+        let expected_names = wrongs
+            .iter()
+            .find(|it| it.mismatch == Mismatch::Missing)
+            .map(|it| names(it));
         let explains = wrongs.iter().map(|wrong| {
             let (before, after) = (before.get(&wrong.key), after.get(&wrong.key));
             match &wrong.found {
                 _ if !is_read
+                    || expected_names
+                        .as_ref()
+                        .is_some_and(|it| *it != names(wrong))
                     || filter.rules_out(wrong)
                     || wrong.mismatch == Mismatch::Repeated =>
                 {
@@ -135,5 +148,26 @@ impl<'c> ByKey<'c> {
             keyed.collect()
         });
         index.get(&canonical_item(key)).copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::judge::listed::compare_records;
+
+    #[test]
+    fn no_live_table_explains_a_record_with_half_of_its_key() {
+        let item = json!({ "pk": { "S": "a" }, "sk": { "S": "b" } });
+        let found = json!([{ "keys": { "pk": { "S": "a" } }, "new": item }]);
+        let compared = compare_records(&json!([{ "keys": item, "new": item }]), Some(&found));
+        let (before, after) = (Control(Ok(Vec::new())), Control(Ok(vec![item])));
+        let wrongs = Vec::from_iter(&compared.wrongs);
+        assert_eq!(
+            after.explains_records(&before, &wrongs, true, Filter::Nothing),
+            [false; 2]
+        );
     }
 }
