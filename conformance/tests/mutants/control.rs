@@ -329,8 +329,25 @@ fn a_write_to_a_lost_item_is_not_the_live_tables(corpus: &Corpus) {
     assert!(!live_cell.contains("wrong"), "{table}");
 }
 
+fn a_listing_that_ignores_its_time_makes_no_backup_wrong(corpus: &Corpus) {
+    let lists_all = mutant("", "").ignores("TimeRangeLowerBound");
+    let result = judge(
+        &lists_all,
+        &[case(
+            corpus,
+            "data-system-backup/outlives-its-neighbours-text",
+        )],
+    )
+    .remove(0);
+    assert_eq!(result.verdict, Verdict::Fail);
+    assert_paths_are_right(&result);
+}
+
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let mut trials = vec![
+        trial("control-blames-no-path-for-a-listing", || {
+            a_listing_that_ignores_its_time_makes_no_backup_wrong(corpus)
+        }),
         trial("control-blames-no-write-to-a-lost-item", || {
             a_write_to_a_lost_item_is_not_the_live_tables(corpus)
         }),

@@ -34,8 +34,16 @@ const REMEDY: &str =
 const REQUEST_COST_BYTES: usize = 4096;
 /// The promises of 35 days. A service that breaks one has lost data, although it returns no wrong item.
 const RETENTION_CLAUSES: [&str; 2] = ["PITR-CFG-015", "SYSTEM-BACKUP-006"];
-/// It gives the cell of several paths to a service that has only backups and point-in-time recovery.
-const CHAIN_WITHOUT_S3: &str = "data-chain/overlapping-restores";
+/// The cases that no mutant of items leads to.
+const FURTHER_CASES: [&str; 4] = [
+    // It gives the cell of several paths to a service that has only backups and point-in-time recovery.
+    "data-chain/overlapping-restores",
+    // A decompressor may stop after the first part of an object.
+    "data-import/gzip-members-many",
+    "data-import/zstd-frames-many",
+    // A record holds a time beside its images.
+    "export-incr/time-of-the-last-write",
+];
 
 /// A mutant that the profile catches if any eligible case does.
 pub struct Goal {
@@ -227,7 +235,9 @@ fn compute(mutants: &'static [Mutant], corpus: &'static Corpus) -> SmokeProfile 
             }
         }
     }
-    cases.entry(CHAIN_WITHOUT_S3.to_owned()).or_default();
+    for id in FURTHER_CASES {
+        cases.entry(id.to_owned()).or_default();
+    }
     SmokeProfile { cases }
 }
 

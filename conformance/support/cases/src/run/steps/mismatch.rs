@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
+use super::files::into_answer;
 use super::step::{kind_of, writes};
 use crate::case::Step;
 use crate::finding::{
@@ -17,6 +18,7 @@ use crate::pattern::Difference;
 use crate::released::{Failure, finding_of};
 use crate::run::Answer;
 use crate::run::observe::session::{Session, Stop};
+use crate::target::Request;
 use crate::tier::compares_data;
 use crate::tier::path::flattened;
 use crate::words;
@@ -110,7 +112,8 @@ impl Session<'_> {
         let items_not_read =
             compares_data(step) && findings.iter().any(|it| it.is_wrong_status_or_error());
         if continues {
-            self.bind_usable_values(step, answer.as_ref(), &mut failure);
+            let requested = self.last_exchange.as_ref().and_then(requested_backups);
+            self.bind_usable_values(step, requested.or(answer).as_ref(), &mut failure);
         }
         self.mismatches.failures.push(failure);
         if !continues || items_not_read {
@@ -395,6 +398,17 @@ fn can_continue_after(step: &Step, findings: &[&Finding], answer: Option<&Answer
         Step::Items(_) | Step::Objects(_) | Step::Object(_) => true,
         _ => false,
     }
+}
+
+/// A listing of backups without those that are older than its request allows, if others remain. A case that went on with such a
+/// backup would blame the path for returning its items.
+fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
+    let mut summaries = answer.as_ref()?.at("/BackupSummaries")?.as_array()?.clone();
+    let input: Value = serde_json::from_slice(&request.body).ok()?;
+    let since_s = input.get("TimeRangeLowerBound")?.as_f64()?;
+    let created_s = |it: &Value| it.get("BackupCreationDateTime")?.as_f64();
+    summaries.retain(|it| created_s(it).is_none_or(|it| it >= since_s.floor()));
+    (!summaries.is_empty()).then(|| into_answer(json!({ "BackupSummaries": summaries })))
 }
 
 fn blames_path(findings: &Findings) -> bool {
