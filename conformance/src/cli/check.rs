@@ -305,7 +305,8 @@ impl<'a> Check<'a> {
             .is_some_and(|it| it.is_of_earlier_release(ids))
         {
             print(
-                "The expectations are from an earlier release, so only a step down counts. --update-expectations renews them.\n\n",
+                "The expectations are from an earlier release, so only a step down counts. --update-expectations renews them.\n\
+                 Until then, other wrong data in a case that has changed is not judged.\n\n",
             );
         }
         self.output.print(&report, &outcome, self.corpus);

@@ -343,8 +343,24 @@ fn a_listing_that_ignores_its_time_makes_no_backup_wrong(corpus: &Corpus) {
     assert_paths_are_right(&result);
 }
 
+fn a_filter_is_applied_to_the_control(corpus: &Corpus) {
+    let cases =
+        ["data-export/story-filter", "data-incremental/story-filter"].map(|id| case(corpus, id));
+    for operation in ["DeleteItem", "PutItem", "TransactWriteItems"] {
+        let drops = mutant("", "")
+            .on(operation)
+            .handles(|_, _| Reply::ok(json!({})));
+        judge(&drops, &cases)
+            .iter()
+            .for_each(|it| assert_eq!(blamed_paths(it), [].into(), "{it:#?}"));
+    }
+}
+
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let mut trials = vec![
+        trial("control-is-filtered-like-its-export", || {
+            a_filter_is_applied_to_the_control(corpus)
+        }),
         trial("control-blames-no-path-for-a-listing", || {
             a_listing_that_ignores_its_time_makes_no_backup_wrong(corpus)
         }),

@@ -461,7 +461,7 @@ async fn what_a_persistent_service_keeps_has_to_survive_a_restart() {
             ran.err
         );
         assert_eq!(
-            ran.out.contains("--persistent --case"),
+            ran.out.contains("--persistent --case") && ran.out.contains("was killed"),
             status == 1,
             "{}",
             ran.out

@@ -9,6 +9,7 @@
 //! - [`strength`]: the clause that a finding breaks, and how well that is supported.
 
 pub(crate) mod control;
+pub(crate) mod filter;
 pub mod strength;
 pub(crate) mod timeline;
 pub(crate) mod twin;

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::STORIES;
-use super::keys::{Route, Twist};
+use super::keys::{HOLDINGS, Route, Twist};
 use super::teller::{Comparison, DAY_S, Teller, Write};
 use super::writes;
 
@@ -225,6 +225,11 @@ fn narrowest(wrong: &BTreeSet<usize>, among: &Facts) -> Group {
     for facts in wrong_facts {
         common.retain(|fact| facts.is_some_and(|it| it.contains(fact)));
     }
+    // No service fails at a plain string, and every other value is in several keys.
+    let accidents = HOLDINGS
+        .iter()
+        .take(if wrong.len() == 1 { HOLDINGS.len() } else { 1 });
+    common.retain(|fact| accidents.clone().all(|it| it.fact != fact.0));
     let group = |conditions: Vec<Fact>| {
         let meets = |facts: &&Vec<Fact>| conditions.iter().all(|it| facts.contains(it));
         Group {

@@ -12,14 +12,14 @@ const ION: &str = "ION";
 const CSV: &str = "CSV";
 const COLUMNS: [&str; 4] = ["x", "sk", "pk", "v"];
 
-/// The objects of an import: their place, their key after the import's folder, and whether the prefix `in` selects them.
+/// The objects of an import: their place, and their key after the import's folder.
 /// The names promise other formats, which must not matter (IMPORT-025).
 #[rustfmt::skip]
-const OBJECTS: [(When, &str, bool); 4] = [
-    (("first", "from the first object"), "in/a", true),
-    (("nested", "from an object in a subfolder"), "in/b/c d.txt", true),
-    (("sibling", "from an object whose key continues the prefix without a slash"), "in2", true),
-    (("outside", "from an object outside the prefix"), "out/in/a", false),
+const OBJECTS: [(When, &str); 4] = [
+    (("first", "from the first object"), "in/a"),
+    (("nested", "from an object in a subfolder"), "in/b/c d.txt"),
+    (("sibling", "from an object whose key continues the prefix without a slash"), "in2"),
+    (("outside", "from an object outside the prefix"), "out/in/a"),
 ];
 
 /// What a cell of CSV can hold.
@@ -48,6 +48,15 @@ impl Source {
             compression,
             delimiter: None,
             has_header_list: false,
+        }
+    }
+
+    /// A prefix may end with a slash, and then selects less.
+    fn prefix(self) -> &'static str {
+        if self.compression == Some("GZIP") {
+            "in/"
+        } else {
+            "in"
         }
     }
 
@@ -96,7 +105,7 @@ impl Source {
         let csv = json!({ "Delimiter": self.delimiter, "HeaderList": self.has_header_list.then_some(COLUMNS) });
         let has_options = self.delimiter.is_some() || self.has_header_list;
         let input = json!({
-            "S3BucketSource": { "S3Bucket": BUCKET, "S3KeyPrefix": format!("{name}/in") },
+            "S3BucketSource": { "S3Bucket": BUCKET, "S3KeyPrefix": format!("{name}/{}", self.prefix()) },
             "InputFormat": self.format,
             "InputCompressionType": self.compression,
             "InputFormatOptions": has_options.then(|| json!({ "Csv": with(&csv, json!({})) })),
@@ -169,7 +178,8 @@ fn story(sources: &[Source], ion_line: IonLine) -> Teller {
             &HOLDINGS
         };
         let (mut objects, mut unselected) = (Vec::new(), Vec::new());
-        for (when, object, is_selected) in OBJECTS {
+        for (when, object) in OBJECTS {
+            let is_selected = object.starts_with(source.prefix());
             let mut puts = Vec::new();
             for (holding, position) in holdings.iter().zip(0..) {
                 let partition_key = format!("{name}/{}/{}", when.0, holding.word);

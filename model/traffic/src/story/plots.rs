@@ -244,6 +244,8 @@ pub(super) fn point_in_time_long() -> Teller {
     it.tell(SECOND, TABLE);
     it.tell(PARTIQL, TABLE);
     let second = it.instant("second", TABLE, SECONDS);
+    // A long history may be trimmed by the wrong end of the window.
+    it.wait_for_lag();
     it.tell(CHURN, TABLE);
     // Turning on what is on must not start the history again (PITR-CFG-006).
     it.set_recovery(TABLE, true);

@@ -123,8 +123,8 @@ fn sentences_name_what_the_wrong_keys_share() {
     check(
         &import,
         1,
-        |key| key.contains("_1/") && !key.contains("outside"),
-        "all 21 items are missing",
+        |key| key.contains("_1/") && !key.contains("outside") && !key.contains("sibling"),
+        "all 14 items are missing",
     );
     check(
         &import,

@@ -16,7 +16,7 @@ use crate::case::Case;
 use crate::corpus::Corpus;
 use crate::expectations::known::Entry;
 use crate::expectations::{Expectations, KnownDifferences};
-use crate::finding::{Blamed, Kind, RecoveryPath, StepKind, Tier, Verdict};
+use crate::finding::{Blamed, Finding, Kind, RecoveryPath, StepKind, Tier, Verdict};
 use crate::run::{CaseResult, PathQuestion};
 use crate::tier::path::is_data_case_id;
 use crate::verdict::reason::ReasonKind;
@@ -192,7 +192,17 @@ impl Row {
                 let is_live = it.blamed == Blamed::LiveTable || it.is_wrong_status_or_error();
                 (it.tier(), !is_live)
             });
-            if let Some(own) = own {
+            // Wrong items must not hide a way of writing that is rejected.
+            let has_right_paths = case
+                .findings()
+                .iter()
+                .all(|it| it.recovery_path().is_none());
+            let is_rejected_write =
+                |it: &&&Finding| has_right_paths && it.is_wrong_rejection() && is_item_call(it);
+            for own in own
+                .into_iter()
+                .chain(findings.iter().filter(is_rejected_write))
+            {
                 let cause = crate::words::cause(own).replace("live table: ", "");
                 defects.entry(cause).or_insert_with(|| case.id.clone());
             }
@@ -350,6 +360,15 @@ fn entries<'e>(ending: &'e Ending<'_>) -> Option<Vec<Entry<'e>>> {
     differences.map(|it| it.entries().collect())
 }
 
+fn is_item_call(finding: &Finding) -> bool {
+    match &finding.step.kind {
+        StepKind::Call(operation) => ["Item", "Execute", "Scan", "Query"]
+            .iter()
+            .any(|it| operation.contains(it)),
+        kind => *kind == StepKind::GeneratedWrites,
+    }
+}
+
 fn of_live_table(corpus: &Corpus, case: &Case, ending: &Ending<'_>) -> Shows {
     let Some(entries) = entries(ending) else {
         return without_differences(ending);
@@ -368,18 +387,20 @@ fn of_live_table(corpus: &Corpus, case: &Case, ending: &Ending<'_>) -> Shows {
         {
             continue;
         }
-        let is_item_call = match &finding.step.kind {
-            StepKind::Call(operation) => {
-                operation.contains("Item") || ["Scan", "Query"].contains(&&**operation)
-            }
-            StepKind::GeneratedWrites => true,
-            _ => false,
-        };
+        // The same holds for a copy that lacks an index. Its source has had each kind of generated write before.
+        let follows_a_path = finding
+            .step
+            .index
+            .and_then(|it| RecoveryPath::last_started(case, it))
+            .is_some();
+        if finding.step.kind == StepKind::GeneratedWrites && follows_a_path {
+            continue;
+        }
         let is_own =
             finding.blamed == Blamed::LiveTable || (finding.blamed == Blamed::Step && is_strong);
         let is_rejection = finding.blamed == Blamed::LiveTable
             || finding.step.kind == StepKind::Preparation
-            || (takes_a_path && is_item_call && finding.is_wrong_status_or_error());
+            || (takes_a_path && is_item_call(&finding) && finding.is_wrong_status_or_error());
         match entry.tier {
             Some(Tier::Data) if is_own && !entry.is_failed_read() => return Shows::WrongData,
             Some(Tier::Data) if is_own => shows = Shows::WrongResponse,
@@ -411,7 +432,7 @@ fn of_path(
         .iter()
         .filter(|it| column.is_none() || it.recovery_path() == column);
     let evidence = CaseEvidence::of(corpus, case);
-    let is_strong = |it: &crate::finding::Finding| {
+    let is_strong = |it: &Finding| {
         // A path guarantees the items of a table. Which indexes its copy has is for the case's own evidence to say.
         let is_about_table =
             it.kind != Kind::NotReturned && it.step.kind != StepKind::Items { reads_index: true };

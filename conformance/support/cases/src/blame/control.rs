@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::timeline::Filter;
+use super::filter::Filter;
 use crate::finding::{Got, Mismatch};
 use crate::judge::wrong::{Found, Wrong, fails_alike};
 use crate::pattern::item::{Canonical, canonical_item, items_equal};
@@ -26,8 +26,15 @@ impl Control {
         lacking.count() + counts.len()
     }
 
+    /// What an export with this filter has of it.
+    pub fn filtered(&self, filter: &Filter) -> Self {
+        let selected = self.items().iter().filter(|it| filter.selects(it));
+        let items = selected.map(|it| filter.project(it)).collect();
+        Self(self.0.as_ref().map(|_| items).map_err(Got::clone))
+    }
+
     /// For each wrong item of a copy or a full export, whether the live table showed the same.
-    pub fn explains(&self, wrongs: &[&Wrong], filter: Filter) -> Vec<bool> {
+    pub fn explains(&self, wrongs: &[&Wrong]) -> Vec<bool> {
         let (counts, mut by_key) = (multiset(self.items()), ByKey::of(self));
         let count = |item| counts.get(&canonical_item(item)).copied().unwrap_or(0);
         let explains = wrongs
@@ -35,7 +42,6 @@ impl Control {
             .map(|wrong| match (&self.0, &wrong.found, wrong.mismatch) {
                 (Err(got), Found::Failure, _) => fails_alike(got, &wrong.got),
                 (Err(_), ..) => false,
-                _ if filter.rules_out(wrong) => false,
                 (_, Found::Nothing, _) => by_key.get(&wrong.key).is_none(),
                 (_, Found::Items(items), Mismatch::Repeated) => {
                     items.iter().all(|it| count(it) > 1)
@@ -52,7 +58,7 @@ impl Control {
         before: &Self,
         wrongs: &[&Wrong],
         has_old_images: bool,
-        filter: Filter,
+        filter: &Filter,
     ) -> Vec<bool> {
         let is_read = self.0.is_ok() && before.0.is_ok();
         let (mut before, mut after) = (ByKey::of(before), ByKey::of(self));
@@ -68,12 +74,16 @@ impl Control {
             .map(|it| names(it));
         let explains = wrongs.iter().map(|wrong| {
             let (before, after) = (before.get(&wrong.key), after.get(&wrong.key));
+            // The filter sees the latest image (EXPORT-INCR-027).
+            let is_selected = after.or(before).is_some_and(|it| filter.selects(it));
+            let images =
+                [before, after].map(|it| it.filter(|_| is_selected).map(|it| filter.project(it)));
+            let [before, after] = images.each_ref().map(Option::as_ref);
             match &wrong.found {
                 _ if !is_read
                     || expected_names
                         .as_ref()
                         .is_some_and(|it| *it != names(wrong))
-                    || filter.rules_out(wrong)
                     || wrong.mismatch == Mismatch::Repeated =>
                 {
                     false
@@ -92,17 +102,6 @@ impl Control {
             }
         });
         explains.collect()
-    }
-}
-
-impl Filter {
-    /// Whether an export may be wrong just by holding what the live table showed.
-    fn rules_out(self, wrong: &Wrong) -> bool {
-        match self {
-            Self::Nothing => false,
-            Self::Items => wrong.mismatch == Mismatch::Extra,
-            Self::Attributes => wrong.found != Found::Nothing,
-        }
     }
 }
 
@@ -166,7 +165,7 @@ mod tests {
         let (before, after) = (Control(Ok(Vec::new())), Control(Ok(vec![item])));
         let wrongs = Vec::from_iter(&compared.wrongs);
         assert_eq!(
-            after.explains_records(&before, &wrongs, true, Filter::Nothing),
+            after.explains_records(&before, &wrongs, true, &Filter::default()),
             [false; 2]
         );
     }

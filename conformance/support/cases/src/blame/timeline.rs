@@ -10,6 +10,7 @@ use lookback_traffic::dataset::Dataset;
 use serde_json::Value;
 
 use super::control::Control;
+use super::filter::Filter;
 use super::twin::{definition_of, names_table, with_index_updates};
 use crate::finding::RecoveryPath;
 
@@ -68,16 +69,6 @@ pub struct Source {
     pub since: Option<State>,
     pub has_old_images: bool,
     pub filter: Filter,
-}
-
-/// What an export has to leave out, although the live table shows it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Filter {
-    #[default]
-    Nothing,
-    Items,
-    /// Attributes, and perhaps items.
-    Attributes,
 }
 
 /// Items that a case has listed or generated.
@@ -320,11 +311,7 @@ impl Timeline {
             since: None,
             has_old_images: text("/IncrementalExportSpecification/ExportViewType")
                 != Some("NEW_IMAGE"),
-            filter: match input.get("FilterSpecification") {
-                None => Filter::Nothing,
-                Some(it) if it.get("ProjectionExpression").is_none() => Filter::Items,
-                Some(_) => Filter::Attributes,
-            },
+            filter: Filter(input.get("FilterSpecification").cloned()),
         };
         let states_at = |pointer, lag_s| {
             let at_s = input.pointer(pointer).and_then(Value::as_f64);

@@ -90,7 +90,10 @@ pub fn of_story(
         shortened(&format!("{when}: {write}"), KEPT_CHARS_MAX)
     });
     Some(Insight::Story {
-        sentence: format!("in {}, {}", note?, explanation.sentence),
+        sentence: match leading {
+            Some(Blamed::LiveTable) => format!("in the live table too, {}", explanation.sentence),
+            _ => format!("in {}, {}", note?, explanation.sentence),
+        },
         writes: writes.collect(),
     })
 }

@@ -47,6 +47,8 @@ pub struct Instance {
     is_persistent: AtomicBool,
     /// Whether a request may have changed a persistent service since it was started.
     has_changed: AtomicBool,
+    /// The operation before which it was first restarted in the current case.
+    first_restart: Mutex<Option<String>>,
     running: Mutex<Option<Running>>,
     broken_requests: Mutex<Vec<BrokenRequest>>,
 }
@@ -231,6 +233,7 @@ impl Instance {
             care: Mutex::default(),
             is_persistent: launcher.is_persistent.into(),
             has_changed: false.into(),
+            first_restart: Mutex::default(),
             running: Mutex::new(Some(running)),
             broken_requests: Mutex::default(),
         })

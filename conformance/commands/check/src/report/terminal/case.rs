@@ -2,7 +2,7 @@
 
 use super::lines::{Lines, wrapped};
 use crate::expectations::Standing;
-use crate::finding::{Finding, Kind};
+use crate::finding::{Finding, Kind, RecoveryPath};
 use crate::pattern::difference::shortened;
 use crate::report::{JudgedCase, causes, links};
 use crate::run::Verdict;
@@ -73,6 +73,7 @@ pub fn render(case: &JudgedCase, chars_max: usize, columns: Option<usize>) -> St
             &format!("{}: {answer}", words::plain_names(&observed.step)),
         );
     }
+    source_hint(&mut lines, case);
     lines.command("repeat", &case.repeat);
     if (case.standing, case.verdict) == (Standing::Unexpected, Verdict::Pass) {
         let advice = "the case is listed as not passing; if it is fixed, update the expectations:";
@@ -80,6 +81,21 @@ pub fn render(case: &JudgedCase, chars_max: usize, columns: Option<usize>) -> St
         lines.command("", &format!("{} --update-expectations", case.repeat));
     }
     lines.text()
+}
+
+/// Says how to get the objects of an import whose generated items are wrong.
+fn source_hint(lines: &mut Lines, case: &JudgedCase) {
+    let is_imported = |it: &Finding| {
+        it.recovery_path() == Some(RecoveryPath::Import)
+            && matches!(it.kind, Kind::Generated { .. })
+    };
+    if case.findings().into_iter().any(is_imported) {
+        let text = format!(
+            "--explain {} --verbose prints a script that saves the imported objects",
+            case.id
+        );
+        lines.line("source", &text);
+    }
 }
 
 /// The last lines that the service has printed during the case, without those that its log marks as routine.
@@ -136,6 +152,7 @@ pub fn example(case: &JudgedCase, columns: Option<usize>) -> String {
         line("got", &words::got(finding));
         line("count", &case.counts_of(finding).unwrap_or_default());
         printed(&mut lines, &last_complaints(case));
+        source_hint(&mut lines, case);
     } else {
         line("because", &case.why().unwrap_or_default());
     }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::control::BATCH_ITEMS_MAX;
 use super::session::{Session, Stop};
 use crate::blame::control::Control;
-use crate::blame::timeline::{Filter, Items, Source, State};
+use crate::blame::timeline::{Items, Source, State};
 use crate::blame::twin::{Recipe, definition_of, renamed};
 use crate::case::{CallStep, PagesStep, Step};
 use crate::finding::{Blamed, Finding, Findings, Got, Insight, Kind, Place, RecoveryPath, Tier};
@@ -110,7 +110,7 @@ impl Session<'_> {
                 .blame_by_items(definition, pending, expected, blames)
                 .await;
         };
-        let explained = twin.explains(&wrongs_of(&pending), Filter::Nothing);
+        let explained = twin.explains(&wrongs_of(&pending));
         let pending = acquit(pending, explained, Blamed::LiveTable, blames).1;
         // A twin has the writes of every table before it, but not what an earlier path has lost.
         if source.states.iter().any(|it| self.path_of(*it).is_some()) {
@@ -178,7 +178,7 @@ impl Session<'_> {
                 return;
             };
             if first_batch.is_none_or(|it| !std::ptr::eq(it, items)) {
-                let explained = control.explains(&wrongs_of(&pending), Filter::Nothing);
+                let explained = control.explains(&wrongs_of(&pending));
                 acquit(pending, explained, Blamed::LiveTable, blames);
                 return;
             }
@@ -330,10 +330,13 @@ fn explains(
             before,
             &wrongs_of(pending),
             source.has_old_images,
-            source.filter,
+            &source.filter,
         ),
         (RecoveryPath::Incremental, None) => vec![false; pending.len()],
-        _ => control.explains(&wrongs_of(pending), source.filter),
+        _ if source.filter.0.is_some() => control
+            .filtered(&source.filter)
+            .explains(&wrongs_of(pending)),
+        _ => control.explains(&wrongs_of(pending)),
     }
 }
 

@@ -118,6 +118,17 @@ impl Health {
         let Some(instance) = &self.instance else {
             return;
         };
+        let restart = instance
+            .take_first_restart()
+            .filter(|_| run.failure.is_some());
+        if let Some(operation) = &restart {
+            let why = format!(
+                "the service was killed and started again, first before {operation}; try without --persistent"
+            );
+            run.reason.get_or_insert(why);
+        }
+        // A new process has an output of its own.
+        let skipped_bytes = restart.map_or(skipped_bytes, |_| 0);
         // On a real clock, cases share the process, and so most of its output is about others.
         let is_own = instance.describe().movable_clock || run.is_server_error();
         let first = run.failure.as_mut().and_then(|it| it.0.first_mut());

@@ -400,14 +400,15 @@ fn can_continue_after(step: &Step, findings: &[&Finding], answer: Option<&Answer
     }
 }
 
-/// A listing of backups without those that are older than its request allows, if others remain. A case that went on with such a
-/// backup would blame the path for returning its items.
+/// The backups of a listing that have the type and the age that it asked for, if there are any. A case that went on with an older
+/// one would blame the path for returning its items.
 fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
     let mut summaries = answer.as_ref()?.at("/BackupSummaries")?.as_array()?.clone();
     let input: Value = serde_json::from_slice(&request.body).ok()?;
     let since_s = input.get("TimeRangeLowerBound")?.as_f64()?;
     let created_s = |it: &Value| it.get("BackupCreationDateTime")?.as_f64();
     summaries.retain(|it| created_s(it).is_none_or(|it| it >= since_s.floor()));
+    summaries.retain(|it| it.get("BackupType") == input.get("BackupType"));
     (!summaries.is_empty()).then(|| into_answer(json!({ "BackupSummaries": summaries })))
 }
 

@@ -30,6 +30,11 @@ impl Instance {
         self.is_persistent.load(Ordering::Relaxed)
     }
 
+    /// The operation before which it was first restarted since the last call of this method.
+    pub fn take_first_restart(&self) -> Option<String> {
+        lock(&self.first_restart).take()
+    }
+
     /// Restarts the service if this request relies on something that it may so far hold only in memory.
     pub(super) async fn restart_before(&self, request: &Request) -> Result<(), Unreachable> {
         let operation = request.operation.as_str();
@@ -42,6 +47,7 @@ impl Instance {
                 .await
                 .map_err(|error| Unreachable::Broken(error.0))?;
             self.has_changed.store(false, Ordering::Relaxed);
+            lock(&self.first_restart).get_or_insert_with(|| operation.to_owned());
             // A clock of the service's own may begin again.
             if let Ok(lost) = Duration::try_from_secs_f64(before_s - self.now().await?) {
                 self.endpoint.wait(lost).await?;
