@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use lookback_conformance::case::Case;
 use lookback_conformance::expectations::standing::Rules;
 use lookback_conformance::expectations::{Policy, Standing};
 use lookback_conformance::run::{CaseRun, Options, Verdict, relies_on_transient_status, run_case};
@@ -45,13 +46,15 @@ impl Hooks for Hasty {
     }
 }
 
+/// The status of a backup is not tracked (docs/reports.md).
+fn is_chosen(case: &Case) -> bool {
+    relies_on_transient_status(&case.steps)
+        || (case.id.contains("creating") && !case.id.contains("creating-backup"))
+}
+
 async fn runs_with(seed: u64) -> Vec<CaseRun> {
     let (options, mut rng, mut runs) = (Options::new(), fastrand::Rng::with_seed(seed), Vec::new());
-    for case in CORPUS
-        .cases
-        .iter()
-        .filter(|it| relies_on_transient_status(&it.steps))
-    {
+    for case in CORPUS.cases.iter().filter(|it| is_chosen(it)) {
         let hooks = Hasty {
             rng: rng.fork().into(),
             requests_left: Mutex::default(),
@@ -73,9 +76,7 @@ async fn each_run_is_green_with_the_file_of_each_other() {
         assert!(all[0].iter().any(|it| it.verdict == verdict), "{verdict:?}");
     }
     let mut corpus = CORPUS.clone();
-    corpus
-        .cases
-        .retain(|it| relies_on_transient_status(&it.steps));
+    corpus.cases.retain(is_chosen);
     let summary = |run: &CaseRun| {
         run.reason
             .clone()

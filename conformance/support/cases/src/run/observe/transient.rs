@@ -238,6 +238,11 @@ impl TransientStatus {
             || (expectation.wants_error() && (self.is_asserted_by_case || expects_in_use_error))
     }
 
+    /// Whether the invariant of a poll is about this status, which the service has reported.
+    pub fn is_watched_by(&self, step: &CallStep) -> bool {
+        self.was_reported && step.always.as_ref().is_some_and(|it| self.is_required(it))
+    }
+
     /// Whether this is the error that a request gets anyway once the status is over, so that it may be right only by its timing.
     pub fn may_have_ended_before(&self, answer: &Answer) -> bool {
         let afterwards = match self.status {
@@ -278,7 +283,7 @@ impl TransientStatus {
     }
 
     /// Ends the case without a pass or a failure, because the step did not run during the status.
-    fn missed_status_stop(&self, step: &CallStep) -> Stop {
+    pub fn missed_status_stop(&self, step: &CallStep) -> Stop {
         // The prefix of the reason tells a status that ended too soon (`STATUS_MISSED`) from one never seen (`NOT_SHOWN`).
         Stop::StateNotReached(match (&step.else_unspecified, self.was_reported) {
             (_, true) => format!(

@@ -32,7 +32,10 @@ impl Session<'_> {
             false => 0.0,
         };
         let answer = match &step.until {
-            Some(until) => self.poll_until(step, until, &request).await,
+            Some(until) => {
+                self.poll_until(step, until, &request, transient.as_ref())
+                    .await
+            }
             None => self.call_once(step, &request, transient.as_ref()).await,
         };
         // Track a short-lived status, such as CREATING, even after a mismatch, because the case may continue.
@@ -189,6 +192,7 @@ impl Session<'_> {
         step: &CallStep,
         until: &Expectation,
         request: &Request,
+        transient: Option<&TransientStatus>,
     ) -> Result<Answer, Stop> {
         let expectation = self.expectation(until).await?;
         let always = match &step.always {
@@ -207,12 +211,16 @@ impl Session<'_> {
         if cannot_fail {
             poll = poll.without_failure_on_timeout();
         }
+        // A case that ends with this poll is about its invariant, and has not passed unless a response came during the status.
+        let is_last = self.step_path == [self.case.steps.len().saturating_sub(1)];
+        let mut unseen = transient.filter(|it| is_last && it.is_watched_by(step));
         loop {
             let answer = self.send_step_request(request, &expectation).await?;
             let differences = response::findings(&expectation, &answer);
             if differences.is_empty() {
-                return Ok(answer);
+                return unseen.map_or(Ok(answer), |it| Err(it.missed_status_stop(step)));
             }
+            unseen = None;
             self.check_supported(request, &answer)?;
             let always_differences = always
                 .as_ref()
