@@ -91,6 +91,9 @@ fn actions(operation: &str) -> Vec<String> {
     let names = match operation {
         "TransactGetItems" => vec!["GetItem"],
         "TransactWriteItems" => vec!["PutItem", "UpdateItem", "DeleteItem", "ConditionCheckItem"],
+        "ExecuteStatement" | "BatchExecuteStatement" | "ExecuteTransaction" => {
+            vec!["PartiQLInsert", "PartiQLUpdate", "PartiQLDelete"]
+        }
         other => vec![other],
     };
     names
