@@ -231,7 +231,7 @@ impl<'a> Check<'a> {
         let is_first_look =
             self.selection.smoke.is_some() && !self.output.has_expectations && recorder.is_none();
         // Each of its cases has run alone anyway, so only a server error or a lost connection is worth a second run.
-        if is_first_look && movable_clock {
+        if is_first_look && movable_clock && setup.started.is_some() {
             (options.policy, options.expecting) = (None, None);
         }
         let table = TableOfPaths(self.corpus);
