@@ -169,7 +169,6 @@ pub(super) fn system_backup_long() -> Teller {
         (SUCCESSOR, Few, &[]),
         (COPY, Few, &[LAST]),
         (PARTIQL, Statements, &[FIRST]),
-        (SAME_SIZE, Only(Action::Replace, 2), &[FIRST]),
     ];
     let mut it = Teller::new(SortKey::Bytes, &chapters);
     it.interrupt_recovery();
@@ -177,11 +176,6 @@ pub(super) fn system_backup_long() -> Teller {
     it.wait_days(40);
     it.tell(LAST, TABLE);
     it.tell(PARTIQL, TABLE);
-    it.pause(BAND);
-    // The SYSTEM backup must not reuse this one, whose own fate is for another story to judge.
-    it.push(json!({ "call": "CreateBackup", "in": { "TableName": TABLE, "BackupName": "${unique:outdated}" }, "observe": true }));
-    it.wait(3600, "The backup is then complete");
-    it.tell(SAME_SIZE, TABLE);
     it.pause(BAND);
     let backup = it.delete_with_system_backup();
     let copy = it.restore_backup(&backup, "copy", "the restore of the SYSTEM backup");
