@@ -125,7 +125,7 @@ pub(super) fn left_out_by_smoke(
     let is_left_out = |case: &&Case| whole.includes(case) && !selection.includes(case);
     let outside_count = corpus.cases.iter().filter(is_left_out).count();
     let parts = [
-        (outside_count, "(errors, settings, limits, more data)"),
+        (outside_count, "(errors, settings, expiry, more data)"),
         (spared_count, "of paths that were already wrong"),
     ];
     let parts = parts.iter().filter(|(count, _)| *count > 0);

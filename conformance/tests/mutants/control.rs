@@ -20,8 +20,16 @@ use crate::{item_reads, item_values, item_writes, legacy, runner, transactions, 
 /// Of the costly combinations, every test run tries one in this many, and the nightly run all.
 pub const SAMPLE_STRIDE: usize = 7;
 
+/// The habits that every test run tries on all listed items.
+const LISTED_SAMPLE: [&str; 4] = [
+    "no-binary-set",
+    "no-consistent-scan",
+    "deletions-are-dropped",
+    "reads-add-an-attribute",
+];
+
 /// For each path, a case that writes and reads in every way.
-const CASES: [&str; 7] = [
+const CASES: [&str; 8] = [
     "data-backup/restores-numbers",
     "data-system-backup/restores-documents",
     "data-pitr/each-instant-numbers",
@@ -29,6 +37,7 @@ const CASES: [&str; 7] = [
     "data-incremental/periods-numbers",
     "data-import/json-numbers",
     "data-chain/a-minute-after-writes-that-differ",
+    "data-chain/import-of-an-export-as-json-numbers",
 ];
 
 fn rejects(name: &'static str, is_hit: fn(&Call) -> bool) -> Mutant {
@@ -57,6 +66,50 @@ fn habits() -> Vec<Mutant> {
             it.is("Scan") && it.has("ConsistentRead")
         }),
         rejects("no-local-index", |it| it.has("LocalSecondaryIndexes")),
+        rejects("no-binary-set", |it| {
+            it.operation().contains("Item") && mentions(it, r#""BS""#)
+        }),
+        rejects("no-deletion", |it| it.is("DeleteItem")),
+        rejects("no-get", |it| it.is("GetItem")),
+        rejects("no-query", |it| it.is("Query")),
+        mutant("reads-add-an-attribute", "")
+            .on("Scan Query")
+            .edits_response(|_, _, body| {
+                let items = body.get_mut("Items").and_then(Value::as_array_mut);
+                for item in items.into_iter().flatten() {
+                    item["_version"] = json!({ "N": "1" });
+                }
+            }),
+        mutant("scans-repeat-an-item", "")
+            .on("Scan")
+            .edits_response(|_, _, body| {
+                if let Some(Value::Array(items)) = body.get_mut("Items") {
+                    items.extend(items.first().cloned());
+                }
+            }),
+        mutant("scans-ignore-the-index", "")
+            .on("Scan")
+            .ignores("IndexName"),
+        mutant("listings-ignore-the-type", "")
+            .on("ListBackups")
+            .edits_request(|it| it["BackupType"] = json!("ALL")),
+        mutant("listings-ignore-the-table", "")
+            .on("ListBackups")
+            .ignores("TableName"),
+        mutant("batches-drop-a-write", "")
+            .on("BatchWriteItem")
+            .edits_request(|body| {
+                let tables = body["RequestItems"].as_object_mut().unwrap().values_mut();
+                for writes in tables
+                    .filter_map(Value::as_array_mut)
+                    .filter(|it| it.len() > 1)
+                {
+                    writes.pop();
+                }
+            }),
+        mutant("updates-are-dropped", "")
+            .on("UpdateItem")
+            .returns(json!({})),
         ignores("no-condition", "ConditionExpression"),
         ignores("no-direction", "ScanIndexForward"),
         mutant("no-token", "")
@@ -134,15 +187,22 @@ pub fn judge(mutant: &Mutant, cases: &[&Case]) -> Vec<CaseResult> {
     runner::judge(|| runner::model(behaviour), cases)
 }
 
-fn assert_paths_are_right(result: &CaseResult) {
+fn is_judged(result: &CaseResult) -> bool {
+    matches!(result.verdict, Verdict::Pass | Verdict::Fail)
+        && findings(result).iter().all(|it| it.tier().is_some())
+}
+
+fn summary(result: &CaseResult) -> String {
     let text = result.failure.as_ref().map(words::summary);
-    let is_judged = matches!(result.verdict, Verdict::Pass | Verdict::Fail)
-        && findings(result).iter().all(|it| it.tier().is_some());
+    let text = text.or(result.reason.clone()).unwrap_or_default();
+    format!("{} blames {:?}: {text}", result.id, blamed_paths(result))
+}
+
+fn assert_paths_are_right(result: &CaseResult) {
     assert!(
-        is_judged && blamed_paths(result).is_empty(),
-        "{}: {text:?} {:?}",
-        result.id,
-        result.reason
+        is_judged(result) && blamed_paths(result).is_empty(),
+        "{}",
+        summary(result)
     );
     if let Some(findings) = &result.failure {
         assert_identity_is_in_the_data(findings);
@@ -356,8 +416,73 @@ fn a_filter_is_applied_to_the_control(corpus: &Corpus) {
     }
 }
 
+/// No case with listed items blames a path, and every story is told to its end.
+fn listed_items_blame_no_path(corpus: &Corpus, mutant: &Mutant) {
+    let cases = Vec::from_iter(corpus.cases.iter().filter(|it| {
+        Tier::of_case(it) == Tier::Data
+            && !RecoveryPath::all_of(it).is_empty()
+            && (it.is_story() || !it.has_generated_data())
+    }));
+    let mut results = judge(mutant, &cases);
+    results.retain(|it| {
+        !blamed_paths(it).is_empty() || (case(corpus, &it.id).is_story() && !is_judged(it))
+    });
+    let lines = Vec::from_iter(results.iter().map(summary));
+    assert!(lines.is_empty(), "{}", lines.join("\n"));
+}
+
+/// A restore that returns the items of another backup is not excused by the live table that once held them.
+fn a_confused_arn_is_the_paths_fault(corpus: &Corpus) {
+    let overwrites = mutant("", "").handles(|model, call| {
+        if call.is("RestoreTableFromBackup") {
+            return model.forward(&call.with("BackupArn", model.recall("last")));
+        }
+        let mut reply = model.forward(&call);
+        if let Some(arn) = reply.body.pointer_mut("/BackupDetails/BackupArn") {
+            model.remember("last", arn.clone());
+            *arn = model.remember_first("first", arn.clone());
+        }
+        reply
+    });
+    let lists_user_backups = mutant("", "").ignores("BackupType");
+    let item = json!({ "pk": { "S": "a" } });
+    let recovery = json!({ "PointInTimeRecoveryEnabled": true });
+    let restores_system_backup = own_case(json!([
+        { "call": "UpdateContinuousBackups", "in": { "TableName": "${t}", "PointInTimeRecoverySpecification": recovery } },
+        { "call": "CreateBackup", "in": { "TableName": "${t}", "BackupName": "nightly" } },
+        { "wait_s": 3600 },
+        { "call": "PutItem", "in": { "TableName": "${t}", "Item": item } },
+        { "call": "DeleteTable", "in": { "TableName": "${t}" } },
+        { "wait_s": 3600 },
+        { "call": "ListBackups", "in": { "TableName": "${t}", "BackupType": "SYSTEM" }, "bind": { "arn": "/BackupSummaries/0/BackupArn" } },
+        { "call": "RestoreTableFromBackup", "in": { "BackupArn": "${arn}", "TargetTableName": "${case}-copy" } },
+        { "table": "${case}-copy", "becomes": "ACTIVE", "within_s": 3600 },
+        { "items": "${case}-copy", "are": [item] }
+    ]));
+    for (mutant, case) in [
+        (
+            overwrites,
+            case(corpus, "data-backup/outlives-its-neighbours-text"),
+        ),
+        (lists_user_backups, &restores_system_backup),
+    ] {
+        let result = judge(&mutant, &[case]).remove(0);
+        let blames_live = findings(&result)
+            .iter()
+            .any(|it| it.blamed == Blamed::LiveTable);
+        assert!(
+            !blames_live && !blamed_paths(&result).is_empty(),
+            "{}",
+            summary(&result)
+        );
+    }
+}
+
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let mut trials = vec![
+        trial("control-excuses-no-confused-arn", || {
+            a_confused_arn_is_the_paths_fault(corpus)
+        }),
         trial("control-is-filtered-like-its-export", || {
             a_filter_is_applied_to_the_control(corpus)
         }),
@@ -387,6 +512,15 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         }),
     ];
     for (number, mutant) in habits().into_iter().chain(of_the_live_table()).enumerate() {
+        let (name, copy) = (
+            format!("control-{}-in-listed-items", mutant.name),
+            mutant.clone(),
+        );
+        let listed = trial(name, move || listed_items_blame_no_path(corpus, &copy));
+        // This one applies a write long after it has acknowledged it, so its history is wrong too.
+        if mutant.name != "reads-lag-a-write-behind" {
+            trials.push(listed.with_ignored_flag(!LISTED_SAMPLE.contains(&mutant.name)));
+        }
         for (position, id) in CASES.into_iter().enumerate() {
             let (name, mutant) = (format!("control-{}-in-{id}", mutant.name), mutant.clone());
             let trial = trial(name, move || {

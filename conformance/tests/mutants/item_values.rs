@@ -83,11 +83,13 @@ pub fn mutants() -> Vec<Mutant> {
             .handles(|model, call| {
                 if call.is("PutItem") {
                     let item = call.body["Item"].clone();
-                    model.remember(item["pk"].to_string(), item);
+                    model.remember(format!("{} {}", call.table_name(), item["pk"]), item);
                 }
                 let mut reply = model.forward(&call);
                 reply.body.for_each_object(|object| {
-                    let written = object.get("pk").map(|pk| model.recall(&pk.to_string()));
+                    let written = object
+                        .get("pk")
+                        .map(|pk| model.recall(&format!("{} {pk}", call.table_name())));
                     if let Some(written @ Value::Object(_)) = written {
                         *object = written;
                     }

@@ -35,7 +35,11 @@ const REQUEST_COST_BYTES: usize = 4096;
 /// The promises of 35 days. A service that breaks one has lost data, although it returns no wrong item.
 const RETENTION_CLAUSES: [&str; 2] = ["PITR-CFG-015", "SYSTEM-BACKUP-006"];
 /// The cases that no mutant of items leads to.
-const FURTHER_CASES: [&str; 4] = [
+const FURTHER_CASES: [&str; 6] = [
+    // Stories give each backup its own name, because a service may reject one that is in use.
+    "backup-create/same-name-makes-another-backup",
+    // It proves an earlier state to a service that rejects the binary keys of the story.
+    "export-full/state-at-a-time",
     // It gives the cell of several paths to a service that has only backups and point-in-time recovery.
     "data-chain/overlapping-restores",
     // A decompressor may stop after the first part of an object.

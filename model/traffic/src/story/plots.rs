@@ -398,9 +398,9 @@ pub(super) fn incremental() -> Teller {
     it.tell(FIRST, TABLE);
     // The old images are then older than the recovery window.
     it.wait_days(40);
-    let quiet = it.instant("quiet", TABLE, BAND);
-    it.pause(PERIOD);
     let start = it.instant("start", TABLE, BAND);
+    it.push(json!({ "let": { "quiet": { "$add": [start.0, -86_400] } } }));
+    let quiet = Kept("${quiet}".to_owned(), start.1.clone());
     it.tell(SECOND, TABLE);
     it.tell(PARTIQL, TABLE);
     it.pause(PERIOD);
@@ -418,7 +418,9 @@ pub(super) fn incremental() -> Teller {
     comparison.subject.push_str(" as ION");
     let members = with(&members, json!({ "ExportFormat": "ION" }));
     let (of_nothing, mut nothing) = it.period(&quiet, &start, None);
-    nothing.subject.push_str(" of a period without writes");
+    nothing
+        .subject
+        .push_str(" of the longest period, without writes");
     it.exports(vec![(members, comparison), (of_nothing, nothing)]);
     it
 }

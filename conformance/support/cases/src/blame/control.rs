@@ -18,12 +18,26 @@ impl Control {
         self.0.as_deref().unwrap_or_default()
     }
 
-    /// The number of items that only the control has, or only `expected`.
+    /// The number of attributes that only the control has, or only `expected`. A defect may change every item, so their number
+    /// would not tell two states apart.
     pub fn distance(&self, expected: &[Value]) -> usize {
-        let mut counts = multiset(self.items());
-        let lacking = expected.iter();
-        let lacking = lacking.filter(|it| counts.remove(&canonical_item(it)).is_none());
-        lacking.count() + counts.len()
+        let mut surplus = BTreeMap::<_, isize>::new();
+        for (items, sign) in [(self.items(), 1), (expected, -1)] {
+            for (name, value) in items.iter().filter_map(Value::as_object).flatten() {
+                let attribute = canonical_item(&Value::from_iter([(name, value.clone())]));
+                *surplus.entry(attribute).or_default() += sign;
+            }
+        }
+        surplus.into_values().map(isize::unsigned_abs).sum()
+    }
+
+    /// The items that it does not have in exactly this form.
+    pub fn absent<'i>(&self, items: &'i [Value]) -> Vec<&'i Value> {
+        let counts = multiset(self.items());
+        items
+            .iter()
+            .filter(|it| !counts.contains_key(&canonical_item(it)))
+            .collect()
     }
 
     /// What an export with this filter has of it.
@@ -50,6 +64,15 @@ impl Control {
                 _ => false,
             });
         explains.collect()
+    }
+
+    /// For each wrong item, whether it has other attributes than expected, and the live table lacks it altogether.
+    pub fn lacks(&self, wrongs: &[&Wrong]) -> Vec<bool> {
+        let mut by_key = ByKey::of(self);
+        let lacks = wrongs.iter().map(|it| {
+            self.0.is_ok() && it.mismatch == Mismatch::Changed && by_key.get(&it.key).is_none()
+        });
+        lacks.collect()
     }
 
     /// For each wrong record of an incremental export, whether it tells how the live table changed from `before` to `self`.

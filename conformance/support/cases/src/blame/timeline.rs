@@ -63,7 +63,7 @@ pub struct State {
 pub struct Source {
     pub path: RecoveryPath,
     /// The states that it may be of, the earliest first: several if the request leaves the instant to the service, and none for
-    /// an import or a table that the timeline has not seen.
+    /// an import of uploaded files or a table that the timeline has not seen.
     pub states: Vec<State>,
     /// For an incremental export, the state at the start of its period.
     pub since: Option<State>,
@@ -115,7 +115,8 @@ pub(super) struct Span {
 #[derive(Debug, Default)]
 pub struct Timeline {
     pub(super) tables: Vec<Table>,
-    backups: BTreeMap<String, State>,
+    /// For each ARN, every state for which the service has returned it. A correct service returns it for one.
+    backups: BTreeMap<String, Vec<State>>,
     exports: BTreeMap<String, Source>,
     /// A part of the ARNs of another region's tables, which the timeline does not follow.
     other_region: String,
@@ -161,6 +162,14 @@ impl Timeline {
         (0..=state.number)
             .rev()
             .map(move |number| State { number, ..state })
+    }
+
+    /// Every state that writes alone have led to.
+    pub fn live_states(&self) -> Vec<State> {
+        let tables = self.tables.iter().enumerate();
+        let live = tables.filter(|(_, it)| !it.has_no_twin());
+        let states = live.flat_map(|(table, _)| Self::back_from(self.current(table)));
+        states.filter(|it| self.write_count(*it) > 0).collect()
     }
 
     pub fn write_count(&self, state: State) -> usize {
@@ -280,7 +289,7 @@ impl Timeline {
                     (span.write_count, span.control) = (table.writes.len(), None);
                 }
             }
-        } else if answer.is_ok() && !is_read(operation) {
+        } else if answer.is_ok() && (!is_read(operation) || operation == "ListBackups") {
             let input = serde_json::from_slice(&request.body).unwrap_or_default();
             self.note_success(operation, &input, answer, now_s);
         }
@@ -323,10 +332,15 @@ impl Timeline {
             "CreateTable" => self.add(text("/TableName")?, definition_of(input, None), None),
             "ImportTable" => {
                 let parameters = input.get("TableCreationParameters")?;
-                let (name, source) = (
-                    parameters.get("TableName")?,
-                    source(RecoveryPath::Import, Vec::new()),
-                );
+                let name = parameters.get("TableName")?;
+                let source =
+                    match text("/S3BucketSource/S3KeyPrefix").and_then(|it| self.export_at(it)) {
+                        Some(export) => Source {
+                            path: RecoveryPath::Import,
+                            ..export.clone()
+                        },
+                        None => source(RecoveryPath::Import, Vec::new()),
+                    };
                 self.add(
                     name.as_str()?,
                     definition_of(parameters, None),
@@ -344,7 +358,7 @@ impl Timeline {
             }
             "RestoreTableFromBackup" => {
                 let source = match self.backups.get(text("/BackupArn")?) {
-                    Some(state) => source(RecoveryPath::Backup, vec![*state]),
+                    Some(states) => source(RecoveryPath::Backup, states.clone()),
                     None => source(
                         RecoveryPath::SystemBackup,
                         self.deleted_states(text("/BackupArn")?),
@@ -373,9 +387,16 @@ impl Timeline {
                     .or_insert(source);
             }
             "CreateBackup" => {
-                self.backups
-                    .insert(arn("/BackupDetails/BackupArn")?, state?);
+                self.note_backup(&arn("/BackupDetails/BackupArn")?, state?);
                 self.tables.get_mut(state?.table)?.has_backup_of_state = true;
+            }
+            "ListBackups" if text("/BackupType") == Some("SYSTEM") => {
+                for summary in answer.at("/BackupSummaries")?.as_array()? {
+                    let arn = summary.get("BackupArn")?.as_str()?;
+                    if self.backups.contains_key(arn) {
+                        self.note_backup(arn, state?);
+                    }
+                }
             }
             _ => self
                 .tables
@@ -383,6 +404,24 @@ impl Timeline {
                 .note_change(operation, input),
         }
         Some(())
+    }
+
+    /// The full export whose files lie under this prefix.
+    fn export_at(&self, prefix: &str) -> Option<&Source> {
+        let is_named = |arn: &str| {
+            arn.rsplit('/')
+                .next()
+                .is_some_and(|id| prefix.contains(&format!("/{id}/")))
+        };
+        let (_, export) = self.exports.iter().find(|(arn, _)| is_named(arn))?;
+        (export.path == RecoveryPath::Export).then_some(export)
+    }
+
+    fn note_backup(&mut self, arn: &str, state: State) {
+        let states = self.backups.entry(arn.to_owned()).or_default();
+        if !states.contains(&state) {
+            states.push(state);
+        }
     }
 
     /// The state of a table at a time, or without one, those that it has had since `earliest_s`.

@@ -14,6 +14,7 @@ pub(super) mod poll;
 pub(super) mod propagation;
 pub(super) mod real_time;
 pub(super) mod relations;
+mod scratch_model;
 pub(super) mod send;
 pub(super) mod service_clock;
 pub(super) mod session;

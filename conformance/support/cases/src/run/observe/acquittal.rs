@@ -12,7 +12,9 @@ use crate::blame::control::Control;
 use crate::blame::timeline::{Items, Source, State};
 use crate::blame::twin::{Recipe, definition_of, renamed};
 use crate::case::{CallStep, PagesStep, Step};
-use crate::finding::{Blamed, Finding, Findings, Got, Insight, Kind, Place, RecoveryPath, Tier};
+use crate::finding::{
+    Blamed, Finding, Findings, Got, Insight, Kind, Place, RecoveryPath, Tier, Wanted,
+};
 use crate::judge::wrong::{Compared, Found, Wrong, fails_alike};
 
 /// The wrong items that no control has explained yet, each with its position among all.
@@ -31,6 +33,7 @@ impl Session<'_> {
             return blames;
         };
         let state = timeline.state_of(table);
+        self.controls.has_judged_step = true;
         let (was, pending) = (
             self.step_aside(),
             compared.wrongs.iter().enumerate().collect(),
@@ -59,6 +62,7 @@ impl Session<'_> {
             return blames;
         };
         let source = timeline.source_of_export(arn).cloned();
+        self.controls.has_judged_step = true;
         // No live table explains a file that cannot be read.
         let wrongs = compared.wrongs.iter().enumerate();
         let pending = Vec::from_iter(wrongs.filter(|(_, it)| it.found != Found::Failure));
@@ -112,6 +116,9 @@ impl Session<'_> {
         };
         let explained = twin.explains(&wrongs_of(&pending));
         let pending = acquit(pending, explained, Blamed::LiveTable, blames).1;
+        // An import may bring an item that the service rejects in every write, so that it stays as it came.
+        let unwritable = twin.lacks(&wrongs_of(&pending));
+        let pending = acquit(pending, unwritable, Blamed::LiveTable, blames).1;
         // A twin has the writes of every table before it, but not what an earlier path has lost.
         if source.states.iter().any(|it| self.path_of(*it).is_some()) {
             self.blame_source(&source, pending, None, blames).await;
@@ -214,7 +221,11 @@ impl Session<'_> {
         let was = self.step_aside();
         self.is_reading_bulk = false;
         let live = self
-            .repeat_on_stand_in(step, input)
+            .repeat_on_stand_in(
+                step,
+                input,
+                findings.0.iter().any(Finding::is_wrong_rejection),
+            )
             .await
             .unwrap_or_default();
         self.step_back(was);
@@ -228,14 +239,26 @@ impl Session<'_> {
         }
     }
 
-    async fn repeat_on_stand_in(&mut self, step: &Step, input: &Value) -> Option<Findings> {
+    async fn repeat_on_stand_in(
+        &mut self,
+        step: &Step,
+        input: &Value,
+        is_rejected: bool,
+    ) -> Option<Findings> {
         let input = self.value(input).await.ok()?;
         let table = input.get("TableName")?.as_str()?;
-        let input = renamed(&input, table, &self.stand_in(table).await?);
+        let stand_in = match self.stand_in(table).await {
+            // A table needs no items to reject a request.
+            None if is_rejected => self.table_like(table, Vec::new).await,
+            stand_in => stand_in,
+        };
+        let input = renamed(&input, table, &stand_in?);
+        self.controls.has_judged_step = true;
         let bind = BTreeMap::new();
         let outcome = match step.clone() {
             Step::Call(step) => {
                 self.run_call(&CallStep {
+                    caller: None,
                     input,
                     bind,
                     ..*step
@@ -256,6 +279,37 @@ impl Session<'_> {
             Err(Stop::Fail(findings)) => Some(findings),
             _ => None,
         }
+    }
+
+    /// Acquits a path of wrong items that no control can judge one by one, if a live table of the case was wrong. Such a step
+    /// has a pattern, expects what an earlier step has read, or reads a table that the timeline does not follow.
+    pub(in crate::run) async fn blame_without_control(
+        &mut self,
+        step: &Step,
+        findings: &mut Findings,
+    ) {
+        let index = self.step_path.first().copied().unwrap_or(0);
+        let expects_read =
+            matches!(step, Step::Export(it) if it.are.as_ref().is_some_and(Value::is_string));
+        let is_open = |it: &&mut Finding| {
+            it.blamed == Blamed::Step
+                && it.shows_wrong_items()
+                && it.wanted != Wanted::ReadableFiles
+        };
+        let open = Vec::from_iter(findings.0.iter_mut().filter(is_open));
+        if open.is_empty()
+            || (self.controls.has_judged_step && !expects_read)
+            || self.case.has_generated_data()
+            || RecoveryPath::of_compared_items(self.case, index, step).is_none()
+        {
+            return;
+        }
+        let was = self.step_aside();
+        if self.has_wrong_live_table().await {
+            open.into_iter()
+                .for_each(|it| it.blamed = Blamed::LiveTable);
+        }
+        self.step_back(was);
     }
 
     /// The findings of a comparison. If the live table has shown none of the items either, the path was not judged.

@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering;
 use futures::future::BoxFuture;
 use serde_json::{Value, json};
 
+use super::scratch_model::ScratchModel;
 use super::session::{Session, Stop};
 use crate::blame::control::Control;
 use crate::blame::timeline::{Items, State, Table, Timeline};
@@ -29,6 +30,8 @@ pub(in crate::run) struct Controls {
     pub timeline: Option<Timeline>,
     /// Set while requests are sent that are no part of the case.
     pub is_reading: bool,
+    /// Whether the findings of the current step have been compared with a control.
+    pub has_judged_step: bool,
     /// The twins, by their table and the number of its writes.
     twins: BTreeMap<(usize, usize), String>,
     twin_count: usize,
@@ -154,6 +157,40 @@ impl Session<'_> {
         }
     }
 
+    /// Whether a live table of the case has shown other items than the model does after the same writes.
+    pub(super) async fn has_wrong_live_table(&mut self) -> bool {
+        let states = self.controls.timeline.as_ref().map(Timeline::live_states);
+        for state in states.unwrap_or_default() {
+            if self.differs_from_model(state).await == Some(true) {
+                return true;
+            }
+        }
+        false
+    }
+
+    async fn differs_from_model(&mut self, state: State) -> Option<bool> {
+        const NAME: &str = "twin";
+        let timeline = self.controls.timeline.as_ref()?;
+        let model = ScratchModel::new()?;
+        model
+            .create_table(NAME, timeline.table(state)?.definition.as_ref()?)
+            .await?;
+        for write in timeline.recipe(state, NAME)?.writes {
+            model
+                .call(&write.operation, &serde_json::from_slice(&write.body).ok()?)
+                .await?;
+        }
+        let page = model
+            .call(
+                "Scan",
+                &json!({ "TableName": NAME, "ConsistentRead": true }),
+            )
+            .await;
+        let page = page.filter(|it| it.at("/LastEvaluatedKey").is_none())?;
+        let control = self.control_of(state).await?;
+        Some(control.distance(page.at("/Items")?.as_array()?) > 0)
+    }
+
     /// What the table showed in this state, if it was read then or is still in it.
     fn read_control(&mut self, state: State) -> BoxFuture<'_, Option<Arc<Control>>> {
         Box::pin(async move {
@@ -229,12 +266,17 @@ impl Session<'_> {
                     .map(|it| json!({ "PutRequest": { "Item": it } })),
             );
             let batch = Request::of("BatchWriteItem", &json!({ "RequestItems": { name: puts } }));
-            if self.try_write(batch).await?.is_none_or(|it| !it.is_ok()) {
-                for item in items {
-                    let input = json!({ "TableName": name, "Item": item });
-                    self.try_write(Request::of("PutItem", &input)).await?;
-                }
-            }
+            self.try_write(batch).await?;
+        }
+        // A defect of batches must not change the state that the twin starts in.
+        let filled = Some(name.to_owned()).filter(|_| !recipe.items.is_empty());
+        let filled = self.scan_control(filled).await;
+        for item in filled
+            .map(|it| it.absent(&recipe.items))
+            .unwrap_or_default()
+        {
+            let input = json!({ "TableName": name, "Item": item });
+            self.try_write(Request::of("PutItem", &input)).await?;
         }
         for write in recipe.writes {
             self.try_write(write).await?;

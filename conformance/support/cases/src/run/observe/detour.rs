@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::scratch_model::ScratchModel;
 use super::session::{Session, Stop};
 use crate::blame::timeline::writes_items;
 use crate::case::{CallStep, Step};
@@ -57,6 +58,9 @@ impl Session<'_> {
                 }
                 self.detours.unsupported.get_or_insert(why);
             }
+            // A service may leave the same writes of a batch unprocessed each time.
+            Stop::StateNotReached(_)
+                if self.case.is_story() && self.write_plainly(call).await? => {}
             Stop::Fail(findings)
                 if findings
                     .0
@@ -169,6 +173,7 @@ fn is_defect_of_the_write(finding: &Finding, names_arn: bool) -> bool {
         _ if finding.is_wrong_rejection() => {
             names_arn || !error.is_some_and(|it| it.starts_with("Resource"))
         }
+        Wanted::HttpStatus(400) => true,
         Wanted::Error(names) if finding.is_wrong_acceptance() => names
             .iter()
             .any(|it| ERRORS_OF_THE_WRITE.contains(&it.as_str())),
@@ -179,7 +184,6 @@ fn is_defect_of_the_write(finding: &Finding, names_arn: bool) -> bool {
 }
 
 /// One item that a write concerns, as the service has it.
-#[cfg_attr(not(feature = "embedded"), allow(dead_code))]
 struct Keyed {
     table: String,
     definition: Value,
@@ -214,55 +218,30 @@ fn actions(input: &Value) -> Vec<(&str, &Value)> {
 }
 
 /// The items after a write on a model that holds only them.
-#[cfg(feature = "embedded")]
 async fn on_the_model(
     before: &[Keyed],
     operation: &str,
     input: &Value,
 ) -> Option<Vec<Option<Value>>> {
-    use crate::target::Target as _;
-
-    let model = &crate::target::model::Model::new(Default::default());
-    let call = |operation, input: Value| async move {
-        model
-            .call(&Request::of(operation, &input))
-            .await
-            .ok()
-            .map(Answer::new)
-    };
-    for Keyed {
-        table,
-        definition,
-        item,
-        ..
-    } in before
-    {
-        let mut definition = definition.clone();
-        definition
-            .as_object_mut()?
-            .insert("TableName".to_owned(), json!(table));
-        call("CreateTable", definition).await?;
-        model.wait(std::time::Duration::from_secs(60)).await.ok()?;
-        if let Some(item) = item {
-            call("PutItem", json!({ "TableName": table, "Item": item })).await?;
+    let model = ScratchModel::new()?;
+    for keyed in before {
+        model.create_table(&keyed.table, &keyed.definition).await?;
+        if let Some(item) = &keyed.item {
+            model
+                .call(
+                    "PutItem",
+                    &json!({ "TableName": keyed.table, "Item": item }),
+                )
+                .await?;
         }
     }
-    // The ARNs are those of the service.
-    let arn_start = regex::Regex::new(r#""arn:[^"]*?:table/"#).ok()?;
-    let input = arn_start
-        .replace_all(&input.to_string(), "\"")
-        .parse()
-        .ok()?;
-    call(operation, input).await.filter(Answer::is_ok)?;
+    model.call(operation, input).await.filter(Answer::is_ok)?;
     let mut after = Vec::new();
     for Keyed { table, key, .. } in before {
-        let answer = call("GetItem", json!({ "TableName": table, "Key": key })).await?;
+        let answer = model
+            .call("GetItem", &json!({ "TableName": table, "Key": key }))
+            .await?;
         after.push(answer.at("/Item").cloned());
     }
     Some(after)
-}
-
-#[cfg(not(feature = "embedded"))]
-async fn on_the_model(_: &[Keyed], _: &str, _: &Value) -> Option<Vec<Option<Value>>> {
-    None
 }

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::mismatch::requested_backups;
 use crate::case::step::OtherCaller;
 use crate::case::{CallStep, Expectation, Raw};
 use crate::finding::Finding;
@@ -61,6 +62,9 @@ impl Session<'_> {
         if self.case.unspecified.is_some() && !step.observe {
             self.observe(&answer);
         }
+        // A story is about items, and leaves the filters of a listing to other cases.
+        let exchange = self.last_exchange.as_ref().filter(|_| self.case.is_story());
+        let answer = exchange.and_then(requested_backups).unwrap_or(answer);
         self.bind(&step.bind, &answer, step.observe)
     }
 

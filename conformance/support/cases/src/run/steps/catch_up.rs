@@ -85,17 +85,18 @@ impl Session<'_> {
     /// Lets the part of a long wait pass after which items should have expired, and waits for that. Returns the seconds left.
     pub(in crate::run) async fn pass_expiry(&mut self, seconds: f64) -> Result<f64, Stop> {
         let tape = self.attempt.tape;
+        let timeline = self
+            .controls
+            .of_case()
+            .filter(|_| seconds >= EXPIRY_WAIT_S_MIN);
+        let ended = timeline.map(|it| it.states_ended_by_expiry());
+        self.end_states(ended.unwrap_or_default(), true).await?;
         if !tape.flag(
             "awaits_expiry",
             seconds >= EXPIRY_WAIT_S_MIN && self.may_see_expiry(),
         ) {
             return Ok(seconds);
         }
-        let ended = self
-            .controls
-            .of_case()
-            .map(|it| it.states_ended_by_expiry());
-        self.end_states(ended.unwrap_or_default(), true).await?;
         self.sleep(seconds - AFTER_EXPIRY_S).await?;
         let (mut wait, mut has_waited) = (self.real_wait(f64::INFINITY), false);
         while self.has_overdue_item().await? {

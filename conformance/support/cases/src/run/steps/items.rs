@@ -65,7 +65,16 @@ impl Session<'_> {
             self.blame_scan(&table, &compared, items.as_ref()).await
         } else {
             let was = self.step_aside();
-            let live = match self.stand_in(&table).await {
+            let mut stand_in = self.stand_in(&table).await;
+            // A case need not list the items of an imported table. Those of its index must not be lost with them.
+            if let (None, Some(indexed)) = (&stand_in, expected.expected()) {
+                let scanned = self.scan(&table, None).await.unwrap_or_default();
+                stand_in = self
+                    .table_like(&table, || [scanned, indexed.clone()].concat())
+                    .await;
+            }
+            self.controls.has_judged_step = stand_in.is_some();
+            let live = match stand_in {
                 Some(live) => self
                     .compare_listed(&live, index, &expected, within_s)
                     .await

@@ -205,11 +205,18 @@ impl Session<'_> {
             (_, Some("DescribeImport" | "DescribeExport" | "DescribeTable")) => is_unfinished,
             (Step::Export(_), _) => is_unfinished,
             (_, Some("CreateBackup" | "DescribeBackup")) => finding.is_wrong_rejection(),
-            _ if compares_data(step) => is_unfinished,
+            _ if compares_data(step) => is_unfinished && !self.is_of_live_table(step, finding),
             _ => {
                 finding.is_wrong_rejection() && RecoveryPath::started_by(self.case, step).is_some()
             }
         }
+    }
+
+    /// Whether a read has failed on a live table: the step's own, or its control.
+    fn is_of_live_table(&self, step: &Step, finding: &Finding) -> bool {
+        let index = self.step_path.first().copied().unwrap_or(0);
+        finding.blamed == Blamed::LiveTable
+            || RecoveryPath::of_compared_items(self.case, index, step).is_none()
     }
 
     /// Records that a comparison of items was skipped. If the case `continues`, only the current step's comparison is
@@ -248,12 +255,17 @@ impl Session<'_> {
         };
         let is_stopped_by_write =
             !continues && self.case.steps.get(current_step_index).is_some_and(writes);
+        let last = self.mismatches.failures.last().and_then(Findings::first);
+        let is_unreadable =
+            last.is_some_and(|it| it.blamed == Blamed::LiveTable && it.step.index == Some(index));
         skipped_check.blamed = match recovery_path {
             // The path that has failed may be an earlier one than that of the comparison.
             Some(path) if skipped_check.kind == Kind::NotReturned => {
                 Blamed::Path(self.recovery_path().unwrap_or(path))
             }
-            Some(_) if is_stopped_by_write || self.step_path.is_empty() => Blamed::LiveTable,
+            Some(_) if is_stopped_by_write || is_unreadable || self.step_path.is_empty() => {
+                Blamed::LiveTable
+            }
             path => path.map_or(Blamed::Step, Blamed::Path),
         };
         if !self.mismatches.skipped_checks.contains(&skipped_check) {
@@ -400,15 +412,24 @@ fn can_continue_after(step: &Step, findings: &[&Finding], answer: Option<&Answer
     }
 }
 
-/// The backups of a listing that have the type and the age that it asked for, if there are any. A case that went on with an older
-/// one would blame the path for returning its items.
-fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
+/// The backups of a listing that are what it asked for, if there are any. A case that went on with another one would blame the
+/// path for returning its items.
+pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
     let mut summaries = answer.as_ref()?.at("/BackupSummaries")?.as_array()?.clone();
     let input: Value = serde_json::from_slice(&request.body).ok()?;
-    let since_s = input.get("TimeRangeLowerBound")?.as_f64()?;
+    let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
     let created_s = |it: &Value| it.get("BackupCreationDateTime")?.as_f64();
-    summaries.retain(|it| created_s(it).is_none_or(|it| it >= since_s.floor()));
-    summaries.retain(|it| it.get("BackupType") == input.get("BackupType"));
+    summaries.retain(|it| {
+        let matches = |member| {
+            input
+                .get(member)
+                .is_none_or(|asked| it.get(member) == Some(asked))
+        };
+        let is_recent = created_s(it)
+            .zip(since_s)
+            .is_none_or(|(it, since_s)| it >= since_s.floor());
+        is_recent && matches("BackupType") && matches("TableName")
+    });
     (!summaries.is_empty()).then(|| into_answer(json!({ "BackupSummaries": summaries })))
 }
 

@@ -42,6 +42,7 @@ impl Session<'_> {
                 shared
                     .current_steps()
                     .insert(id.clone(), (Instant::now(), description));
+                self.controls.has_judged_step = false;
                 let outcome = self.run_step(step).await;
                 shared.current_steps().remove(id);
                 let outcome = match outcome {
@@ -52,6 +53,7 @@ impl Session<'_> {
                     // A case whose right response is unknown (`unspecified`) does not continue after a mismatch.
                     Err(Stop::Fail(mut findings)) if self.case.unspecified.is_none() => {
                         self.blame_read(step, &mut findings).await;
+                        self.blame_without_control(step, &mut findings).await;
                         self.blame_path(step, &mut findings);
                         self.explain_by_import(step, &mut findings).await;
                         self.handle_step_failure(step, findings)?
@@ -90,6 +92,10 @@ impl Session<'_> {
         else {
             return outcome;
         };
+        // A write takes a detour instead.
+        if writes_items(&step.call) && self.case.is_story() {
+            return outcome;
+        }
         let always = self.expectation(always).await?;
         let answer = self
             .last_exchange

@@ -236,3 +236,26 @@ async fn cases_that_may_be_idle_longest_start_first() {
         ]
     );
 }
+
+#[tokio::test]
+async fn no_case_moves_a_shared_clock_while_another_waits_in_real_time() {
+    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    scripted.description.url = Some("http://127.0.0.1:1".to_owned());
+    let scripted = Arc::new(scripted);
+    let polls = case(
+        "",
+        r#"[{"call": "ListBackups", "until": {"status": 400}, "within_s": 2}]"#,
+    );
+    let follows = Case {
+        id: "g/other".to_owned(),
+        ..case("", r#"[{"call": "ListExports"}]"#)
+    };
+    let target = || -> Arc<dyn Target> { scripted.clone() };
+    run_many(target, &[&polls, &follows], 1, &Options::new(), |_| {})
+        .await
+        .unwrap();
+    let mut operations = scripted.operations();
+    operations.retain(|it| it != "ListTables");
+    operations.dedup();
+    assert_eq!(operations, ["ListBackups", "ListExports"]);
+}

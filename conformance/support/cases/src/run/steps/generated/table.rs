@@ -398,8 +398,12 @@ impl<'a> View<'a> {
             items,
         };
         let mut poll = Poll::new(session, if index.is_local { 0.0 } else { within_s }, None);
+        // An index that has answered one way of reading is ready, so what it rejects from then on it will always reject.
+        let mut is_ready = false;
         loop {
+            let was_ready = is_ready;
             let mut differences = view.scan(session).await?;
+            is_ready |= differences.is_empty();
             // An index that cannot be scanned may still be queried.
             let is_rejected = |it: &Compared| it.wrongs.iter().any(|it| it.got.is_error());
             let takes_detours = session.controls.timeline.is_some();
@@ -407,7 +411,9 @@ impl<'a> View<'a> {
                 .iter()
                 .all(|it| takes_detours && is_rejected(it))
             {
-                differences.extend(view.query(session).await?);
+                let of_query = view.query(session).await?;
+                is_ready |= of_query.is_empty() && !view.items.is_empty();
+                differences.extend(of_query);
             }
             if differences.is_empty() && index.is_local {
                 // A query of a local index can also return unprojected attributes, which it fetches from the table.
@@ -423,11 +429,14 @@ impl<'a> View<'a> {
                 .await?;
             }
             // Stop if nothing differs, or if waiting cannot help: it helps against index lag, but not against a wrong sort order
-            // or a persistent server error.
+            // or a persistent error.
             let mut wrongs = differences.iter().flat_map(|it| &it.wrongs);
             if wrongs.all(|it| {
                 it.mismatch == Mismatch::Misordered
-                    || it.got.reply().is_some_and(|it| it.status == 500)
+                    || it
+                        .got
+                        .reply()
+                        .is_some_and(|it| it.status == 500 || (was_ready && it.status == 400))
             }) {
                 return Ok(differences);
             }
