@@ -40,6 +40,7 @@ const HEADLINE_MARKERS: (&str, &str) = ("<!-- speed:begin -->\n", "<!-- speed:en
 /// There is nothing to compare, a service does not respond, or a file cannot be read or written.
 pub async fn run(args: &BenchArgs) -> Result<u8, CommandError> {
     check_report_paths(args.json.iter().chain(&args.html), None)?;
+    check_report_paths(args.html.iter(), args.report.as_ref())?;
     for path in &args.into {
         with_tables(path, "", "")?;
         check_report_paths([path].into_iter(), None)?;

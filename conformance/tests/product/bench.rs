@@ -92,6 +92,10 @@ fn errors_say_what_to_do() {
             "no such thing",
         ),
         (&["--report", "Cargo.toml"], "give what --json wrote"),
+        (
+            &["--report", "absent.json", "--html", "absent.json"],
+            "a file of its own",
+        ),
         (&["--max-slowdown", "0.1"], "such as 10%"),
         (
             &["--max-slowdown", "10%", "--only", "Scan"],

@@ -38,7 +38,7 @@ pub struct BenchArgs {
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "peers")]
     pub peer: Vec<String>,
     /// Fail if the second of two services surely takes so much longer for any operation, such as 10%
-    #[arg(long, value_name = "PERCENT", value_parser = percent, conflicts_with_all = ["peers", "report", "into"])]
+    #[arg(long, value_name = "PERCENT", value_parser = percent, conflicts_with_all = ["peers", "peer", "report", "into"])]
     pub max_slowdown: Option<f64>,
     /// Only operations whose name contains this word; may be repeated
     #[arg(long, value_name = "WORD")]
@@ -77,6 +77,6 @@ fn minutes(text: &str) -> Result<f64, String> {
 fn percent(text: &str) -> Result<f64, String> {
     match text.strip_suffix('%').map(|it| it.trim().parse::<f64>()) {
         Some(Ok(number)) if number > 0.0 && number.is_finite() => Ok(number),
-        _ => Err("give more than 0 percent, with the sign, such as 10%".to_owned()),
+        _ => Err("give a number above 0 and a percent sign, such as 10%".to_owned()),
     }
 }

@@ -9,6 +9,8 @@ use crate::ratio::median;
 const FALSE_ALARM_RISK: f64 = 0.01;
 /// The risk of passing an operation that is slower. The gate passes only if all do, so this one need not be shared.
 const FALSE_PASS_RISK: f64 = 0.05;
+/// An operation whose median is beyond the limit gets so many times the time of another, since it alone can decide the gate.
+const SUSPECT_SHARE: u32 = 8;
 /// After so many failed rounds in a row, an operation is given up.
 const FAILURES_IN_A_ROW_MAX: usize = 3;
 
@@ -62,10 +64,20 @@ impl Trial {
         })
     }
 
-    /// The open operation that has had the least time. So the rounds of each are spread over the whole run, and a burst of other
+    /// The open operation that has had the least of its share. So the rounds of each are spread over the whole run, and a burst of other
     /// load takes few of them.
     pub fn next_operation(&self) -> Option<usize> {
-        let (index, _) = self.open().min_by_key(|(_, spent)| *spent)?;
+        let share = |index: usize| {
+            let ratio = self.gate.comparisons.get(index).and_then(|it| it.ratio);
+            if ratio > Some(self.gate.ratio_max()) {
+                SUSPECT_SHARE
+            } else {
+                1
+            }
+        };
+        let (index, _) = self
+            .open()
+            .min_by_key(|(index, spent)| *spent / share(*index))?;
         Some(index)
     }
 
@@ -112,6 +124,21 @@ mod tests {
             }
         }
         trial.gate
+    }
+
+    #[test]
+    fn operations_without_a_verdict_leave_a_slower_one_enough_rounds() {
+        let mut counts = [0; OPERATIONS];
+        let gate = run(|index| {
+            counts[index] += 1;
+            // Two of three rounds of the first are beyond the limit, and just under half of the others'.
+            let is_beyond = match index {
+                0 => counts[0] % 3 > 0,
+                _ => counts[index] % 2 == 0,
+            };
+            Round::Ratio(if is_beyond { 1.3 } else { 0.8 })
+        });
+        assert_eq!(gate.verdict(), Verdict::Slower);
     }
 
     /// The exit statuses of 20 gates on a simulated machine. Its speed jumps by up to four times between rounds, each turn
