@@ -3,10 +3,11 @@
 //!
 //! - [`source`]: where the files come from; [`clause`] and [`record`]: what they hold.
 
+pub mod built_in;
 pub mod clause;
 pub mod coverage;
 pub mod record;
-pub mod source;
+mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -12,8 +12,11 @@ use super::CorpusError;
 
 /// The embedded files, by their path relative to `corpus/`.
 static BUILT_IN: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
+    if let Some(folder) = option_env!("BUILT_IN_CORPUS_FOLDER") {
+        return super::built_in::read(Path::new(folder)).unwrap_or_default();
+    }
     let packed: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/corpus.json.gz"));
-    // The build script wrote this data, and a test compares it with the folder.
+    // The build script wrote this data, and the tests of the packages use it.
     let text = io::read_to_string(GzDecoder::new(packed)).unwrap_or_default();
     serde_json::from_str(&text).unwrap_or_default()
 });
