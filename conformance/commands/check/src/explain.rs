@@ -116,7 +116,9 @@ fn script_of_case_in(
         for step in steps.into_iter().flatten() {
             script.comment(&format!("  {step}"));
         }
-        write_generated_objects(&mut script, case, is_verbose);
+        if write_generated_objects(&mut script, case, is_verbose) {
+            return script.text();
+        }
         script.line(&format!("endpoint=${{ENDPOINT:-{default}}}"));
         let selection = match file {
             Some(file) => format!("--case-file {}", quote(&file.to_string_lossy())),
@@ -139,24 +141,28 @@ fn script_of_case_in(
     script.text()
 }
 
-/// The commands that save the source objects of the case's imports as files. They may have megabytes.
-fn write_generated_objects(script: &mut Script, case: &Case, is_verbose: bool) {
+/// The commands that save the source objects of the case's imports as files. They may have megabytes. Returns whether
+/// there are any.
+fn write_generated_objects(script: &mut Script, case: &Case, is_verbose: bool) -> bool {
     let objects = case.steps.iter().filter_map(|step| match step {
         Step::Put(put) => generated_objects(put.lines.as_ref()?.first()?, put.compress).ok(),
         _ => None,
     });
     let mut objects = objects.flatten().peekable();
     if objects.peek().is_none() {
-        return;
+        return false;
     } else if !is_verbose {
-        return script
-            .comment("With --verbose, this script also saves the objects that the case imports.");
+        script.comment(
+            "With --verbose, this script saves the objects that the case imports instead.",
+        );
+        return false;
     }
     script.line(r#"objects=$(mktemp -d) && echo "the objects that the case imports are in $objects" || exit 2"#);
     for (number, (_, bytes)) in objects.enumerate() {
         let text = BASE64_STANDARD.encode(bytes);
         script.line(&format!("base64 -d >\"$objects/{number}\" <<<'{text}'"));
     }
+    true
 }
 
 /// The lines that are specific to the case: clean-up, set-up and steps.

@@ -22,6 +22,8 @@ pub struct WrongKeys<'a> {
     pub missing: &'a [Value],
     pub changed: &'a [Value],
     pub extra: &'a [Value],
+    /// The one that the report shows first, which is then the example.
+    pub shown: Option<&'a Value>,
 }
 
 /// What the keys say about a defect.
@@ -69,7 +71,7 @@ fn explain_in(
     let [missing, changed, extra] =
         lists.map(|list| BTreeSet::from_iter(list.iter().filter_map(number)));
     let all = BTreeSet::from_iter([&missing, &changed, &extra].into_iter().flatten().copied());
-    let example = *all.first()?;
+    let example = wrong.shown.and_then(number).or(all.first().copied())?;
 
     let facts = (0..keys.len()).map(|key| (key, facts(teller, comparison, key)));
     // A key that has not been written yet cannot come back.

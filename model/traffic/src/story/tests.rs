@@ -28,7 +28,7 @@ fn explained(teller: &Teller, comparison: usize, is_wrong: impl Fn(&str) -> bool
     let wrong = WrongKeys {
         missing: &missing,
         extra: &extra,
-        changed: &[],
+        ..WrongKeys::default()
     };
     explain(&comparison.subject, &expected(comparison), wrong).unwrap()
 }

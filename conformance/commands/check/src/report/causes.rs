@@ -36,7 +36,7 @@ pub struct Cause {
 }
 
 impl Cause {
-    /// Describes how many cases have this cause, as in `12 cases; this fix alone repairs 9`.
+    /// Describes how many cases have this cause, as in `12 cases; this fix alone repairs at least 9`.
     pub fn count_summary(&self) -> String {
         let cases = counted(self.cases.len(), "case");
         match self.gained {
@@ -45,7 +45,7 @@ impl Cause {
             }
             gained if gained == self.cases.len() => cases,
             0 => format!("{cases}, with other differences too"),
-            gained => format!("{cases}; this fix alone repairs {gained}"),
+            gained => format!("{cases}; this fix alone repairs at least {gained}"),
         }
     }
 }

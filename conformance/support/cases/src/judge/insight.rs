@@ -59,6 +59,7 @@ pub fn of_story(
     blames: &[Blamed],
 ) -> Option<Insight> {
     let leading = blames.iter().min();
+    let first = blames.iter().position(|it| Some(it) == leading);
     let keys = |mismatch| {
         let wrongs = compared.wrongs.iter().zip(blames);
         let wrongs =
@@ -74,6 +75,9 @@ pub fn of_story(
             missing,
             changed,
             extra,
+            shown: first
+                .and_then(|it| compared.wrongs.get(it))
+                .map(|it| &it.key),
         },
     )?;
     let last = explanation.calls.iter().rev().take(WRITES_MAX).rev();
