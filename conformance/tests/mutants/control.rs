@@ -80,6 +80,17 @@ fn habits() -> Vec<Mutant> {
                     item["_version"] = json!({ "N": "1" });
                 }
             }),
+        mutant("scans-trim-strings", "")
+            .on("Scan")
+            .edits_response(|_, _, body| {
+                body["Items"].for_each_object(|it| {
+                    if let Some(Value::String(text)) = it.get_mut("S")
+                        && !text.trim().is_empty()
+                    {
+                        *text = text.trim().to_owned();
+                    }
+                })
+            }),
         mutant("scans-repeat-an-item", "")
             .on("Scan")
             .edits_response(|_, _, body| {
@@ -478,8 +489,32 @@ fn a_confused_arn_is_the_paths_fault(corpus: &Corpus) {
     }
 }
 
+/// A rejection is a wrong response of the live table, and neither a loss of data nor a gap in a path.
+fn a_rejection_stands_in_the_live_row_alone(corpus: &Corpus) {
+    let ids = [
+        "data-chain/overlapping-restores",
+        "data-chain/story-imported",
+    ];
+    let mut part = corpus.clone();
+    part.cases.retain(|it| ids.contains(&it.id.as_str()));
+    for operation in ["UpdateTable", "DeleteItem"] {
+        let rejects = mutant("", "").on(operation).rejects("ValidationException");
+        let runs = runner::run(&rejects.layer, &Vec::from_iter(&part.cases));
+        let mut file = Expectations::default();
+        file.update(&runs, &part.cases, "mutant", "2026-01-01");
+        let table = paths::markdown(&[Row::of_expectations(&part, &file)]);
+        assert!(
+            table.contains("| wrong responses |") && table.ends_with("| right data |\n"),
+            "{table}"
+        );
+    }
+}
+
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let mut trials = vec![
+        trial("control-has-rejections-in-its-own-row", || {
+            a_rejection_stands_in_the_live_row_alone(corpus)
+        }),
         trial("control-excuses-no-confused-arn", || {
             a_confused_arn_is_the_paths_fault(corpus)
         }),

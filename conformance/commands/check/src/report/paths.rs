@@ -4,6 +4,7 @@
 //! The `data-*` cases send generated edge-case items through each path: unusual keys, extreme values and large sizes.
 
 mod proof;
+mod shows;
 
 use std::collections::BTreeMap;
 
@@ -11,35 +12,16 @@ use lookback_command::counted;
 
 use super::table::title;
 use super::{Judged, Report};
-use crate::blame::strength::CaseEvidence;
 use crate::case::Case;
 use crate::corpus::Corpus;
-use crate::expectations::known::Entry;
-use crate::expectations::{Expectations, KnownDifferences};
-use crate::finding::{Blamed, Finding, Kind, RecoveryPath, StepKind, Tier, Verdict};
+use crate::expectations::Expectations;
+use crate::finding::{Blamed, Finding, RecoveryPath, Tier, Verdict};
 use crate::run::{CaseResult, PathQuestion};
 use crate::tier::path::is_data_case_id;
-use crate::verdict::reason::ReasonKind;
+use shows::{Ending, Shows, is_item_call, of_live_table, of_path};
 
 /// The opening and closing markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- paths:begin -->\n", "<!-- paths:end -->");
-
-/// What one case shows about the data of the live table, or of its recovery path.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Shows {
-    RightData,
-    WrongData,
-    /// A kind of wrong data: the path has returned no items at all, such as a SYSTEM backup that does not exist.
-    NoData,
-    /// The live table has rejected a valid write or read, or accepted a write that has to fail.
-    WrongResponse,
-    NotOffered,
-    /// The items were not compared, or their differences rest on weak evidence or belong to another path.
-    NotCompared,
-    /// The case was skipped, needed something that the test setup lacks (such as a movable clock or S3), never reached the
-    /// state under test, or could not fill its live table.
-    NotRun,
-}
 
 /// What the cases show together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,13 +60,6 @@ pub(super) struct Cell {
     /// The number of cases that have shown it to be right or wrong.
     compared_count: usize,
     was_tried: bool,
-}
-
-/// How a case has ended.
-struct Ending<'a> {
-    verdict: Verdict,
-    reason: &'a str,
-    differences: Option<KnownDifferences>,
 }
 
 /// The columns: each path, then `None` for several paths in one case.
@@ -131,11 +106,7 @@ impl PathQuestion for TableOfPaths<'_> {
     }
 
     fn shows_wrong_data(&self, case: &Case, run: &CaseResult) -> bool {
-        let ending = Ending {
-            verdict: run.verdict,
-            reason: "",
-            differences: run.failure.as_ref().map(KnownDifferences::of),
-        };
+        let ending = Ending::of_run(run.verdict, "", run.failure.as_ref());
         let shown = column_of(case).map(|column| of_path(self.0, case, column, &ending));
         matches!(shown, Some(Shows::WrongData | Shows::NoData))
     }
@@ -153,11 +124,8 @@ impl Row {
         let title = title(&report.target.name, &report.target.versions);
         Self::new(title, corpus, |case| {
             let run = runs.get(&case.id)?;
-            Some(Ending {
-                verdict: run.verdict,
-                reason: run.reason.as_deref().unwrap_or_default(),
-                differences: run.failure.as_ref().map(KnownDifferences::of),
-            })
+            let reason = run.reason.as_deref().unwrap_or_default();
+            Some(Ending::of_run(run.verdict, reason, run.failure.as_ref()))
         })
     }
 
@@ -169,6 +137,7 @@ impl Row {
                 verdict: listed.map_or(Verdict::Pass, |it| it.verdict),
                 reason: listed.map_or("", |it| &it.reason),
                 differences: file.differences.get(&case.id).cloned(),
+                has_only_rejections: false,
             })
         })
     }
@@ -338,140 +307,6 @@ impl Cell {
             Answer::WrongData | Answer::WrongResponses => "bad",
             _ => "quiet",
         }
-    }
-}
-
-/// What a case shows unless it has failed in a known way.
-fn without_differences(ending: &Ending<'_>) -> Shows {
-    match (ending.verdict, ReasonKind::parse(ending.reason)) {
-        (Verdict::Pass, _) => Shows::RightData,
-        (Verdict::Unsupported, ReasonKind::Missing(_)) => Shows::NotRun,
-        (Verdict::Unsupported, kind) if kind.is_state_not_reached() => Shows::NotRun,
-        (Verdict::Unsupported, _) => Shows::NotOffered,
-        _ => Shows::NotCompared,
-    }
-}
-
-fn entries<'e>(ending: &'e Ending<'_>) -> Option<Vec<Entry<'e>>> {
-    let differences = ending
-        .differences
-        .as_ref()
-        .filter(|_| ending.verdict == Verdict::Fail);
-    differences.map(|it| it.entries().collect())
-}
-
-fn is_item_call(finding: &Finding) -> bool {
-    match &finding.step.kind {
-        StepKind::Call(operation) => ["Item", "Execute", "Scan", "Query"]
-            .iter()
-            .any(|it| operation.contains(it)),
-        kind => *kind == StepKind::GeneratedWrites,
-    }
-}
-
-fn of_live_table(corpus: &Corpus, case: &Case, ending: &Ending<'_>) -> Shows {
-    let Some(entries) = entries(ending) else {
-        return without_differences(ending);
-    };
-    let is_strong = !corpus.strength(case).is_weak();
-    let takes_a_path = !RecoveryPath::all_of(case).is_empty();
-    let losses = entries
-        .iter()
-        .filter(|it| it.tier == Some(Tier::Data) && it.recovery_path().is_some());
-    let first_loss = losses.filter_map(|it| it.outline().step.index).min();
-    let mut shows = Shows::RightData;
-    for entry in entries {
-        let finding = entry.outline();
-        // A write may rightly get another response once a path has lost or changed its item.
-        if finding.blamed == Blamed::Step && first_loss.is_some() && finding.step.index > first_loss
-        {
-            continue;
-        }
-        // The same holds for a copy that lacks an index. Its source has had each kind of generated write before.
-        let follows_a_path = finding
-            .step
-            .index
-            .and_then(|it| RecoveryPath::last_started(case, it))
-            .is_some();
-        if finding.step.kind == StepKind::GeneratedWrites && follows_a_path {
-            continue;
-        }
-        let is_own =
-            finding.blamed == Blamed::LiveTable || (finding.blamed == Blamed::Step && is_strong);
-        let is_rejection = finding.blamed == Blamed::LiveTable
-            || finding.step.kind == StepKind::Preparation
-            || (takes_a_path && is_item_call(&finding) && finding.is_wrong_status_or_error());
-        match entry.tier {
-            Some(Tier::Data) if is_own && !entry.is_failed_read() => return Shows::WrongData,
-            Some(Tier::Data) if is_own => shows = Shows::WrongResponse,
-            Some(Tier::Behaviour) if is_own && is_rejection => shows = Shows::WrongResponse,
-            // What a path has lost, or nobody has compared, says nothing about the live table.
-            None | Some(Tier::Data) if shows == Shows::RightData => shows = Shows::NotCompared,
-            _ => {}
-        }
-    }
-    shows
-}
-
-fn of_path(
-    corpus: &Corpus,
-    case: &Case,
-    column: Option<RecoveryPath>,
-    ending: &Ending<'_>,
-) -> Shows {
-    let Some(entries) = entries(ending) else {
-        return without_differences(ending);
-    };
-    let data = entries.iter().filter(|it| it.tier == Some(Tier::Data));
-    let of_paths = Vec::from_iter(
-        data.map(Entry::outline)
-            .filter(|it| it.recovery_path().is_some()),
-    );
-    // A case of one path may use another one to fill its table, or to read it.
-    let own = of_paths
-        .iter()
-        .filter(|it| column.is_none() || it.recovery_path() == column);
-    let evidence = CaseEvidence::of(corpus, case);
-    let is_strong = |it: &Finding| {
-        // A path guarantees the items of a table. Which indexes its copy has is for the case's own evidence to say.
-        let is_about_table =
-            it.kind != Kind::NotReturned && it.step.kind != StepKind::Items { reads_index: true };
-        !evidence.case_strength.is_weak()
-            || evidence
-                .stronger_clause_for_wrong_data(it.recovery_path(), is_about_table)
-                .is_some()
-    };
-    let gaps = entries
-        .iter()
-        .filter(|it| it.tier.is_none())
-        .map(Entry::outline);
-    let gaps = Vec::from_iter(gaps);
-    let mut uncompared = gaps
-        .iter()
-        .filter(|it| it.kind == Kind::NotCompared)
-        .peekable();
-    if own.clone().any(is_strong) {
-        match own.clone().all(|it| it.kind == Kind::NotReturned) {
-            true => Shows::NoData,
-            false => Shows::WrongData,
-        }
-    } else if !of_paths.is_empty() {
-        // Where everything was compared and only another path has lost items, the case speaks neither for nor against this one.
-        match own.count() == 0 && uncompared.peek().is_none() {
-            true => Shows::NotRun,
-            false => Shows::NotCompared,
-        }
-    } else if uncompared.peek().is_none() {
-        Shows::RightData
-    } else if gaps
-        .iter()
-        .any(|it| it.kind == Kind::EarlyEnd(Verdict::Unsupported))
-    {
-        Shows::NotOffered
-    } else if uncompared.all(|it| it.blamed == Blamed::LiveTable) {
-        Shows::NotRun
-    } else {
-        Shows::NotCompared
     }
 }
 

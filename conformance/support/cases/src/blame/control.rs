@@ -32,12 +32,10 @@ impl Control {
     }
 
     /// The items that it does not have in exactly this form.
-    pub fn absent<'i>(&self, items: &'i [Value]) -> Vec<&'i Value> {
+    pub fn absent(&self, items: &[Value]) -> Vec<Value> {
         let counts = multiset(self.items());
-        items
-            .iter()
-            .filter(|it| !counts.contains_key(&canonical_item(it)))
-            .collect()
+        let is_absent = |it: &&Value| !counts.contains_key(&canonical_item(it));
+        items.iter().filter(is_absent).cloned().collect()
     }
 
     /// What an export with this filter has of it.
@@ -58,21 +56,12 @@ impl Control {
                 (Err(_), ..) => false,
                 (_, Found::Nothing, _) => by_key.get(&wrong.key).is_none(),
                 (_, Found::Items(items), Mismatch::Repeated) => {
-                    items.iter().all(|it| count(it) > 1)
+                    by_key.all(&wrong.key).len() > 1 && items.iter().all(|it| count(it) > 0)
                 }
                 (_, Found::Items(items), _) => items.iter().all(|it| count(it) > 0),
                 _ => false,
             });
         explains.collect()
-    }
-
-    /// For each wrong item, whether it has other attributes than expected, and the live table lacks it altogether.
-    pub fn lacks(&self, wrongs: &[&Wrong]) -> Vec<bool> {
-        let mut by_key = ByKey::of(self);
-        let lacks = wrongs.iter().map(|it| {
-            self.0.is_ok() && it.mismatch == Mismatch::Changed && by_key.get(&it.key).is_none()
-        });
-        lacks.collect()
     }
 
     /// For each wrong record of an incremental export, whether it tells how the live table changed from `before` to `self`.
@@ -147,7 +136,7 @@ fn multiset(items: &[Value]) -> BTreeMap<Canonical, usize> {
 struct ByKey<'c> {
     items: &'c [Value],
     /// An index for each list of attribute names that was asked for.
-    indexes: BTreeMap<Vec<String>, BTreeMap<Canonical, &'c Value>>,
+    indexes: BTreeMap<Vec<String>, BTreeMap<Canonical, Vec<&'c Value>>>,
 }
 
 impl<'c> ByKey<'c> {
@@ -159,17 +148,28 @@ impl<'c> ByKey<'c> {
     }
 
     fn get(&mut self, key: &Value) -> Option<&'c Value> {
-        let names = Vec::from_iter(key.as_object()?.keys().cloned());
+        self.all(key).last().copied()
+    }
+
+    fn all(&mut self, key: &Value) -> &[&'c Value] {
+        let Some(attributes) = key.as_object() else {
+            return &[];
+        };
+        let names = Vec::from_iter(attributes.keys().cloned());
         let index = self.indexes.entry(names).or_insert_with_key(|names| {
-            let keyed = self.items.iter().map(|item| {
+            let mut index = BTreeMap::<_, Vec<_>>::new();
+            for item in self.items {
                 let key = names
                     .iter()
                     .filter_map(|it| Some((it, item.get(it)?.clone())));
-                (canonical_item(&key.collect()), item)
-            });
-            keyed.collect()
+                index
+                    .entry(canonical_item(&key.collect()))
+                    .or_default()
+                    .push(item);
+            }
+            index
         });
-        index.get(&canonical_item(key)).copied()
+        index.get(&canonical_item(key)).map_or(&[], Vec::as_slice)
     }
 }
 

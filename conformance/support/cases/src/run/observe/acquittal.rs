@@ -116,13 +116,24 @@ impl Session<'_> {
         };
         let explained = twin.explains(&wrongs_of(&pending));
         let pending = acquit(pending, explained, Blamed::LiveTable, blames).1;
-        // An import may bring an item that the service rejects in every write, so that it stays as it came.
-        let unwritable = twin.lacks(&wrongs_of(&pending));
-        let pending = acquit(pending, unwritable, Blamed::LiveTable, blames).1;
+        let pending = self.acquit_beside_unlike_twin(pending, blames);
         // A twin has the writes of every table before it, but not what an earlier path has lost.
         if source.states.iter().any(|it| self.path_of(*it).is_some()) {
             self.blame_source(&source, pending, None, blames).await;
         }
+    }
+
+    /// An import may bring items that no write of the service can produce, so that no twin starts like its table. If the import
+    /// was right, what has gone wrong since then is the fault of those writes. Returns the items that are still pending.
+    fn acquit_beside_unlike_twin<'w>(
+        &self,
+        pending: Pending<'w>,
+        blames: &mut [Blamed],
+    ) -> Pending<'w> {
+        let is_excused =
+            self.controls.has_unlike_twin && !self.mismatches.blames(RecoveryPath::Import);
+        let explained = vec![is_excused; pending.len()];
+        acquit(pending, explained, Blamed::LiveTable, blames).1
     }
 
     /// Acquits a path of the wrong items that its source showed too, and finds out whose fault those are.
@@ -152,7 +163,8 @@ impl Session<'_> {
                     let before = self.control_of_twin(since).await;
                     if let Some(after) = self.control_of_twin(state).await {
                         let explained = explains(source, &after, before.as_deref(), &inherited);
-                        acquit(inherited, explained, Blamed::LiveTable, blames);
+                        let pending = acquit(inherited, explained, Blamed::LiveTable, blames).1;
+                        self.acquit_beside_unlike_twin(pending, blames);
                     }
                 }
             }
@@ -247,7 +259,12 @@ impl Session<'_> {
     ) -> Option<Findings> {
         let input = self.value(input).await.ok()?;
         let table = input.get("TableName")?.as_str()?;
-        let stand_in = match self.stand_in(table).await {
+        // The table of another account or region only shares its name with one of the timeline.
+        let own = match step {
+            Step::Call(it) if it.caller.is_some() => None,
+            _ => self.stand_in(table).await,
+        };
+        let stand_in = match own {
             // A table needs no items to reject a request.
             None if is_rejected => self.table_like(table, Vec::new).await,
             stand_in => stand_in,

@@ -32,6 +32,8 @@ pub(in crate::run) struct Controls {
     pub is_reading: bool,
     /// Whether the findings of the current step have been compared with a control.
     pub has_judged_step: bool,
+    /// Whether a twin could not be given the items that it had to start with.
+    pub has_unlike_twin: bool,
     /// The twins, by their table and the number of its writes.
     twins: BTreeMap<(usize, usize), String>,
     twin_count: usize,
@@ -269,19 +271,24 @@ impl Session<'_> {
             self.try_write(batch).await?;
         }
         // A defect of batches must not change the state that the twin starts in.
-        let filled = Some(name.to_owned()).filter(|_| !recipe.items.is_empty());
-        let filled = self.scan_control(filled).await;
-        for item in filled
-            .map(|it| it.absent(&recipe.items))
-            .unwrap_or_default()
-        {
+        let absent = self.absent_from(name, &recipe.items).await;
+        for item in &absent {
             let input = json!({ "TableName": name, "Item": item });
             self.try_write(Request::of("PutItem", &input)).await?;
+        }
+        if !recipe.writes.is_empty() && !self.absent_from(name, &absent).await.is_empty() {
+            self.controls.has_unlike_twin = true;
         }
         for write in recipe.writes {
             self.try_write(write).await?;
         }
         Ok(())
+    }
+
+    async fn absent_from(&mut self, table: &str, items: &[Value]) -> Vec<Value> {
+        let table = (!items.is_empty()).then(|| table.to_owned());
+        let control = self.scan_control(table).await;
+        control.map(|it| it.absent(items)).unwrap_or_default()
     }
 
     /// Sends a write. `None` if the service does not offer it.

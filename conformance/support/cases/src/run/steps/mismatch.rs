@@ -32,6 +32,8 @@ const TRANSIENT_STATUSES: [&str; 6] = [
     "DISABLING",
     "IN_PROGRESS",
 ];
+/// The operations that set up a table, and are no part of any path.
+const TABLE_CHANGES: [&str; 3] = ["CreateTable", "UpdateTable", "UpdateTimeToLive"];
 /// The name of the case variable that stores the mismatches while the case is suspended. No `${name}` can refer to it.
 const SAVED_MISMATCHES: &str = "{mismatches}";
 
@@ -64,6 +66,11 @@ impl Mismatches {
 
     pub fn has_wrong_items(&self) -> bool {
         self.failures.iter().any(Findings::has_wrong_items)
+    }
+
+    pub fn blames(&self, path: RecoveryPath) -> bool {
+        let mut findings = self.failures.iter().flat_map(|it| &it.0);
+        findings.any(|it| it.recovery_path() == Some(path))
     }
 
     /// Reads what a suspended case has saved, also under an earlier release.
@@ -253,8 +260,16 @@ impl Session<'_> {
             }
             None => Finding::unchecked(step, Kind::NotCompared, "no comparison".to_owned()),
         };
-        let is_stopped_by_write =
-            !continues && self.case.steps.get(current_step_index).is_some_and(writes);
+        let changes_live_table = |step: &Step| {
+            operation(step).is_some_and(|it| TABLE_CHANGES.contains(&it))
+                && RecoveryPath::of_compared_items(self.case, current_step_index, step).is_none()
+        };
+        let stopping = self
+            .case
+            .steps
+            .get(current_step_index)
+            .filter(|_| !continues);
+        let is_stopped_by_write = stopping.is_some_and(|it| writes(it) || changes_live_table(it));
         let last = self.mismatches.failures.last().and_then(Findings::first);
         let is_unreadable =
             last.is_some_and(|it| it.blamed == Blamed::LiveTable && it.step.index == Some(index));
