@@ -238,7 +238,7 @@ pub async fn measure(
             next_progress = begun + PROGRESS_PERIOD;
             progress(&format!(
                 "{} of {} without a verdict, at most {} s left",
-                trial.open().count(),
+                trial.open_count(),
                 counted(operations.len(), "operation"),
                 (deadline - begun).as_secs()
             ));

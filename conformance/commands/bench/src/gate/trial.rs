@@ -10,7 +10,7 @@ const FALSE_ALARM_RISK: f64 = 0.01;
 /// The risk of passing an operation that is slower. The gate passes only if all do, so this one need not be shared.
 const FALSE_PASS_RISK: f64 = 0.05;
 /// An operation whose median is beyond the limit gets so many times the time of another, since it alone can decide the gate.
-const SUSPECT_SHARE: u32 = 8;
+const SUSPECT_SHARE: u32 = 6;
 /// After so many failed rounds in a row, an operation is given up.
 const FAILURES_IN_A_ROW_MAX: usize = 3;
 
@@ -28,8 +28,11 @@ pub enum Round {
 #[derive(Default)]
 struct Series {
     sorted_ratios: Vec<f64>,
+    /// The time of its rounds, divided by its share in each.
     spent: Duration,
     failures_in_a_row: usize,
+    /// The number of rounds after which it first seemed surely slower.
+    rounds_to_alarm: Option<usize>,
 }
 
 /// A gate that is being measured.
@@ -54,40 +57,47 @@ impl Trial {
         }
     }
 
-    /// The indexes of the operations that still need rounds, with the time that each has had.
-    pub fn open(&self) -> impl Iterator<Item = (usize, Duration)> {
+    /// The operations that are not known to be within the limit and have not been given up, each with its index and verdict.
+    fn in_doubt(&self) -> impl Iterator<Item = (usize, Verdict, &Series)> {
         let operations = self.gate.comparisons.iter().zip(&self.series).enumerate();
         operations.filter_map(|(index, (comparison, series))| {
-            let is_open = comparison.verdict(self.gate.ratio_max()) == Verdict::NotJudged
-                && series.failures_in_a_row < FAILURES_IN_A_ROW_MAX;
-            is_open.then_some((index, series.spent))
+            let verdict = comparison.verdict(self.gate.ratio_max());
+            (verdict >= Verdict::NotJudged && series.failures_in_a_row < FAILURES_IN_A_ROW_MAX)
+                .then_some((index, verdict, series))
         })
     }
 
-    /// The open operation that has had the least of its share. So the rounds of each are spread over the whole run, and a burst of other
-    /// load takes few of them.
+    /// The number of operations that still need rounds. An alarm has to last for as many rounds again, because other load can
+    /// hold up one service for several rounds in a row.
+    pub fn open_count(&self) -> usize {
+        let open = self.in_doubt().filter(|(_, verdict, series)| {
+            *verdict == Verdict::NotJudged
+                || series.rounds_to_alarm > Some(series.sorted_ratios.len() / 2)
+        });
+        open.count()
+    }
+
+    /// The operation in doubt that has had the least of its share, as long as any is open. So the rounds of each are spread over
+    /// the whole run, and a burst of other load takes few of them.
     pub fn next_operation(&self) -> Option<usize> {
-        let share = |index: usize| {
-            let ratio = self.gate.comparisons.get(index).and_then(|it| it.ratio);
-            if ratio > Some(self.gate.ratio_max()) {
-                SUSPECT_SHARE
-            } else {
-                1
-            }
-        };
-        let (index, _) = self
-            .open()
-            .min_by_key(|(index, spent)| *spent / share(*index))?;
-        Some(index)
+        let (index, ..) = self.in_doubt().min_by_key(|(.., series)| series.spent)?;
+        (self.open_count() > 0).then_some(index)
     }
 
     pub fn record(&mut self, index: usize, round: Round, took: Duration) {
         let risk = FALSE_ALARM_RISK / self.series.len() as f64;
+        let ratio_max = self.gate.ratio_max();
         let comparison = self.gate.comparisons.get_mut(index);
         let Some((comparison, series)) = comparison.zip(self.series.get_mut(index)) else {
             return;
         };
-        series.spent += took;
+        let is_suspect = comparison.ratio > Some(ratio_max)
+            && comparison.verdict(ratio_max) == Verdict::NotJudged;
+        series.spent += if is_suspect {
+            took / SUSPECT_SHARE
+        } else {
+            took
+        };
         match round {
             Round::NotOffered => comparison.is_left_out = true,
             Round::Failed(why) => {
@@ -102,6 +112,9 @@ impl Trial {
                 comparison.ratio = median(ratios);
                 comparison.low = interval::low(ratios, risk);
                 comparison.high = interval::high(ratios, FALSE_PASS_RISK);
+                if comparison.verdict(ratio_max) == Verdict::Slower {
+                    series.rounds_to_alarm.get_or_insert(ratios.len());
+                }
             }
         }
     }
@@ -139,6 +152,16 @@ mod tests {
             Round::Ratio(if is_beyond { 1.3 } else { 0.8 })
         });
         assert_eq!(gate.verdict(), Verdict::Slower);
+    }
+
+    #[test]
+    fn a_burst_of_load_on_the_candidate_fails_no_gate() {
+        let mut count = 0;
+        let gate = run(|index| {
+            count += usize::from(index == 0);
+            Round::Ratio(if index == 0 && count <= 16 { 2.0 } else { 1.0 })
+        });
+        assert_eq!(gate.verdict(), Verdict::Within);
     }
 
     /// The exit statuses of 20 gates on a simulated machine. Its speed jumps by up to four times between rounds, each turn
