@@ -3,11 +3,11 @@
 //!
 //! - [`source`]: where the files come from; [`clause`] and [`record`]: what they hold.
 
-pub mod built_in;
+mod built_in;
 pub mod clause;
 pub mod coverage;
 pub mod record;
-mod source;
+pub mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
 
