@@ -116,9 +116,7 @@ fn script_of_case_in(
         for step in steps.into_iter().flatten() {
             script.comment(&format!("  {step}"));
         }
-        if write_generated_objects(&mut script, case, is_verbose) {
-            return script.text();
-        }
+        write_generated_objects(&mut script, case, is_verbose);
         script.line(&format!("endpoint=${{ENDPOINT:-{default}}}"));
         let selection = match file {
             Some(file) => format!("--case-file {}", quote(&file.to_string_lossy())),
@@ -141,28 +139,24 @@ fn script_of_case_in(
     script.text()
 }
 
-/// The commands that save the source objects of the case's imports as files. They may have megabytes. Returns whether
-/// there are any.
-fn write_generated_objects(script: &mut Script, case: &Case, is_verbose: bool) -> bool {
+/// The commands that save the source objects of the case's imports as files. They may have megabytes.
+fn write_generated_objects(script: &mut Script, case: &Case, is_verbose: bool) {
     let objects = case.steps.iter().filter_map(|step| match step {
         Step::Put(put) => generated_objects(put.lines.as_ref()?.first()?, put.compress).ok(),
         _ => None,
     });
     let mut objects = objects.flatten().peekable();
     if objects.peek().is_none() {
-        return false;
+        return;
     } else if !is_verbose {
-        script.comment(
-            "With --verbose, this script saves the objects that the case imports instead.",
-        );
-        return false;
+        return script
+            .comment("With --verbose, this script also saves the objects that the case imports.");
     }
     script.line(r#"objects=$(mktemp -d) && echo "the objects that the case imports are in $objects" || exit 2"#);
     for (number, (_, bytes)) in objects.enumerate() {
         let text = BASE64_STANDARD.encode(bytes);
         script.line(&format!("base64 -d >\"$objects/{number}\" <<<'{text}'"));
     }
-    true
 }
 
 /// The lines that are specific to the case: clean-up, set-up and steps.

@@ -258,7 +258,7 @@ fn a_verbose_script_saves_the_generated_objects_of_an_import() {
     let mut corpus = crate::corpus::Corpus::load(&crate::corpus::Source::BuiltIn).unwrap();
     let script =
         super::script_by_name(&mut corpus, "data-import/ion-numbers", &[], None, true).unwrap();
-    assert!(!script.contains("\nlookback "), "it must reach no service");
-    let script = format!("{script}\ngzip -dcf \"$objects/0\"; rm -r \"$objects\"");
+    let script =
+        format!("lookback() {{ gzip -dcf \"$objects/0\"; rm -r \"$objects\"; }}\n{script}");
     assert!(String::from_utf8_lossy(&printed_by(&script)).contains("{Item:"));
 }

@@ -91,7 +91,7 @@ fn source_hint(lines: &mut Lines, case: &JudgedCase) {
     };
     if case.findings().into_iter().any(is_imported) {
         let text = format!(
-            "--explain {} --verbose prints a script that saves the imported objects",
+            "--explain {} --verbose prints a script that saves the imported objects, and runs the case at $ENDPOINT",
             case.id
         );
         lines.line("source", &text);

@@ -130,8 +130,9 @@ impl Session<'_> {
         pending: Pending<'w>,
         blames: &mut [Blamed],
     ) -> Pending<'w> {
-        let is_excused =
-            self.controls.has_unlike_twin && !self.mismatches.blames(RecoveryPath::Import);
+        let is_excused = self.controls.has_unlike_twin
+            && RecoveryPath::all_of(self.case).contains(&RecoveryPath::Import)
+            && !self.mismatches.blames(RecoveryPath::Import);
         let explained = vec![is_excused; pending.len()];
         acquit(pending, explained, Blamed::LiveTable, blames).1
     }

@@ -67,7 +67,9 @@ impl Session<'_> {
             let was = self.step_aside();
             let mut stand_in = self.stand_in(&table).await;
             // A case need not list the items of an imported table. Those of its index must not be lost with them.
-            if let (None, Some(indexed)) = (&stand_in, expected.expected()) {
+            if let (None, Some(indexed)) = (&stand_in, expected.expected())
+                && self.controls.timeline.is_some()
+            {
                 let scanned = self.scan(&table, None).await.unwrap_or_default();
                 stand_in = self
                     .table_like(&table, || [scanned, indexed.clone()].concat())

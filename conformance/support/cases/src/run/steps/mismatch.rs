@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::files::into_answer;
 use super::step::{kind_of, writes};
@@ -430,7 +430,11 @@ fn can_continue_after(step: &Step, findings: &[&Finding], answer: Option<&Answer
 /// The backups of a listing that are what it asked for, if there are any. A case that went on with another one would blame the
 /// path for returning its items.
 pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
-    let mut summaries = answer.as_ref()?.at("/BackupSummaries")?.as_array()?.clone();
+    let listing = answer
+        .as_ref()
+        .filter(|_| request.operation == "ListBackups");
+    let mut body = listing?.json.clone()?;
+    let summaries = body.get_mut("BackupSummaries")?.as_array_mut()?;
     let input: Value = serde_json::from_slice(&request.body).ok()?;
     let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
     let created_s = |it: &Value| it.get("BackupCreationDateTime")?.as_f64();
@@ -445,7 +449,7 @@ pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -
             .is_none_or(|(it, since_s)| it >= since_s.floor());
         is_recent && matches("BackupType") && matches("TableName")
     });
-    (!summaries.is_empty()).then(|| into_answer(json!({ "BackupSummaries": summaries })))
+    (!summaries.is_empty()).then(|| into_answer(body))
 }
 
 fn blames_path(findings: &Findings) -> bool {

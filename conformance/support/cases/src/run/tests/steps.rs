@@ -98,3 +98,16 @@ async fn items_are_read_to_the_last_page() {
     let body: Value = serde_json::from_slice(&scripted.requests.lock().unwrap()[0].body).unwrap();
     assert_eq!(body["ConsistentRead"], json!(true));
 }
+
+#[tokio::test]
+async fn a_listing_that_differs_still_gives_its_cursor() {
+    let page = json!({ "BackupSummaries": [{}], "LastEvaluatedBackupArn": "a" });
+    let scripted = ScriptedTarget::new([Ok((200, page))]);
+    let steps = r#"[
+        {"call": "ListBackups", "expect": {"body": {"BackupSummaries": [{"BackupName": "n"}]}}, "bind": {"cursor": "/LastEvaluatedBackupArn"}},
+        {"call": "ListBackups", "in": {"ExclusiveStartBackupArn": "${cursor}"}}
+    ]"#;
+    run_steps(&scripted, steps).await;
+    let last = scripted.requests.lock().unwrap().pop().unwrap();
+    assert_eq!(last.body, br#"{"ExclusiveStartBackupArn":"a"}"#);
+}

@@ -401,7 +401,8 @@ impl<'a> View<'a> {
         // An index that has answered one way of reading is ready, so what it rejects from then on it will always reject.
         let mut is_ready = false;
         loop {
-            let was_ready = is_ready;
+            // Recordings of earlier releases have no timeline, and hold the whole poll.
+            let was_ready = is_ready && session.controls.timeline.is_some();
             let mut differences = view.scan(session).await?;
             is_ready |= differences.is_empty();
             // An index that cannot be scanned may still be queried.
