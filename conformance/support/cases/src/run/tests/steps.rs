@@ -104,10 +104,10 @@ async fn a_listing_that_differs_still_gives_its_cursor() {
     let page = json!({ "BackupSummaries": [{}], "LastEvaluatedBackupArn": "a" });
     let scripted = ScriptedTarget::new([Ok((200, page))]);
     let steps = r#"[
-        {"call": "ListBackups", "expect": {"body": {"BackupSummaries": [{"BackupName": "n"}]}}, "bind": {"cursor": "/LastEvaluatedBackupArn"}},
-        {"call": "ListBackups", "in": {"ExclusiveStartBackupArn": "${cursor}"}}
+        {"call": "ListBackups", "in": {"Limit": 1}, "expect": {"body": {"BackupSummaries": [{"BackupName": "n"}]}}, "bind": {"cursor": "/LastEvaluatedBackupArn"}},
+        {"call": "DescribeBackup", "in": {"BackupArn": "${cursor}"}}
     ]"#;
     run_steps(&scripted, steps).await;
     let last = scripted.requests.lock().unwrap().pop().unwrap();
-    assert_eq!(last.body, br#"{"ExclusiveStartBackupArn":"a"}"#);
+    assert_eq!(last.body, br#"{"BackupArn":"a"}"#);
 }
