@@ -31,12 +31,9 @@ impl AdminClient<'_> {
     /// Whether point-in-time recovery is enabled for the table.
     pub(super) async fn has_recovery(&self, table: &str) -> Result<bool, AdminError> {
         self.require_capability(PITR)?;
-        // Polled, because a new table is not visible to this call at once.
         let body = json!({ "TableName": table });
-        self.poll("DescribeContinuousBackups", &body, |answer| {
-            let status = answer
-                .ok()?
-                .at(&format!("{WINDOW_POINTER}/PointInTimeRecoveryStatus"))?;
+        self.poll_new_resource("DescribeContinuousBackups", &body, |answer| {
+            let status = answer.at(&format!("{WINDOW_POINTER}/PointInTimeRecoveryStatus"))?;
             Some(status.as_str() == Some("ENABLED"))
         })
         .await

@@ -132,6 +132,26 @@ impl Driver {
         found
     }
 
+    /// Like [`Self::poll`], for a resource that may not be visible yet. One that stays missing is lost, and no wait brings it back.
+    pub(super) async fn poll_new_resource<T>(
+        &self,
+        operation: &str,
+        body: &Value,
+        read: impl Fn(&Answer) -> Option<T>,
+    ) -> Result<T, AdminError> {
+        let visible =
+            self.poll_within(self.visibility_wait(), operation, body, |it| read(it.ok()?));
+        match visible.await {
+            Err(AdminError::Inconclusive(_)) => {}
+            result => return result,
+        }
+        let found = self.poll(operation, body, |answer| match answer {
+            Err(error) if error.is_rejection("NotFoundException") => Some(Err(error.clone())),
+            answer => read(answer.ok()?).map(Ok),
+        });
+        found.await?
+    }
+
     fn stuck_polls(&self) -> MutexGuard<'_, BTreeSet<String>> {
         self.stuck_polls
             .lock()
