@@ -1,6 +1,7 @@
 //! Checks that every `${name}` in a case is bound before it is used.
 
 use std::collections::BTreeSet;
+use std::fmt::{self, Arguments};
 
 use serde_json::Value;
 
@@ -46,7 +47,7 @@ pub fn unbound(case: &Case) -> Vec<Problem> {
     for (table, spec) in tables.into_iter().flatten() {
         for member in ["with", "items"] {
             let value = spec.get(member).unwrap_or(&Value::Null);
-            checker.visit_value(&format!("/tables/{table}/{member}"), value);
+            checker.visit_value(format_args!("/tables/{table}/{member}"), value);
         }
     }
     for table in case.tables.keys() {
@@ -75,7 +76,7 @@ impl BindingChecker {
             self.declare(step.get("let"));
             for (member, value) in step.as_object().into_iter().flatten() {
                 if !LITERAL_MEMBERS.contains(&member.as_str()) {
-                    self.visit_value(&format!("{step_pointer}/{member}"), value);
+                    self.visit_value(format_args!("{step_pointer}/{member}"), value);
                 }
             }
             self.declare(step.get("bind"));
@@ -89,26 +90,31 @@ impl BindingChecker {
         self.bound.extend(names.map(|(name, _)| name.clone()));
     }
 
-    fn visit_value(&mut self, pointer: &str, value: &Value) {
+    /// The pointer is formatted only for a problem, because every start of the program visits every value of the corpus.
+    fn visit_value(&mut self, pointer: Arguments, value: &Value) {
         match value {
             Value::String(text) => self.visit_text(pointer, text),
             Value::Array(values) => {
                 for (index, value) in values.iter().enumerate() {
-                    self.visit_value(&format!("{pointer}/{index}"), value);
+                    self.visit_value(format_args!("{pointer}/{index}"), value);
                 }
             }
             Value::Object(members) => {
                 for (name, value) in members {
                     self.visit_text(pointer, name);
-                    let name = name.replace('~', "~0").replace('/', "~1");
-                    self.visit_value(&format!("{pointer}/{name}"), value);
+                    let name =
+                        fmt::from_fn(|f| f.write_str(&name.replace('~', "~0").replace('/', "~1")));
+                    self.visit_value(format_args!("{pointer}/{name}"), value);
                 }
             }
             _ => {}
         }
     }
 
-    fn visit_text(&mut self, pointer: &str, text: &str) {
+    fn visit_text(&mut self, pointer: Arguments, text: &str) {
+        if !text.contains('$') {
+            return;
+        }
         for piece in pieces(text) {
             let Piece::Name(name) = piece else { continue };
             let computed = ["repeat:", "base64:", "unique:"]
@@ -119,7 +125,7 @@ impl BindingChecker {
             }
             let bound: Vec<&str> = self.bound.iter().map(String::as_str).collect();
             self.problems.push(Problem::new(
-                pointer,
+                pointer.to_string(),
                 format!("nothing binds ${{{name}}} before this step"),
                 format!(
                     "bind it in an earlier step, or use one of: {}",

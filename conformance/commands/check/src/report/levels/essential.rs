@@ -2,6 +2,8 @@
 //!
 //! The `data-*` cases use generated edge-case items: unusual keys, extreme values and large sizes.
 
+use serde_json::Value;
+
 use super::Level;
 use crate::case::{Case, Need};
 use crate::finding::Finding;
@@ -31,8 +33,6 @@ const ESSENTIAL_POINTERS: [&str; 8] = [
     "/wrong",
     "/sums",
 ];
-/// Parts of requests that only a service with a KMS can serve. No level requires one.
-const KMS_MARKERS: [&str; 2] = [r#""S3SseAlgorithm":"KMS""#, r#""KMSMasterKeyId":"#];
 
 impl Level {
     /// How a case counts towards this level: as a pass, as a failure, as not attempted (any other verdict), or not at all
@@ -52,7 +52,7 @@ impl Level {
             .as_ref()
             .is_some_and(|it| ReasonKind::parse(it).is_state_not_reached());
         match verdict {
-            _ if case.unspecified.is_some() || sends_any(case, &KMS_MARKERS) => None,
+            _ if case.unspecified.is_some() || has_member(&case.source, needs_kms) => None,
             Verdict::Pass => Some(verdict),
             // Ignore a case that failed on weak evidence, never reached the state under test, or has no known right response. A
             // `data-*` case is not ignored for these reasons: it counts even if it could not compare its items.
@@ -77,14 +77,24 @@ impl Level {
         let is_demanding = !case.needs.is_empty() || case.is_slow() || case.waits_s() > wait_s_max;
         (self.name == "restores" && is_demanding)
             || (self.name == "exports" && case.needs.contains(&Need::TwoRegions))
-            || sends_any(case, &["\"SSESpecification"])
+            || has_member(&case.source, |name, _| name.starts_with("SSESpecification"))
     }
 }
 
-/// Whether the JSON of the case contains one of these texts.
-fn sends_any(case: &Case, markers: &[&str]) -> bool {
-    let text = case.source.to_string();
-    markers.iter().any(|marker| text.contains(marker))
+/// Whether only a service with a KMS can serve a request with this member. No level requires one.
+fn needs_kms(name: &str, value: &Value) -> bool {
+    name == "KMSMasterKeyId" || (name == "S3SseAlgorithm" && value == "KMS")
+}
+
+/// Whether an object at any depth has such a member.
+fn has_member(value: &Value, is_it: fn(&str, &Value) -> bool) -> bool {
+    match value {
+        Value::Object(members) => members
+            .iter()
+            .any(|(name, it)| is_it(name, it) || has_member(it, is_it)),
+        Value::Array(values) => values.iter().any(|it| has_member(it, is_it)),
+        _ => false,
+    }
 }
 
 /// Whether a difference counts against the case's conformance level.
