@@ -19,6 +19,10 @@ use lookback_conformance::run::{Options, Verdict, run_case};
 use lookback_conformance::target::model::Model;
 use lookback_reference::Settings;
 
+/// Unoptimised code spends much of its time in the allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() {
     let arguments = Arguments::from_args();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");

@@ -9,6 +9,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use lookback_conformance::case::lint::{self, Finding};
 use lookback_conformance::case::load;
@@ -35,7 +36,8 @@ fn page(name: &str) -> String {
 }
 
 fn corpus() -> Corpus {
-    Corpus::load(&source()).unwrap_or_else(|error| panic!("{error:?}"))
+    static CORPUS: LazyLock<Corpus> = LazyLock::new(|| Corpus::load(&source()).unwrap());
+    CORPUS.clone()
 }
 
 fn format_findings(findings: &[Finding]) -> String {

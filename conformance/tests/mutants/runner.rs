@@ -9,6 +9,7 @@ use lookback_conformance::run::{CaseResult, CaseRun, Options, Verdict, judge_man
 use lookback_conformance::target::model::Model as ModelTarget;
 use lookback_conformance::target::{Identities, Target, reference};
 use lookback_reference::Settings;
+use tokio::runtime::{Builder, Runtime};
 
 use crate::hooks::modified_target::ModifiedTarget;
 use crate::model::{Behaviour, mutated_backend, unmodified};
@@ -36,7 +37,7 @@ pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseRun> {
             run_cases(target, cases, 1, &options)
         }
         Layer::Http(edit_response) => {
-            let runtime = runtime();
+            let runtime = Builder::new_current_thread().enable_all().build().unwrap();
             let started = reference::start(Settings::default(), Identities::default());
             let started = runtime.block_on(started).unwrap();
             let endpoint = Arc::new(started.endpoint);
@@ -128,9 +129,10 @@ fn modified_target(
     Arc::new(target)
 }
 
-fn runtime() -> tokio::runtime::Runtime {
-    let mut builder = tokio::runtime::Builder::new_current_thread();
-    builder.enable_all().build().unwrap()
+/// A model in this process has its own clock, so the runner's pauses in real time are skipped.
+fn runtime() -> Runtime {
+    let mut builder = Builder::new_current_thread();
+    builder.enable_time().start_paused(true).build().unwrap()
 }
 
 fn options() -> Options {

@@ -6,6 +6,7 @@
     clippy::panic
 )]
 
+mod asynchronous_service;
 mod bench;
 mod broken_buckets;
 mod buckets;
@@ -49,3 +50,7 @@ mod stand_in;
 mod started;
 mod tiers;
 mod verify_export;
+
+/// Unoptimised code spends much of its time in the allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -5,19 +5,19 @@ mod clock;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod go;
 mod repair;
-mod service;
+pub mod service;
 mod tls;
 
 use crate::program::{CommandOutput, lookback};
 
 const LONG_WAIT: &str = "system-backup/gone-after-36-days";
 
-fn run(command: &str, start_cmd: &str, options: &str) -> CommandOutput {
+pub fn run(command: &str, start_cmd: &str, options: &str) -> CommandOutput {
     let words = [command, "--start-cmd", start_cmd].into_iter();
     lookback(&Vec::from_iter(words.chain(options.split_whitespace())))
 }
 
-fn assert_pass(traits: &str, cases: &[&str]) {
+pub fn assert_pass(traits: &str, cases: &[&str]) {
     assert_pass_on(&service::command(traits), cases);
 }
 
@@ -372,65 +372,6 @@ fn short_pages_are_followed() {
         "short-pages",
         &["system-backup/each-deletion-makes-its-own"],
     );
-}
-
-#[test]
-fn explore_and_soak_accuse_no_correct_service() {
-    for traits in ["threads lag=0", "threads lag=480"] {
-        let command = service::command(traits);
-        let ran = run(
-            "explore",
-            &command,
-            "--focus recovery --seed 7 --steps 10 --small-data",
-        );
-        assert_eq!(ran.status, Some(0), "{}{}", ran.out, ran.err);
-        let ran = run(
-            "soak",
-            &command,
-            "--seed 7 --seconds 20 --clients 2 --profile steady",
-        );
-        // 3: something was not judged, which depends on the machine's load.
-        assert!(matches!(ran.status, Some(0 | 3)), "{}{}", ran.out, ran.err);
-        assert!(ran.out.contains("dynamodb-exclusive"), "{}", ran.out);
-    }
-}
-
-#[test]
-fn soak_gives_a_thread_real_time_to_read_a_backup() {
-    let options = "--seed 7 --seconds 150 --clients 1 --profile steady --lacks pitr";
-    let ran = run("soak", &service::command("late-backups"), options);
-    assert_eq!(ran.status, Some(0), "{}{}", ran.out, ran.err);
-}
-
-#[test]
-fn backups_may_be_unavailable_for_real_seconds() {
-    assert_pass(
-        "unavailable",
-        &["restore/all-items", "pitr-restore/across-regions"],
-    );
-    let command = service::command("unavailable");
-    let ran = run(
-        "explore",
-        &command,
-        "--focus recovery --seed 7 --steps 10 --small-data",
-    );
-    assert_eq!(ran.status, Some(0), "{}{}", ran.out, ran.err);
-    let ran = run(
-        "soak",
-        &command,
-        "--seed 7 --seconds 20 --clients 1 --profile steady",
-    );
-    assert_eq!(ran.status, Some(0), "{}{}", ran.out, ran.err);
-}
-
-#[test]
-fn a_service_that_is_said_to_persist_and_does_not_is_found_out() {
-    let ran = run(
-        "soak",
-        &service::command(""),
-        "--seed 7 --seconds 20 --clients 2 --faults --persistent",
-    );
-    assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
 }
 
 #[tokio::test(flavor = "multi_thread")]

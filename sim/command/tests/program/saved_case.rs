@@ -1,38 +1,15 @@
 //! What the simulation saves is a case that `lookback check` can run.
 
 use std::path::Path;
-use std::process::Command;
 
 use lookback_conformance::case::{lint, load};
 use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::run::{Options, Verdict, run_case};
 use lookback_conformance::target::model::Model;
 
-#[test]
-fn the_model_passes_a_saved_finding() {
+/// Checks that the model passes the case in this file, and that it could join the corpus.
+pub fn assert_model_passes(file: &Path) {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let folder = tempfile::tempdir().unwrap();
-    let output = Command::new(env!("CARGO_BIN_EXE_lookback-simulate"))
-        .args([
-            "simulate",
-            "--bug",
-            "deletions-lost-at-restore",
-            "--seeds",
-            "4",
-            "--shrink-runs",
-            "60",
-            "--save",
-        ])
-        .arg(folder.path())
-        .output()
-        .unwrap();
-    assert_eq!(output.status.code(), Some(1), "{output:?}");
-    let mut files = std::fs::read_dir(&folder)
-        .unwrap()
-        .map(|entry| entry.unwrap().path());
-    let file = files
-        .find(|path| path.to_string_lossy().ends_with(".case.json"))
-        .unwrap();
     let case = load::parse(
         "simulated/one",
         "one.json",

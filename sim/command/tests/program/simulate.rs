@@ -137,6 +137,7 @@ fn a_planted_bug_is_shrunk_to_a_plan_that_reproduces_it() {
         folder.extensions(),
         ["case.json", "jsonl", "plan.json", "verdict.json"]
     );
+    crate::saved_case::assert_model_passes(&folder.file_with_extension("case.json"));
     let plan = folder
         .file_with_extension("plan.json")
         .display()

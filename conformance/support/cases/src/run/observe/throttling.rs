@@ -6,7 +6,9 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::Instant;
 
 use lookback_client::pace::per_second;
 
@@ -107,7 +109,7 @@ impl Session<'_> {
             None => (QUIET_S, (Instant::now(), self.clock_s().await?)),
         };
         if !self.attempt.tape.is_replay() {
-            tokio::time::sleep_until((answered + Duration::from_secs_f64(interval_s)).into()).await;
+            tokio::time::sleep_until(answered + Duration::from_secs_f64(interval_s)).await;
         }
         let left_s = answered_s + interval_s - self.clock_s().await?;
         match left_s > 0.0 {
