@@ -131,17 +131,16 @@ impl Client {
             data.schema().definition(|index| !index.is_local),
         );
         let request_fields = json!({ "ClientToken": format!("import-{}", target.id), "TableCreationParameters": definition });
-        // A retry after the import has ended conflicts with its table (IMPORT-037). The step is then abandoned.
+        // A retry after the import has ended conflicts with its table (IMPORT-037). The step is then abandoned, but
+        // the history must still declare the table.
         let allowed_errors = [ErrorCode::ResourceInUseException];
-        let body = self
+        let reply = self
             .call(
                 Operation::ImportTable,
                 &merged(source, request_fields),
                 &allowed_errors,
             )
-            .await?
-            .body()?;
-        let input = json!({ "ImportArn": string_at(&body, "/ImportTableDescription/ImportArn") });
+            .await?;
         self.driver
             .context
             .recorder
@@ -153,6 +152,8 @@ impl Client {
                     .ok()?,
                 items: raw(items),
             }));
+        let body = reply.body()?;
+        let input = json!({ "ImportArn": string_at(&body, "/ImportTableDescription/ImportArn") });
         let description = self
             .wait_until_completed(
                 Operation::DescribeImport,

@@ -38,6 +38,12 @@ fn seeds_have_no_findings_and_cover_forty_virtual_days() {
     }
 }
 
+/// In this seed an import takes the name of a deleted table, and its response is lost.
+#[test]
+fn a_table_of_an_unanswered_import_may_be_listed() {
+    simulate("--system reference --seed 1798486201", 0);
+}
+
 #[test]
 fn a_seed_gives_the_same_event_log_in_two_processes() {
     // `--meta` runs each seed in two processes and compares the event logs.
