@@ -125,7 +125,14 @@ impl Router {
             let outcome = self
                 .group_client
                 .call(meta.group, &meta.replicas, request, idempotent);
-            match outcome.await.ok_or_else(unknown_outcome)? {
+            let Some(outcome) = outcome.await else {
+                // An idempotent RPC has tried every replica. Those of a deleted table are no longer there to answer `Gone`.
+                if idempotent {
+                    self.invalidate_map(table);
+                }
+                return Err(unknown_outcome());
+            };
+            match outcome {
                 Outcome::Moved | Outcome::Gone => {
                     self.host.world.coverage.count(Sometimes::OldMap);
                     self.invalidate_map(table);

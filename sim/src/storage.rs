@@ -33,7 +33,7 @@ use crate::disk::{Disk, Piece};
 use crate::host::{Host, Role};
 use crate::machine::{Command, Entry, EntryPayload, StateMachine};
 use crate::message::{Answer, CONTROL_PLANE_GROUP, GroupId, NodeId, RaftMessage, Rpc};
-use crate::partition::Partition;
+use crate::partition::{Partition, PartitionStatus};
 use crate::runtime;
 use crate::sometimes::Sometimes;
 
@@ -266,6 +266,9 @@ impl Storage {
             None => return Answer::NoGroup,
             Some((false, leader)) => {
                 self.keep_awake(group);
+                if self.inspect(group, |it| it.raft.role().is_candidate()) == Some(true) {
+                    self.wake_ancestors(group);
+                }
                 return Answer::NotLeader(leader.filter(|leader| *leader != self.host.id));
             }
             Some((true, _)) => {}
@@ -288,6 +291,21 @@ impl Storage {
             self.update_timer(replica);
         }
         self.wake();
+    }
+
+    /// An election may need a node that has missed the split which created the group. Only the parent's log can tell it.
+    fn wake_ancestors(&self, group: GroupId) {
+        let groups: Vec<GroupId> = self.replicas.borrow().keys().copied().collect();
+        let is_parent = |it: &Partition| match it.status {
+            PartitionStatus::Split(left, right, _) => left == group || right == group,
+            _ => false,
+        };
+        for parent in groups {
+            if self.inspect_partition(parent, is_parent) == Some(true) {
+                self.keep_awake(parent);
+                self.wake_ancestors(parent);
+            }
+        }
     }
 
     /// Creates a replica of a new group, and waits until it is on disk.

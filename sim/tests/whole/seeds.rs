@@ -53,6 +53,18 @@ fn a_leader_that_lost_synced_data_recovers() {
     assert_pass(14..=14, |seed| Profile::exporting(seed).hybrid());
 }
 
+/// In this seed the routers still cache the map of a table whose replicas have been removed.
+#[test]
+fn a_router_forgets_a_table_that_has_no_replicas() {
+    assert_pass(985..=985, Profile::swarm);
+}
+
+/// In this seed one node misses a split, and another may not vote because its disk has lost data.
+#[test]
+fn a_node_that_missed_a_split_joins_the_children() {
+    assert_pass(902..=902, Profile::swarm);
+}
+
 #[test]
 fn with_hybrid_time_backups_are_consistent_snapshots() {
     let reports = assert_pass(1..=10, |seed| Profile::quick(seed).hybrid());
