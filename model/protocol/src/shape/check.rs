@@ -114,6 +114,7 @@ pub(super) struct CheckedSeed<'c, S> {
 impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for CheckedSeed<'_, S> {
     type Value = S::Value;
 
+    #[inline(never)] // a copy for each member of each request takes long to compile
     fn deserialize<D: Deserializer<'de>>(self, inner: D) -> Result<S::Value, D::Error> {
         self.seed.deserialize(Checked {
             inner,

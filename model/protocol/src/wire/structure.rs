@@ -1,4 +1,5 @@
-//! One generic visitor for all generated structures. Deriving one per type takes much longer to compile.
+//! One generic visitor for all generated structures. Deriving one per type takes much longer to compile. So does inlining,
+//! by which every enclosing structure is optimised with a copy of its members' code.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -15,6 +16,7 @@ pub(super) trait Structure: Default {
 }
 
 /// Deserializes a structure. Missing members keep their defaults, and unknown ones are ignored.
+#[inline(never)]
 pub(super) fn read<'de, T: Structure, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
     let (name, members) = T::NAMES;
     from.deserialize_struct(name, members, StructureVisitor(PhantomData))
@@ -29,6 +31,7 @@ impl<'de, T: Structure> Visitor<'de> for StructureVisitor<T> {
         write!(f, "struct {}", T::NAMES.0)
     }
 
+    #[inline(never)]
     fn visit_map<A: MapAccess<'de>>(self, mut from: A) -> Result<T, A::Error> {
         let (_, members) = T::NAMES;
         let (mut structure, mut seen_mask) = (T::default(), 0_u64);
