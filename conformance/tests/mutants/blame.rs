@@ -1,7 +1,7 @@
 //! A finding names the step that went wrong, and its clause.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock};
 
 use libtest_mimic::Trial;
 use lookback_conformance::case::Case;
@@ -12,6 +12,8 @@ use lookback_conformance::report::{Report, RunInfo, TargetReport, causes, termin
 use crate::mutant::Layer;
 use crate::prelude::*;
 use crate::{runner, trial};
+
+static CORPUS: LazyLock<Corpus> = LazyLock::new(|| Corpus::load(&Source::BuiltIn).unwrap());
 
 /// A model whose Scans lack their first `count` items, in the tables whose names end in `suffix`.
 fn loses_items(count: usize, suffix: &'static str) -> Layer {
@@ -54,7 +56,7 @@ fn loses_index_entries(suffix: &'static str) -> Layer {
 
 /// The clause, the cause and the text of the failure of one case.
 fn finding(layer: &Layer, id: &str) -> (String, String, String) {
-    let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+    let corpus = &*CORPUS;
     let cases: Vec<&Case> = corpus.cases.iter().filter(|it| it.id == id).collect();
     let target = TargetReport {
         name: String::new(),
@@ -68,7 +70,7 @@ fn finding(layer: &Layer, id: &str) -> (String, String, String) {
         took_s: 0.0,
         repeat: String::new(),
     };
-    let report = Report::new(&corpus, runner::run(layer, &cases), &Rules::default(), info);
+    let report = Report::new(corpus, runner::run(layer, &cases), &Rules::default(), info);
     let cause = causes::group_failures(&report.cases).remove(0).title;
     (
         report.cases[0].clause.clone(),
@@ -195,7 +197,7 @@ fn the_timer_decides_nothing() {
         }
         reply
     }));
-    let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+    let corpus = &*CORPUS;
     for (name, fails) in [
         ("a-minute-after-re-creation", false),
         ("after-expiry", true),

@@ -1,6 +1,7 @@
 //! Says what the wrong items of a story have in common, and the right ones lack.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use lookback_protocol::wire::AnswerItem;
 use serde::Deserialize;
@@ -44,11 +45,13 @@ pub fn explain(note: &str, expected: &[Value], wrong: WrongKeys<'_>) -> Option<E
     let first = expected.first()?;
     let partition_key = first.get("keys").unwrap_or(first).pointer("/pk/S")?;
     partition_key.as_str().filter(|it| it.contains('/'))?;
-    STORIES.iter().find_map(|(_, plot)| {
-        let teller = plot(|_| String::new());
+    // A wrong service fails many comparisons, and telling the stories costs more than explaining one.
+    static TOLD: [OnceLock<Teller>; STORIES.len()] = [const { OnceLock::new() }; _];
+    STORIES.iter().zip(&TOLD).find_map(|((_, plot), told)| {
+        let teller = told.get_or_init(|| plot(|_| String::new()));
         let mut comparisons = teller.comparisons.iter().filter(|it| it.subject == note);
         let comparison = comparisons.find(|it| it.expected.values().eq(expected))?;
-        explain_in(&teller, comparison, wrong)
+        explain_in(teller, comparison, wrong)
     })
 }
 
