@@ -189,10 +189,13 @@ mod tests {
     use super::*;
 
     /// Starts a script in a folder under each kind of supervisor.
-    fn with_each_supervisor(script: &str, test: impl Fn(Process, &Path)) {
-        for supervisor in [supervisor::plain(), supervisor::script()] {
-            with_supervisor(supervisor, script, &test);
-        }
+    fn with_each_supervisor(script: &str, test: impl Fn(Process, &Path) + Sync) {
+        // Side by side, because a stubborn service takes its whole grace period.
+        std::thread::scope(|scope| {
+            for supervisor in [supervisor::plain(), supervisor::script()] {
+                scope.spawn(|| with_supervisor(supervisor, script, &test));
+            }
+        });
     }
 
     fn with_supervisor(supervisor: Command, script: &str, test: impl Fn(Process, &Path)) {
