@@ -1,5 +1,6 @@
 //! Checks the commands, links and figures in the README and docs/, and the layout of the help.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use lookback_bench::table;
@@ -123,6 +124,33 @@ fn every_linked_file_and_heading_exists() {
     }
     assert!(broken.is_empty(), "{broken:#?}");
     assert!(count > 40, "only {count} links were found");
+}
+
+/// A debug assertion in any other crate would never be evaluated.
+#[test]
+fn the_crates_with_debug_assertions_are_tested_with_them() {
+    fn asserts(path: &Path) -> bool {
+        match std::fs::read_dir(path) {
+            Ok(mut entries) => entries.any(|it| asserts(&it.unwrap().path())),
+            Err(_) => std::fs::read_to_string(path).is_ok_and(|it| it.contains("debug_assert")),
+        }
+    }
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let manifest = std::fs::read_to_string(root.join("Cargo.toml")).unwrap();
+    let (_, overrides) = manifest.split_once("[profile.test.package]").unwrap();
+    let overrides = overrides.split("\n\n").next().unwrap();
+    let library = regex::Regex::new(r#"(?m)^(\S+) = \{ path = "(.*?)""#).unwrap();
+    let with_assertions = library
+        .captures_iter(&manifest)
+        .filter(|it| asserts(&root.join(&it[2]).join("src")));
+    let listed = overrides
+        .lines()
+        .filter(|it| it.contains("debug-assertions = true"))
+        .map(|it| it.split(['.', ' ']).next().unwrap().to_owned());
+    assert_eq!(
+        BTreeSet::from_iter(with_assertions.map(|it| it[1].to_owned())),
+        BTreeSet::from_iter(listed)
+    );
 }
 
 /// The map in `conformance/README.md` says so.
