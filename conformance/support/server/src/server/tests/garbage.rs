@@ -4,19 +4,12 @@
 
 use std::time::Duration;
 
-use futures::StreamExt as _;
-use futures::stream::FuturesUnordered;
-
 use super::client::{Client, authorization, operation, request, round_trip};
 use super::start;
 use crate::server::clock::ClockKind;
 
-/// More than this many of the corrupted requests are complete, and get a response.
-const ANSWERED_MIN: usize = 100;
-/// The longest wait for one of those, long enough for a heavily loaded machine.
+/// The response timeout, long enough for a heavily loaded machine.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
-/// After such a silence, the other requests count as incomplete.
-const SILENCE: Duration = Duration::from_secs(1);
 
 /// A small deterministic random number generator, so that every run sends the same input.
 struct Rng(u64);
@@ -79,7 +72,9 @@ async fn garbage_never_gets_a_5xx_and_never_stops_the_server() {
         .map(|(round, bytes)| async move {
             let mut client = Client::connect(server.addr()).await;
             client.send(bytes).await;
-            let Some(raw) = client.receive().await else {
+            // The input may be an incomplete request, which gets no response.
+            let Ok(Some(raw)) = tokio::time::timeout(RESPONSE_TIMEOUT, client.receive()).await
+            else {
                 return false;
             };
             assert!(
@@ -90,15 +85,10 @@ async fn garbage_never_gets_a_5xx_and_never_stops_the_server() {
             );
             true
         });
-    let mut rounds = FuturesUnordered::from_iter(rounds);
-    let (mut answered, mut patience) = (0, RESPONSE_TIMEOUT);
-    while let Ok(Some(is_answered)) = tokio::time::timeout(patience, rounds.next()).await {
-        answered += usize::from(is_answered);
-        if answered > ANSWERED_MIN {
-            patience = SILENCE;
-        }
-    }
-    assert!(answered > ANSWERED_MIN, "{answered}");
+    // Run concurrently, because each unanswered request takes the full timeout.
+    let answered = futures::future::join_all(rounds).await;
+    let answered = answered.into_iter().filter(|answered| *answered).count();
+    assert!(answered > 100, "{answered}");
     assert_eq!(
         round_trip(server.addr(), &operation("Echo", b"{}"))
             .await
