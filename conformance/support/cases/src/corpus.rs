@@ -137,6 +137,11 @@ impl Corpus {
 }
 
 fn load_cases(source: &Source) -> Result<Vec<Case>, CorpusError> {
+    let validation = match source {
+        Source::Folder(_) => load::Validation::Full,
+        // Every start would repeat what `tests/corpus.rs` has checked.
+        Source::BuiltIn => load::Validation::Types,
+    };
     let mut cases = Vec::new();
     let mut errors = Vec::new();
     for (path, text) in source.files("cases")? {
@@ -144,7 +149,7 @@ fn load_cases(source: &Source) -> Result<Vec<Case>, CorpusError> {
             .trim_start_matches("cases/")
             .trim_end_matches(".json")
             .to_owned();
-        match load::parse_all(&id, &source.display(&path), &text) {
+        match load::read(&id, &source.display(&path), &text, validation) {
             Ok(parsed) => cases.extend(parsed),
             Err(error) => errors.push(*error),
         }

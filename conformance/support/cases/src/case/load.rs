@@ -32,6 +32,23 @@ pub fn parse(id: &str, file: &str, text: &str) -> Result<Case, Box<CaseError>> {
 /// # Errors
 /// The first problem, with its position in the file.
 pub fn parse_all(id: &str, file: &str, text: &str) -> Result<Vec<Case>, Box<CaseError>> {
+    read(id, file, text, Validation::Full)
+}
+
+/// How much of a case file is checked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Validation {
+    Full,
+    /// Only that it deserializes, which takes about half the time.
+    Types,
+}
+
+pub(crate) fn read(
+    id: &str,
+    file: &str,
+    text: &str,
+    validation: Validation,
+) -> Result<Vec<Case>, Box<CaseError>> {
     let to_case_error = |problem: Problem| Box::new(CaseError::at_pointer(file, text, &problem));
     let mut value: Value =
         lookback_files::read(text, VERSION).map_err(|error| match error.classify() {
@@ -43,7 +60,8 @@ pub fn parse_all(id: &str, file: &str, text: &str) -> Result<Vec<Case>, Box<Case
             )),
             _ => Box::new(CaseError::not_json(file, text, &error)),
         })?;
-    if has_duplicates(text, &value)
+    if validation == Validation::Full
+        && has_duplicates(text, &value)
         && let Some(pointer) = JsonSpans::of(text).duplicates.first()
     {
         return Err(to_case_error(Problem::new(
@@ -58,15 +76,18 @@ pub fn parse_all(id: &str, file: &str, text: &str) -> Result<Vec<Case>, Box<Case
     let expanded = datasets::expand(value).map_err(to_case_error)?.into_iter();
     expanded
         .map(|(suffix, value)| {
-            validated_case(format!("{id}{suffix}"), value).map_err(to_case_error)
+            validated_case(format!("{id}{suffix}"), value, validation).map_err(to_case_error)
         })
         .collect()
 }
 
-fn validated_case(id: String, value: Value) -> Result<Case, Problem> {
+fn validated_case(id: String, value: Value, validation: Validation) -> Result<Case, Problem> {
     let mut case = deserialize_case(value.clone())?;
     case.id = id;
     case.source = value;
+    if validation == Validation::Types {
+        return Ok(case);
+    }
     match check::problems(&case).into_iter().next() {
         Some(problem) => Err(problem),
         None => Ok(case),
