@@ -4,12 +4,14 @@ use lookback_bench::report::Report;
 use serde_json::{Value, json};
 
 use crate::closed_port;
-use crate::program::{CommandOutput, lookback};
+use crate::program::{CommandOutput, program, run_to_end};
 
 const LOOKBACK: &str = env!("CARGO_BIN_EXE_lookback");
 
+/// Relative paths name files of this crate.
 fn bench(args: &[&str]) -> CommandOutput {
-    lookback(&[&["bench"], args].concat())
+    let folder = env!("CARGO_MANIFEST_DIR");
+    run_to_end(program().current_dir(folder).arg("bench").args(args))
 }
 
 #[test]

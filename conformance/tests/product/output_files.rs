@@ -66,7 +66,11 @@ fn a_report_can_go_to_a_pipe() {
 #[cfg(target_os = "linux")]
 fn history_show_fails_on_a_full_disk_but_not_on_a_closed_pipe() {
     let show = |out: std::process::Stdio| {
-        let args = ["history", "show", "tests/compatibility/history.jsonl"];
+        let history = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/compatibility/history.jsonl"
+        );
+        let args = ["history", "show", history];
         run_to_end(crate::program::program().args(args).stdout(out))
     };
     let output = show(fs::File::create("/dev/full").unwrap().into());

@@ -1,6 +1,9 @@
 //! Runs the program `lookback` and captures its output.
 
 use std::process::{Command, Output};
+use std::sync::LazyLock;
+
+use tempfile::TempDir;
 
 use crate::closed_port;
 
@@ -18,10 +21,13 @@ pub fn lookback(args: &[&str]) -> CommandOutput {
     run_to_end(program().args(args))
 }
 
-/// A `lookback` command with dummy credentials, no AWS profile, and an unreachable default endpoint.
+/// A `lookback` command with dummy credentials, no AWS profile, and an unreachable default endpoint. It runs outside the checkout, as
+/// a user's does, and so starts faster with its built-in corpus.
 pub fn program() -> Command {
+    static FOLDER: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().unwrap());
     let mut command = Command::new(env!("CARGO_BIN_EXE_lookback"));
     command
+        .current_dir(FOLDER.path())
         .env("AWS_ACCESS_KEY_ID", "111122223333")
         .env("AWS_SECRET_ACCESS_KEY", "lookback")
         .env("AWS_CONFIG_FILE", "/nonexistent")

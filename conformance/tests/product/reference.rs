@@ -1,7 +1,6 @@
 //! Runs test cases on the reference server over HTTP, including those that need HTTP and that `tests/catalogue.rs`
 //! therefore skips. Also tests how `lookback check` reports bad input.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,10 +14,9 @@ use serde_json::{Value, json};
 
 use crate::program::lookback;
 
-/// Loads the test cases and clauses from the repository's `corpus` folder.
+/// Loads the test cases and clauses.
 pub fn corpus() -> Corpus {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");
-    Corpus::load(&Source::Folder(folder)).unwrap()
+    Corpus::load(&Source::BuiltIn).unwrap()
 }
 
 /// Runs cases on a new reference server, and asserts that they leave no resources behind.
