@@ -7,7 +7,7 @@ use lookback_protocol::export::ExportRecord;
 use lookback_traffic::dataset::{Contents, Key, Schema};
 
 use super::allowed_versions::AllowedVersions;
-use super::generated::{Tally, item_json, item_name, mismatch};
+use super::generated::{Tally, item_json, item_name, mismatch, repetition};
 use super::wrong::{Compared, Found, Wrong};
 use crate::finding::{Got, Mismatch, Read, Wanted};
 use crate::pattern::difference::shortened;
@@ -72,10 +72,6 @@ impl ExportCheck {
             .accept_if_legal(&mut self.contents, &key, new);
         let after = self.contents.get(&key);
         let wrongs = match &self.period {
-            _ if self.exported_keys.contains(&key) => {
-                let words = (format!("{} once", name()), Got::words("it again"));
-                vec![Some((Mismatch::Repeated, words))]
-            }
             None => vec![mismatch(after, new, name)],
             // No record is allowed for a key that was not written in the period, or that is absent both before and after it
             // (EXPORT-INCR-015). A write that changed nothing may have a record (EXPORT-INCR-018).
@@ -98,7 +94,11 @@ impl ExportCheck {
                 ]
             }
         };
-        for (mismatch, words) in wrongs.into_iter().flatten() {
+        let repeated = self
+            .exported_keys
+            .contains(&key)
+            .then(|| repetition(&name()));
+        for (mismatch, words) in wrongs.into_iter().flatten().chain(repeated) {
             let (old, new) = (old.map(item_json), new.map(item_json));
             let found = match self.period {
                 None => Found::Items(new.into_iter().collect()),
@@ -144,5 +144,40 @@ impl ExportCheck {
             }
         }
         self.tally.finish(Read::default(), total)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use lookback_protocol::wire::AnswerItem;
+    use serde::Deserialize;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_order_of_an_items_copies_changes_nothing() {
+        let [right, stale] = ["1", "0"].map(|it| json!({ "pk": { "S": "a" }, "v": { "N": it } }));
+        let dataset = crate::case::generated::dataset(&json!({ "kind": "documents" })).unwrap();
+        let item = (*AnswerItem::deserialize(&right).unwrap()).clone();
+        let mut contents = Contents::default();
+        contents.apply((dataset.schema().key(&item).unwrap(), Some(Arc::new(item))));
+        for copies in [[&right, &stale], [&stale, &right]] {
+            let mut check = ExportCheck::new(
+                dataset.schema(),
+                contents.clone(),
+                None,
+                AllowedVersions::default(),
+            );
+            for copy in copies {
+                let line = json!({ "Item": copy }).to_string();
+                check.add(Format::DynamoDbJson, &line).unwrap();
+            }
+            let wrongs = check.finish([].into_iter()).wrongs;
+            let found = BTreeSet::from_iter(wrongs.iter().map(|it| it.mismatch));
+            assert_eq!(found, [Mismatch::Changed, Mismatch::Repeated].into());
+        }
     }
 }

@@ -72,6 +72,14 @@ pub fn mismatch(
     }
 }
 
+/// A further copy of an item. Each copy is compared as well, so that their order does not decide what is found.
+pub fn repetition(label: &str) -> (Mismatch, (String, Got)) {
+    (
+        Mismatch::Repeated,
+        (format!("{label} once"), Got::words("it again")),
+    )
+}
+
 pub fn item_json(item: &Item) -> Value {
     json!(AnswerItem::from(item.clone()))
 }
@@ -133,18 +141,17 @@ impl<'a> Comparison<'a> {
             return Some(item);
         }
         let item_label = || item_name(self.schema, &key);
-        let wrong = match self.expected.get_mut(&key) {
-            Some((_, true)) => {
-                let words = (format!("{} once", item_label()), Got::words("it again"));
-                Some((Mismatch::Repeated, words))
-            }
+        let (expected, was_returned) = match self.expected.get_mut(&key) {
             Some((expected, was_returned)) => {
-                *was_returned = true;
-                mismatch(Some(expected), Some(&item), item_label)
+                (Some(*expected), std::mem::replace(was_returned, true))
             }
-            None => mismatch(None, Some(&item), item_label),
+            None => (None, false),
         };
-        if let Some((mismatch, words)) = wrong {
+        let wrong = mismatch(expected, Some(&item), item_label);
+        for (mismatch, words) in wrong
+            .into_iter()
+            .chain(was_returned.then(|| repetition(&item_label())))
+        {
             let found = Found::Items(vec![found.clone()]);
             self.tally.add(self.schema, &key, mismatch, found, words);
         }
@@ -311,6 +318,15 @@ mod tests {
                 r#"expected {"S":"\u00e9"} in the attribute "v"."l"[0] of the item {"pk":{"S":"a"}}, got {"S":"e\u0301"} (1 changed; 3 expected)"#,
             ]
         );
+    }
+
+    #[test]
+    fn the_order_of_an_items_copies_changes_nothing() {
+        let [right, stale] = ["1", "0"].map(|it| item("a", json!({ "N": it })));
+        let expected = [right.clone()];
+        let messages = difference_messages(&expected, &[stale.clone(), right.clone()]);
+        assert_eq!(messages.len(), 2, "{messages:?}");
+        assert_eq!(difference_messages(&expected, &[right, stale]), messages);
     }
 
     #[test]
