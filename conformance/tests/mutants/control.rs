@@ -12,6 +12,7 @@ use lookback_conformance::run::{CaseResult, CaseRun, Verdict};
 use lookback_runner::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
 use lookback_runner::words;
 
+use crate::hooks::modified_target::{Objects, gzip};
 use crate::model::{Behaviour, unmodified};
 use crate::mutant::Layer;
 use crate::prelude::*;
@@ -400,6 +401,46 @@ fn a_write_to_a_lost_item_is_not_the_live_tables(corpus: &Corpus) {
     assert!(!live_cell.contains("wrong"), "{table}");
 }
 
+/// A right export that is compared with a wrong read agrees with the live table, which is right too.
+fn a_wrong_read_is_blamed_on_its_own_path(corpus: &Corpus) {
+    let shortens_periods = mutant("", "").edits_request(|it| {
+        if let Some(period) = it.get_mut("IncrementalExportSpecification") {
+            period["ExportFromTime"] = json!(period["ExportToTime"].as_f64().unwrap() - 900.0);
+        }
+    });
+    let restores_latest = mutant("", "")
+        .on("RestoreTableToPointInTime")
+        .handles(|model, call| {
+            model.forward(
+                &call
+                    .without("RestoreDateTime")
+                    .with("UseLatestRestorableTime", true),
+            )
+        });
+    let first_export_has_more = |objects: &mut Objects| {
+        let is_full = |key: &str| key.ends_with(".gz") && !key.contains("AWSDynamoDB/data/");
+        if let Some((_, file)) = objects.iter_mut().find(|it| is_full(it.0)) {
+            file.bytes
+                .extend(gzip(b"{\"Item\":{\"pk\":{\"S\":\"stray\"}}}\n"));
+        }
+    };
+    let adds_an_item = mutant("", "").edits_export_files(first_export_has_more);
+    let applied = "export-incr/full-and-incremental-are-the-later-full";
+    for (mutant, id, path) in [
+        (&shortens_periods, applied, RecoveryPath::Incremental),
+        (&adds_an_item, applied, RecoveryPath::Export),
+        (
+            &restores_latest,
+            "export-full/restore-and-export-agree",
+            RecoveryPath::PointInTime,
+        ),
+    ] {
+        let result = CaseResult::from(&runner::run(&mutant.layer, &[case(corpus, id)])[0]);
+        let blamed = BTreeSet::from_iter(findings(&result).iter().map(|it| it.blamed));
+        assert_eq!(blamed, [Blamed::Path(path)].into(), "{}", summary(&result));
+    }
+}
+
 fn a_listing_that_ignores_its_time_makes_no_backup_wrong(corpus: &Corpus) {
     let lists_all = mutant("", "").ignores("TimeRangeLowerBound");
     let result = judge(
@@ -520,6 +561,9 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         }),
         trial("control-is-filtered-like-its-export", || {
             a_filter_is_applied_to_the_control(corpus)
+        }),
+        trial("control-is-not-blamed-for-a-wrong-read", || {
+            a_wrong_read_is_blamed_on_its_own_path(corpus)
         }),
         trial("control-blames-no-path-for-a-listing", || {
             a_listing_that_ignores_its_time_makes_no_backup_wrong(corpus)

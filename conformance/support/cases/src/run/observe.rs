@@ -7,6 +7,7 @@
 pub(super) mod acquittal;
 pub(super) mod control;
 pub(super) mod detour;
+mod earlier_read;
 pub(super) mod identity;
 pub(super) mod lacks;
 pub(super) mod omitted_indexes;

@@ -489,7 +489,7 @@ fn is_poll(step: &Step) -> bool {
 }
 
 /// The variables that a step sets, each with its JSON pointer into the response.
-fn bound_variables(step: &Step) -> Option<&BTreeMap<String, String>> {
+pub(in crate::run) fn bound_variables(step: &Step) -> Option<&BTreeMap<String, String>> {
     match step {
         Step::Call(step) => Some(&step.bind),
         Step::Pages(step) => Some(&step.bind),

@@ -53,6 +53,7 @@ impl Session<'_> {
                     // A case whose right response is unknown (`unspecified`) does not continue after a mismatch.
                     Err(Stop::Fail(mut findings)) if self.case.unspecified.is_none() => {
                         self.blame_read(step, &mut findings).await;
+                        self.blame_earlier_read(step, &mut findings).await;
                         self.blame_without_control(step, &mut findings).await;
                         self.blame_path(step, &mut findings);
                         self.explain_by_import(step, &mut findings).await;
