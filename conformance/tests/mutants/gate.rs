@@ -15,7 +15,7 @@ use lookback_runner::report::Judged;
 use crate::prelude::*;
 use crate::{control, trial};
 
-fn policy(corpus: &Corpus, file: Expectations) -> Policy {
+pub fn policy(corpus: &Corpus, file: Expectations) -> Policy {
     let rules = Rules {
         expectations: Some(file),
         ..Rules::default()

@@ -66,6 +66,7 @@ mod restore_overrides;
 mod restored_settings;
 mod runner;
 mod settings;
+mod shared_prefix;
 mod smoke;
 mod stories;
 mod survival;
@@ -176,6 +177,7 @@ fn main() {
     trials.extend(blame::trials());
     trials.extend(control::trials(whole_corpus));
     trials.extend(stories::trials(whole_corpus));
+    trials.extend(shared_prefix::trials(whole_corpus));
     trials.extend(gate::trials(whole_corpus));
     let released_gate = Box::leak(Box::new(gate::of_release(whole_corpus)));
     trials.extend(data::trials(

@@ -39,6 +39,9 @@ pub struct Finding {
     /// What the wrong items of its comparison have in common. Only the first of their findings has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub insight: Option<Insight>,
+    /// Whether it is about an export without a file manifest, whose files were told from those of others by when they appeared.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_separated_export: bool,
     /// The operation and body of the request. Only the first finding of a step has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
@@ -212,6 +215,7 @@ impl Finding {
             clause: None,
             blamed: Blamed::Step,
             insight: None,
+            is_of_separated_export: false,
             request: None,
             response: None,
             printed: Vec::new(),

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::finding::{
-    Blamed, EXACT_COUNT_MAX, Finding, Findings, Got, Kind, RecoveryPath, StepKind, Tier,
+    Blamed, EXACT_COUNT_MAX, Finding, Findings, Got, Kind, Mismatch, RecoveryPath, StepKind, Tier,
     mask_volatile,
 };
 use crate::released::{origin_of, wording};
@@ -212,13 +212,26 @@ impl KnownDifferences {
 
     /// Whether release 0.2.0, which recorded these differences, cannot have seen a finding. It ended a case at a rejected write,
     /// read no further in a table whose Scan was wrong, even if the live table was to blame, and took an export in any format.
+    /// It read exports without manifests together, and compared only the first copy of a repeated item.
     pub(super) fn had_not_reached(&self, finding: &Finding) -> bool {
         let known = Vec::from_iter(self.entries().map(|it| it.outline()));
         let judged = known.iter().filter(|it| it.kind == Kind::Differs);
         let last_judged = judged.map(|it| it.step.index).max().flatten();
         let has_ended = known.iter().any(|it| it.kind == Kind::NotCompared);
         let is_in_known_step = known.iter().any(|it| it.step == finding.step);
+        let had_copies = self.entries().any(|it| {
+            it.location.starts_with("/Items/repeated") && it.outline().step == finding.step
+        });
+        let may_be_of_copy = matches!(
+            finding.kind,
+            Kind::Generated {
+                mismatch: Mismatch::Changed | Mismatch::Extra,
+                ..
+            }
+        );
         finding.got == Got::OtherFormat
+            || finding.is_of_separated_export
+            || (had_copies && may_be_of_copy)
             || (has_ended && finding.step.index >= last_judged)
             || (finding.blamed == Blamed::LiveTable && (is_in_known_step || !finding.is_of_scan()))
     }

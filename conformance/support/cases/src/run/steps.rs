@@ -14,6 +14,7 @@ pub(super) mod items;
 pub(super) mod mismatch;
 pub(super) mod pages;
 pub(super) mod prepare;
+mod shared_prefix;
 pub(super) mod step;
 pub(super) mod suspend;
 pub(super) mod table;

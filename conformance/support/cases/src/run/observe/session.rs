@@ -21,6 +21,7 @@ use crate::run::schedule::slots::Slot;
 use crate::run::steps::catch_up::Timed;
 use crate::run::steps::mismatch::Mismatches;
 use crate::run::steps::suspend::{ResumePoint, Suspension};
+use crate::target::buckets::ListedObject;
 use crate::target::{Request, Target};
 use crate::verdict::Observed;
 
@@ -89,6 +90,8 @@ pub(in crate::run) struct Session<'a> {
     pub timed: Timed,
     /// The request that started each export, by its ARN.
     pub export_requests: BTreeMap<String, Request>,
+    /// The data files of each export that has ended before the next one under its prefix started, if no manifest lists them.
+    pub export_files: BTreeMap<String, Vec<ListedObject>>,
     /// Set while the calls of the operation whose rate the case cites are paced.
     pub pacing: Option<super::throttling::PacedAnswer>,
     pub controls: super::control::Controls,

@@ -5,8 +5,9 @@
 //! - Some steps must send a request while a resource has a [`transient`](super::transient) status such as CREATING. If the
 //!   request may itself end that status, nothing shows afterwards that it arrived in time. A control attempt then leaves the
 //!   request out and measures whether the status lasts long enough.
+//! - Exports under one prefix have overlapped, and no manifest says which files are whose. The next attempt runs them in turn.
 //!
-//! Wrong items that were returned before either event are reliable, and end the attempts: a later pass must not hide them.
+//! Wrong items that were returned before such an event are reliable, and end the attempts: a later pass must not hide them.
 
 use std::sync::OnceLock;
 
@@ -49,6 +50,9 @@ pub(in crate::run) struct AttemptPlan {
     /// Set if this attempt measures how long a transient status lasts, or relies on such a measurement.
     #[serde(rename = "probe")]
     pub duration_check: Option<DurationCheck>,
+    /// Whether an export starts only after the others under its prefix have ended.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub separates_exports: bool,
 }
 
 /// One attempt at a case, with the events that make its result unreliable.
@@ -64,6 +68,8 @@ pub(in crate::run) struct Attempt<'a> {
     pub transient_status: Option<TransientStatus>,
     /// How the next attempt should verify the duration of that status.
     pub next_duration_check: Option<DurationCheck>,
+    /// Whether the files of several exports could not be told apart.
+    pub has_mixed_exports: bool,
 }
 
 /// Runs a single case for recording or replay. `target` writes its requests and responses to `tape`, or reads them from it.
@@ -98,6 +104,7 @@ pub(in crate::run) async fn run(
             ambiguous_write: None,
             transient_status: None,
             next_duration_check: None,
+            has_mixed_exports: false,
         };
         let number = number + attempts * CASE_NUMBER_STRIDE;
         let run = run_attempt(target, case, number, options, slot, attempt).await;
@@ -139,12 +146,12 @@ impl Session<'_> {
             status,
         }) = attempt.ambiguous_write.take()
         else {
-            if let duration_check @ Some(_) = attempt.next_duration_check.take()
-                && !run.has_wrong_items()
-            {
+            let duration_check = attempt.next_duration_check.take();
+            if (duration_check.is_some() || attempt.has_mixed_exports) && !run.has_wrong_items() {
                 attempt.next_plan.get_or_init(|| AttemptPlan {
                     server_error_streak: None,
                     duration_check,
+                    ..attempt.plan
                 });
             }
             return run;
@@ -184,6 +191,7 @@ impl Session<'_> {
             self.attempt.next_plan.get_or_init(|| AttemptPlan {
                 server_error_streak: Some((path, consecutive_500s)),
                 duration_check,
+                ..self.attempt.plan
             });
         }
         CaseResult {

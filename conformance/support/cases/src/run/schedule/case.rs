@@ -186,6 +186,7 @@ fn new_session<'a>(
         last_success_s: BTreeMap::new(),
         timed: Default::default(),
         export_requests: BTreeMap::new(),
+        export_files: BTreeMap::new(),
         pacing: None,
         controls,
         detours: Default::default(),

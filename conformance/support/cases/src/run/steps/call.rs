@@ -23,6 +23,7 @@ impl Session<'_> {
             return self.run_write(step).await;
         }
         let request = self.build_request(step).await?;
+        self.separate_export(&request).await?;
         let transient = self
             .attempt
             .transient_status

@@ -9,6 +9,7 @@ use lookback_formats::{Format, Md5};
 use serde_json::{Value, json};
 
 use super::files::{decompress, into_answer};
+use super::shared_prefix::{Destination, export_id};
 use crate::blame::timeline::Items;
 use crate::case::files::ExportStep;
 use crate::finding::{Blamed, Finding, Got, Insight, RecoveryPath, StepId, StepKind, Wanted};
@@ -20,7 +21,7 @@ use crate::run::Answer;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::{Session, Stop};
 use crate::target::Request;
-use crate::target::buckets::{FetchedObject, ListedObject, S3Error};
+use crate::target::buckets::{FetchedObject, S3Error};
 use crate::verdict::reason::NOT_SHOWN;
 
 /// The default time limit for the export to complete (`within_s`), in seconds.
@@ -32,23 +33,38 @@ const KMS: &str = "aws:kms";
 impl Session<'_> {
     pub(in crate::run) async fn run_export(&mut self, step: &ExportStep) -> Result<(), Stop> {
         let arn = self.text(&step.export).await?;
+        let mut outcome = self.check_export(step, &arn).await;
+        if let Err(Stop::Fail(findings)) = &mut outcome
+            && self.is_separated(&arn)
+        {
+            findings
+                .0
+                .iter_mut()
+                .for_each(|it| it.is_of_separated_export = true);
+        }
+        outcome
+    }
+
+    async fn check_export(&mut self, step: &ExportStep, arn: &str) -> Result<(), Stop> {
         let within_s = self
             .quantity(step.within_s.as_ref(), EXPORT_WITHIN_S)
             .await?;
-        let mut description = self.wait_until_completed(&arn, within_s).await?;
-        self.correct_destination(&arn, &mut description)?;
+        let mut description = self.wait_until_completed(arn, within_s).await?;
+        self.correct_destination(arn, &mut description)?;
         if description.get("ExportManifest").is_none() {
-            self.wait_for_neighbours(&arn, within_s).await?;
+            let destination = Destination::of(&description);
+            self.wait_for_neighbours(arn, &destination, within_s)
+                .await?;
         }
         let (check, generated) = self.export_check(step).await?.unzip();
         let mut content = ExportContent {
             check,
-            format: self.requested_format(&arn),
+            format: self.requested_format(arn),
             ..ExportContent::default()
         };
-        let mut export_document = self.read_export(&arn, &description, &mut content).await?;
+        let mut export_document = self.read_export(arn, &description, &mut content).await?;
         if content.has_other_format {
-            self.record_other_format(&arn);
+            self.record_other_format(arn);
         }
         let expected_body = step.expect.as_ref().and_then(|it| it.body.as_ref());
         if expected_body.is_some_and(|it| it.get("encryption").is_some()) {
@@ -67,16 +83,26 @@ impl Session<'_> {
             }
             None => self.compare_listed_export(step, &export_document).await?,
         };
+        // A resumed case no longer knows the exports that it started earlier.
+        let was_resumed = self
+            .options
+            .keeper
+            .as_ref()
+            .is_some_and(|it| it.was_continued(&self.case.id));
+        let may_have_foreign_files = was_resumed || !self.attempt.plan.separates_exports;
         let mut differences = Vec::new();
         for (compared, items) in comparisons.iter().filter(|(it, _)| !it.wrongs.is_empty()) {
-            let blames = self.blame_export(&arn, compared, items.as_ref()).await;
+            let blames = self.blame_export(arn, compared, items.as_ref()).await;
             let list = step
                 .are
                 .as_ref()
                 .or(step.changes.as_ref())
                 .and_then(Value::as_array);
             let insight = insight::of_files(&export_document)
-                .or_else(|| insight::of_neighbours(&export_document, compared))
+                .or_else(|| {
+                    insight::of_neighbours(&export_document, compared)
+                        .filter(|_| may_have_foreign_files)
+                })
                 .or_else(|| {
                     insight::of_story(
                         step.note.as_deref(),
@@ -176,37 +202,6 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Waits for the case's other exports under the same prefix. Without a manifest their files are read too, and the
-    /// differences must not depend on which of them are there yet.
-    async fn wait_for_neighbours(&mut self, arn: &str, within_s: f64) -> Result<(), Stop> {
-        let destination = |request: &Request| {
-            let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-            ["S3Bucket", "S3Prefix"].map(|member| body.get(member).cloned())
-        };
-        let own = self.export_requests.get(arn).map(destination);
-        let mut others = self.export_requests.clone();
-        others.retain(|other, request| other != arn && own == Some(destination(request)));
-        // Recordings of earlier releases lack these requests.
-        if !self
-            .attempt
-            .tape
-            .flag("awaits_neighbours", !others.is_empty())
-        {
-            return Ok(());
-        }
-        let last_exchange = self.last_exchange.take();
-        for other in others.keys() {
-            // How another export ends is the matter of its own step.
-            if let Err(lost @ Stop::TargetLost(_)) =
-                self.wait_until_completed(other, within_s).await
-            {
-                return Err(lost);
-            }
-        }
-        self.last_exchange = last_exchange;
-        Ok(())
-    }
-
     /// Compares an export with the items and change records that the step lists explicitly.
     async fn compare_listed_export(
         &mut self,
@@ -274,7 +269,11 @@ impl Session<'_> {
     }
 
     /// Polls until the export is COMPLETED, and returns its description.
-    async fn wait_until_completed(&mut self, arn: &str, within_s: f64) -> Result<Value, Stop> {
+    pub(super) async fn wait_until_completed(
+        &mut self,
+        arn: &str,
+        within_s: f64,
+    ) -> Result<Value, Stop> {
         let request = Request {
             caller: self
                 .export_requests
@@ -310,21 +309,13 @@ impl Session<'_> {
         description: &Value,
         content: &mut ExportContent,
     ) -> Result<Value, Stop> {
-        let text = |member: &str| description.get(member).and_then(Value::as_str);
-        let bucket = text("S3Bucket").unwrap_or_default().to_owned();
-        let prefix = text("S3Prefix").unwrap_or_default();
-        let root = match prefix {
-            "" => "AWSDynamoDB/".to_owned(),
-            prefix if prefix.ends_with('/') => format!("{prefix}AWSDynamoDB/"),
-            prefix => format!("{prefix}/AWSDynamoDB/"),
-        };
-        let id = arn.rsplit('/').next().unwrap_or_default();
+        let destination = Destination::of(description);
+        let (id, root) = (export_id(arn), destination.root.as_str());
         let folder = format!("{root}{id}/");
-        let listed = self.buckets()?.list(&bucket, &root).await;
-        let listed = listed.map_err(|error| self.s3_error(error))?;
+        let listed = self.list_destination(&destination).await?;
         let mut reader = ExportReader {
             session: self,
-            bucket: &bucket,
+            bucket: &destination.bucket,
             inconsistencies: Inconsistencies::default(),
         };
         let summary = reader.manifest(&folder, "manifest-summary").await?;
@@ -343,15 +334,10 @@ impl Session<'_> {
             .filter_map(|entry| entry.get("dataFileS3Key")?.as_str());
         let mut keys: Vec<String> = manifest_keys.map(str::to_owned).collect();
         if entries.is_none() {
-            // Without a manifest, every data file under the prefix is read, even those of other exports.
-            let is_data_file = |object: &&ListedObject| {
-                object.key.contains("/data/") && object.key.ends_with(".gz")
-            };
-            keys = listed
-                .iter()
-                .filter(is_data_file)
-                .map(|object| object.key.clone())
-                .collect();
+            let files = reader
+                .session
+                .unlisted_data_files(arn, &destination, &listed)?;
+            keys = files.into_iter().map(|it| it.key).collect();
         }
         let mut data_files = Vec::new();
         for key in keys {
@@ -364,7 +350,7 @@ impl Session<'_> {
             }
         }
         let inconsistencies = reader.inconsistencies.to_json();
-        let normalise_key = |key: &str| key.replace(&root, "").replace(id, "ID");
+        let normalise_key = |key: &str| key.replace(root, "").replace(id, "ID");
         let sum = |list: &[Value], member: &str| -> Value {
             list.iter()
                 .filter_map(|entry| entry.get(member)?.as_u64())
@@ -428,7 +414,7 @@ impl Inconsistencies {
 
 /// Reads the objects of one export.
 struct ExportReader<'s, 'a> {
-    session: &'s Session<'a>,
+    session: &'s mut Session<'a>,
     bucket: &'s str,
     inconsistencies: Inconsistencies,
 }
