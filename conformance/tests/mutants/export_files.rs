@@ -117,7 +117,7 @@ pub fn mutants() -> Vec<Mutant> {
 }
 
 /// Replaces a substring in all object keys.
-fn rename_keys(objects: &mut Objects, from: &str, to: &str) {
+pub fn rename_keys(objects: &mut Objects, from: &str, to: &str) {
     for (key, object) in std::mem::take(objects) {
         objects.insert(key.replace(from, to), object);
     }

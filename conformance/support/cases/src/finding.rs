@@ -174,6 +174,8 @@ pub enum Insight {
     UnreadableFile(String),
     /// The export has no file manifest, so that the files of other exports were read too.
     NoManifest,
+    /// The export agrees with its control. The expected items come from the read with this label, which was wrong.
+    EarlierRead(String),
     /// The import that should have filled the table has ended as FAILED.
     FailedImport {
         code: String,

@@ -250,6 +250,9 @@ fn insight_words(insight: &Insight) -> String {
         Insight::NoManifest => {
             "manifest-files.json is missing, so the data files of every export under this prefix were read".to_owned()
         }
+        Insight::EarlierRead(label) => {
+            format!("the live table confirms what this step got; the expected items are wrong, and come from the step {:?}", plain_names(label))
+        }
         Insight::FailedImport { code, message, of_items } => {
             let of_items = of_items.as_ref().map(|it| insight_words(it) + "; ").unwrap_or_default();
             let parts = [(", with ", code), (": ", message)].into_iter().filter(|(_, it)| !it.is_empty());
@@ -308,7 +311,7 @@ pub fn has_no_known_cause(finding: &Finding) -> bool {
         && finding.shows_wrong_items()
         && matches!(
             finding.insight,
-            None | Some(Insight::Story { .. } | Insight::NoManifest)
+            None | Some(Insight::Story { .. } | Insight::NoManifest | Insight::EarlierRead(_))
         )
 }
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::session::Session;
 use crate::blame::timeline::Items;
 use crate::case::Step;
-use crate::finding::{Blamed, Findings, RecoveryPath};
+use crate::finding::{Blamed, Findings, Insight, RecoveryPath};
 use crate::run::steps::mismatch::bound_variables;
 
 impl Session<'_> {
@@ -25,18 +25,22 @@ impl Session<'_> {
         let index = self.step_path.first().copied().unwrap_or(0);
         let was = self.step_aside();
         if !self.has_wrong_live_table().await
-            && let Some(path) = self.path_of_unconfirmed_read(index).await
+            && let Some((label, path)) = self.unconfirmed_read(index).await
         {
             let of_live_table = findings
                 .0
                 .iter_mut()
                 .filter(|it| it.blamed == Blamed::LiveTable);
-            of_live_table.for_each(|it| it.blamed = Blamed::Path(path));
+            let mut insight = Some(Insight::EarlierRead(label));
+            for finding in of_live_table {
+                (finding.blamed, finding.insight) = (Blamed::Path(path), insight.take());
+            }
         }
         self.step_back(was);
     }
 
-    async fn path_of_unconfirmed_read(&mut self, step_count: usize) -> Option<RecoveryPath> {
+    /// The label of its step, and its path.
+    async fn unconfirmed_read(&mut self, step_count: usize) -> Option<(String, RecoveryPath)> {
         let case = self.case;
         for (index, step) in case.steps.iter().enumerate().take(step_count) {
             for (name, pointer) in bound_variables(step).into_iter().flatten() {
@@ -47,7 +51,10 @@ impl Session<'_> {
                     (_, pointer) => matches!(pointer, "/records" | "/Items"),
                 };
                 if is_unconfirmed {
-                    return RecoveryPath::of_compared_items(case, index, step);
+                    return Some((
+                        step.label(),
+                        RecoveryPath::of_compared_items(case, index, step)?,
+                    ));
                 }
             }
         }

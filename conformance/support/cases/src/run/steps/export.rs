@@ -9,7 +9,7 @@ use lookback_formats::{Format, Md5};
 use serde_json::{Value, json};
 
 use super::files::{decompress, into_answer};
-use super::shared_prefix::{Destination, export_id};
+use super::shared_prefix::{Destination, export_id, has_file_manifest};
 use crate::blame::timeline::Items;
 use crate::case::files::ExportStep;
 use crate::finding::{Blamed, Finding, Got, Insight, RecoveryPath, StepId, StepKind, Wanted};
@@ -21,7 +21,7 @@ use crate::run::Answer;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::{Session, Stop};
 use crate::target::Request;
-use crate::target::buckets::{FetchedObject, S3Error};
+use crate::target::buckets::{FetchedObject, ListedObject, S3Error};
 use crate::verdict::reason::NOT_SHOWN;
 
 /// The default time limit for the export to complete (`within_s`), in seconds.
@@ -51,7 +51,8 @@ impl Session<'_> {
             .await?;
         let mut description = self.wait_until_completed(arn, within_s).await?;
         self.correct_destination(arn, &mut description)?;
-        if description.get("ExportManifest").is_none() {
+        // Only the recordings of release 0.2.0 have these requests.
+        if self.attempt.tape.flag("awaits_neighbours", false) {
             let destination = Destination::of(&description);
             self.wait_for_neighbours(arn, &destination, within_s)
                 .await?;
@@ -302,6 +303,24 @@ impl Session<'_> {
         }
     }
 
+    /// The export's folder, unless it has no file manifest and the folder of `ExportManifest` has one: users look there.
+    fn folder_of_manifests<'f>(
+        &self,
+        description: &'f Value,
+        folder: &'f str,
+        listed: &[ListedObject],
+    ) -> &'f str {
+        let summary_key = description.get("ExportManifest").and_then(Value::as_str);
+        let named = summary_key
+            .and_then(|it| it.strip_suffix("manifest-summary.json"))
+            .unwrap_or(folder);
+        let is_elsewhere = !has_file_manifest(listed, folder) && has_file_manifest(listed, named);
+        match self.attempt.tape.flag("follows_manifest", is_elsewhere) {
+            true => named,
+            false => folder,
+        }
+    }
+
     /// Reads the manifests and data files, and returns the JSON document that the step's `expect` and `bind` refer to.
     async fn read_export(
         &mut self,
@@ -313,13 +332,14 @@ impl Session<'_> {
         let (id, root) = (export_id(arn), destination.root.as_str());
         let folder = format!("{root}{id}/");
         let listed = self.list_destination(&destination).await?;
+        let manifest_folder = self.folder_of_manifests(description, &folder, &listed);
         let mut reader = ExportReader {
             session: self,
             bucket: &destination.bucket,
             inconsistencies: Inconsistencies::default(),
         };
-        let summary = reader.manifest(&folder, "manifest-summary").await?;
-        let files = reader.manifest(&folder, "manifest-files").await?;
+        let summary = reader.manifest(manifest_folder, "manifest-summary").await?;
+        let files = reader.manifest(manifest_folder, "manifest-files").await?;
         // `summary` and `files` each hold the S3 key and the text of a manifest.
         let entries = files.as_ref().map(|files| {
             files

@@ -42,6 +42,12 @@ pub(super) fn export_id(arn: &str) -> &str {
     arn.rsplit('/').next().unwrap_or_default()
 }
 
+pub(super) fn has_file_manifest(listed: &[ListedObject], folder: &str) -> bool {
+    listed
+        .iter()
+        .any(|it| it.key.strip_prefix(folder) == Some("manifest-files.json"))
+}
+
 impl Session<'_> {
     /// Before a request that starts an export, waits for the last neighbour and notes its files.
     pub(super) async fn separate_export(&mut self, request: &Request) -> Result<(), Stop> {
@@ -74,8 +80,7 @@ impl Session<'_> {
         }
         // Where a neighbour has a manifest, this export has lost its own, and another attempt could hide that.
         let writes_manifests = self.exports_to(destination).any(|it| {
-            let key = format!("{}{}/manifest-files.json", destination.root, export_id(it));
-            listed.iter().any(|object| object.key == key)
+            has_file_manifest(listed, &format!("{}{}/", destination.root, export_id(it)))
         });
         let files = self.new_data_files(destination, listed);
         let separates = !writes_manifests && !files.is_empty();
@@ -92,7 +97,6 @@ impl Session<'_> {
         Ok(files)
     }
 
-    /// Waits for the neighbours, so that what is read does not depend on how far they are.
     pub(super) async fn wait_for_neighbours(
         &mut self,
         arn: &str,
@@ -101,11 +105,6 @@ impl Session<'_> {
     ) -> Result<(), Stop> {
         let mut others = self.unseparated_exports(destination);
         others.retain(|other| other != arn);
-        // Recordings of earlier releases lack these requests.
-        let tape = self.attempt.tape;
-        if !tape.flag("awaits_neighbours", !others.is_empty()) {
-            return Ok(());
-        }
         let last_exchange = self.last_exchange.take();
         for other in &others {
             if let Err(lost @ Stop::TargetLost(_)) =
