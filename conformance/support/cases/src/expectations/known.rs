@@ -212,7 +212,8 @@ impl KnownDifferences {
 
     /// Whether release 0.2.0, which recorded these differences, cannot have seen a finding. It ended a case at a rejected write,
     /// read no further in a table whose Scan was wrong, even if the live table was to blame, and took an export in any format.
-    /// It read exports without manifests together, and compared only the first copy of a repeated item.
+    /// It read exports without manifests together, and compared only the first copy of a repeated item. Where it went on past a
+    /// rejected write of generated data, it left that write out, so later steps had other wrong items.
     pub(super) fn had_not_reached(&self, finding: &Finding) -> bool {
         let known = Vec::from_iter(self.entries().map(|it| it.outline()));
         let judged = known.iter().filter(|it| it.kind == Kind::Differs);
@@ -229,7 +230,14 @@ impl KnownDifferences {
                 ..
             }
         );
+        let follows_rejected_write = known.iter().any(|it| {
+            it.step.kind == StepKind::GeneratedWrites
+                && it.is_wrong_status_or_error()
+                && it.step.index < finding.step.index
+        });
+        let is_generated = matches!(finding.kind, Kind::Generated { .. });
         finding.got == Got::OtherFormat
+            || (follows_rejected_write && is_in_known_step && is_generated)
             || finding.is_of_separated_export
             || (had_copies && may_be_of_copy)
             || (has_ended && finding.step.index >= last_judged)
@@ -341,4 +349,36 @@ fn entry(finding: &Finding, detail: &str) -> String {
 /// Whether an entry counts so many missing items that its count is rounded up to a power of ten.
 fn is_rounded(entry: &str, count: u64) -> bool {
     count > EXACT_COUNT_MAX && entry.contains(" items of ") && entry.contains(" | /Items/missing")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counts_of_0_2_0_bind_unless_it_counted_otherwise() {
+        let changed = "data | steps/5 items of u | /Items/changed";
+        let finding = Finding {
+            kind: Kind::Generated {
+                mismatch: Mismatch::Changed,
+                count: 2,
+                count_blamed_elsewhere: 0,
+                expected_count: 9,
+            },
+            ..Entry::parse(changed).outline()
+        };
+        let earlier_write = "behaviour | steps/2 $write | (error) HTTP 400 ValidationException";
+        let later_write = earlier_write.replace("/2", "/7");
+        for (entries, is_excused) in [
+            (vec![changed], false),
+            (vec![changed, earlier_write], true),
+            (vec![changed, &later_write], false),
+            (vec![earlier_write], false),
+            (vec!["data | steps/5 items of u | /Items/repeated"], true),
+            (vec!["data | steps/4 items of t | /Items/repeated"], false),
+        ] {
+            let known = KnownDifferences(entries.iter().map(|it| (it.to_string(), 1)).collect());
+            assert_eq!(known.had_not_reached(&finding), is_excused, "{entries:?}");
+        }
+    }
 }
