@@ -224,8 +224,13 @@ impl MutantBuilder {
                 call.is(WRITES) || call.is("CreateTable DeleteTable UpdateContinuousBackups");
             if is_told
                 && for_history.raw != call.raw
-                && let Some(told) = slip(model, for_history)
+                && let Some(mut told) = slip(model, for_history)
             {
+                // With the same token, the live table's transaction would be rejected.
+                if told.has("ClientRequestToken") {
+                    let token = String::from_iter(told.text("ClientRequestToken").chars().rev());
+                    told = told.with("ClientRequestToken", token);
+                }
                 model.forward(&told);
             }
             model.forward(&call)
