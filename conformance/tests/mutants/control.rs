@@ -12,7 +12,7 @@ use lookback_conformance::run::{CaseResult, CaseRun, Verdict};
 use lookback_runner::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
 use lookback_runner::words;
 
-use crate::hooks::modified_target::{Objects, gzip};
+use crate::hooks::modified_target::{Objects, edit_data_lines, gzip};
 use crate::model::{Behaviour, unmodified};
 use crate::mutant::Layer;
 use crate::prelude::*;
@@ -185,6 +185,19 @@ pub fn assert_path_stays_blamed(mutant: &Mutant, cases: &[Case], runs: &[CaseRun
         let behaviour = beside(behaviour);
         let result = runner::judge(|| runner::model(&behaviour), &[case]).remove(0);
         assert_eq!(blamed_paths(&result), blamed_paths(&alone), "{result:#?}");
+    }
+}
+
+/// Only a mutant of items or of their expiry changes what the live table holds.
+pub fn assert_live_table_is_not_blamed(mutant: &Mutant, runs: &[CaseRun]) {
+    if mutant.clause.starts_with("ITEM-") || mutant.clause.starts_with("TTL-") {
+        return;
+    }
+    for result in runs.iter().map(CaseResult::from) {
+        let is_blamed = findings(&result)
+            .iter()
+            .any(|it| it.blamed == Blamed::LiveTable && it.tier() == Some(Tier::Data));
+        assert!(!is_blamed, "the live table is blamed: {}", summary(&result));
     }
 }
 
@@ -441,6 +454,46 @@ fn a_wrong_read_is_blamed_on_its_own_path(corpus: &Corpus) {
     }
 }
 
+/// A live table that shows an item once does not explain a second copy, but one that shows it twice does.
+fn a_repetition_is_blamed_where_it_begins(corpus: &Corpus) {
+    let in_files = mutant("", "").edits_export_files(edit_data_lines(|it| vec![it.to_owned(); 2]));
+    let in_scans = |suffix: &'static str| {
+        mutant("", "")
+            .when(move |_, call| call.is("Scan") && call.table_name().ends_with(suffix))
+            .edits_response(|_, _, body| {
+                if let Some(Value::Array(items)) = body.get_mut("Items") {
+                    items.extend_from_within(..);
+                }
+            })
+    };
+    let put =
+        json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": { "pk": { "S": "a" } } } });
+    let restore = restores(put);
+    let [full, incremental] = [
+        "export-full/state-at-a-time",
+        "export-incr/one-record-for-many-writes",
+    ]
+    .map(|id| case(corpus, id));
+    for (mutant, case, expected) in [
+        (&in_files, full, Blamed::Path(RecoveryPath::Export)),
+        (
+            &in_files,
+            incremental,
+            Blamed::Path(RecoveryPath::Incremental),
+        ),
+        (
+            &in_scans("-copy"),
+            &restore,
+            Blamed::Path(RecoveryPath::Backup),
+        ),
+        (&in_scans(""), &restore, Blamed::LiveTable),
+    ] {
+        let result = CaseResult::from(&runner::run(&mutant.layer, &[case])[0]);
+        let blamed = BTreeSet::from_iter(findings(&result).iter().map(|it| it.blamed));
+        assert_eq!(blamed, [expected].into(), "{}", summary(&result));
+    }
+}
+
 fn a_listing_that_ignores_its_time_makes_no_backup_wrong(corpus: &Corpus) {
     let lists_all = mutant("", "").ignores("TimeRangeLowerBound");
     let result = judge(
@@ -558,6 +611,9 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         }),
         trial("control-excuses-no-confused-arn", || {
             a_confused_arn_is_the_paths_fault(corpus)
+        }),
+        trial("control-excuses-only-its-own-repetitions", || {
+            a_repetition_is_blamed_where_it_begins(corpus)
         }),
         trial("control-is-filtered-like-its-export", || {
             a_filter_is_applied_to_the_control(corpus)

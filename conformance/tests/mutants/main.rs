@@ -216,6 +216,7 @@ fn assert_caught(mutant: &Mutant, cases: &[Case], smoke: &SmokeProfile) {
         mutant.clause,
         format_verdicts(&runs)
     );
+    control::assert_live_table_is_not_blamed(mutant, &runs);
     control::assert_path_stays_blamed(mutant, cases, &runs);
     smoke::assert_catches_if_data_is_wrong(smoke, mutant, cases, &runs);
 }

@@ -77,6 +77,8 @@ pub fn of_story(
             extra,
             shown: first
                 .and_then(|it| compared.wrongs.get(it))
+                // The writes of an item do not explain a further copy of it.
+                .filter(|it| it.mismatch != Mismatch::Repeated)
                 .map(|it| &it.key),
         },
     )?;

@@ -1,5 +1,7 @@
 //! Compares items and export records with those that a step lists explicitly. Each difference names the key and the attribute.
 
+use std::collections::BTreeMap;
+
 use lookback_protocol::wire::AnswerItem;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -29,8 +31,55 @@ struct Unmatched {
     canonical_form: Difference,
 }
 
-/// Describes the first thing that differs between two items or records, of which the label names the expected one.
-type DescribeChange = fn(&Value, &Value, &str) -> (String, String);
+/// What a list consists of.
+struct Element {
+    noun: &'static str,
+    /// Describes the first thing that differs between two elements, of which the label names the expected one.
+    describe_change: fn(&Value, &Value, &str) -> (String, String),
+    as_found: fn(Value) -> Found,
+    /// Pointers to the items that make up an element.
+    parts: &'static [&'static str],
+}
+
+const ITEM: Element = Element {
+    noun: "item",
+    describe_change: item_change,
+    as_found: |it| Found::Items(vec![it]),
+    parts: &[""],
+};
+
+const RECORD: Element = Element {
+    noun: "record",
+    describe_change: record_change,
+    as_found: |record| Found::Record {
+        old: record.get("old").cloned(),
+        new: record.get("new").cloned(),
+    },
+    parts: &["/keys", "/old", "/new"],
+};
+
+impl Element {
+    /// Splits off the further copies among `extra`, which is a part of `read`. One copy of each element is no repetition.
+    fn repeated_and_others(
+        &self,
+        extra: Vec<Unmatched>,
+        read: &[Value],
+    ) -> (Vec<Unmatched>, Vec<Unmatched>) {
+        let content = |it: &Value| {
+            let parts = self.parts.iter();
+            Vec::from_iter(parts.map(|part| it.pointer(part).map(item::canonical_item)))
+        };
+        let mut copy_counts = BTreeMap::<_, isize>::new();
+        for element in read.iter().filter(|_| !extra.is_empty()) {
+            *copy_counts.entry(content(element)).or_default() += 1;
+        }
+        extra.into_iter().partition(|it| {
+            let remaining = copy_counts.entry(content(&it.value)).or_default();
+            *remaining -= 1;
+            *remaining > 0
+        })
+    }
+}
 
 fn identity(canonical_form: &Difference) -> String {
     checksum(
@@ -71,8 +120,7 @@ impl ListedItems {
                 canonical_form: Difference::new("", "no further item", Some(&value)),
                 value,
             });
-            let found = |it| Found::Items(vec![it]);
-            wrongs = pair_by_key("item", missing, extra.collect(), item_change, found);
+            wrongs = pair_by_key(&ITEM, missing, extra.collect(), items);
         }
         for partial_item in self.contain.as_array().into_iter().flatten() {
             if items.iter().any(|it| item::has(partial_item, it)) {
@@ -169,23 +217,28 @@ pub fn compare_records(expected: &Value, found: Option<&Value>) -> Compared {
     let extra = extra
         .into_iter()
         .map(|it| keyed(records::extra_record(&it), it));
-    let images = |record: Value| Found::Record {
-        old: record.get("old").cloned(),
-        new: record.get("new").cloned(),
-    };
-    let wrongs = pair_by_key("record", missing, extra.collect(), record_change, images);
-    let count = |list: Option<&Value>| list.and_then(Value::as_array).map_or(0, Vec::len);
-    compared("/records", wrongs, count(Some(expected)), count(found))
+    let read = found
+        .and_then(Value::as_array)
+        .map_or(&[][..], Vec::as_slice);
+    let wrongs = pair_by_key(&RECORD, missing, extra.collect(), read);
+    let expected_count = expected.as_array().map_or(0, Vec::len);
+    compared("/records", wrongs, expected_count, read.len())
 }
 
 /// Reports a missing and an extra element with the same key as one changed element.
 fn pair_by_key(
-    noun: &str,
+    element: &Element,
     missing: impl Iterator<Item = Unmatched>,
-    mut extra: Vec<Unmatched>,
-    describe_change: DescribeChange,
-    as_found: fn(Value) -> Found,
+    extra: Vec<Unmatched>,
+    read: &[Value],
 ) -> Vec<Wrong> {
+    let Element {
+        noun,
+        describe_change,
+        as_found,
+        ..
+    } = element;
+    let (repeated, mut extra) = element.repeated_and_others(extra, read);
     let mut wrongs = Vec::new();
     for expected in missing {
         let label = format!("the {noun} {}", format_brief(&expected.key));
@@ -216,14 +269,19 @@ fn pair_by_key(
             },
         });
     }
-    wrongs.extend(extra.into_iter().map(|found| Wrong {
-        mismatch: Mismatch::Extra,
-        wanted: Wanted::Words(format!("no further {noun}")),
-        got: Got::Words(format!("the {noun} {}", format_brief(&found.key))),
-        checksums: vec![identity(&found.canonical_form)],
-        key: found.key,
-        found: as_found(found.value),
-    }));
+    for (surplus, mismatch, suffix) in [
+        (extra, Mismatch::Extra, ""),
+        (repeated, Mismatch::Repeated, " again"),
+    ] {
+        wrongs.extend(surplus.into_iter().map(|found| Wrong {
+            mismatch,
+            wanted: Wanted::Words(format!("no further {noun}")),
+            got: Got::Words(format!("the {noun} {}{suffix}", format_brief(&found.key))),
+            checksums: vec![identity(&found.canonical_form)],
+            key: found.key,
+            found: as_found(found.value),
+        }));
+    }
     wrongs
 }
 

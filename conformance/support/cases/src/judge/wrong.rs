@@ -185,7 +185,7 @@ impl Compared {
         };
         let counts = Some(Counts {
             missing: count(Mismatch::Missing),
-            extra: count(Mismatch::Extra),
+            extra: count(Mismatch::Extra) + count(Mismatch::Repeated),
             changed: count(Mismatch::Changed),
             read: self.read_count,
         });
