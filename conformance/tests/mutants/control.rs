@@ -414,6 +414,20 @@ fn a_write_to_a_lost_item_is_not_the_live_tables(corpus: &Corpus) {
     assert!(!live_cell.contains("wrong"), "{table}");
 }
 
+/// Items that are past their time may be deleted as soon as time to live is enabled.
+fn a_later_expiry_explains_no_loss(corpus: &Corpus) {
+    let case = case(corpus, "restored-settings/point-in-time-expired-items-stay");
+    let mut mutants = crate::recovery::mutants().into_iter();
+    let mutant = mutants.find(|it| it.name == "pitr-restore-copies-live-table");
+    let result = judge(&mutant.unwrap(), &[case]).remove(0);
+    assert_eq!(
+        blamed_paths(&result),
+        [RecoveryPath::PointInTime].into(),
+        "{}",
+        summary(&result)
+    );
+}
+
 /// A right export that is compared with a wrong read agrees with the live table, which is right too.
 fn a_wrong_read_is_blamed_on_its_own_path(corpus: &Corpus) {
     let shortens_periods = mutant("", "").edits_request(|it| {
@@ -614,6 +628,9 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         }),
         trial("control-excuses-only-its-own-repetitions", || {
             a_repetition_is_blamed_where_it_begins(corpus)
+        }),
+        trial("control-precedes-an-expiry", || {
+            a_later_expiry_explains_no_loss(corpus)
         }),
         trial("control-is-filtered-like-its-export", || {
             a_filter_is_applied_to_the_control(corpus)

@@ -222,10 +222,17 @@ impl Timeline {
     /// The states that this request is about to end, and that a path can be asked for.
     pub fn states_ended_by(&self, request: &Request) -> Vec<State> {
         let is_deletion = request.operation == "DeleteTable";
-        if request.caller != Caller::Own || !(is_deletion || writes_items(&request.operation)) {
+        let may_change_items =
+            is_deletion || writes_items(&request.operation) || Self::may_start_expiry(request);
+        if request.caller != Caller::Own || !may_change_items {
             return Vec::new();
         }
         self.states_where(|it| (it.is_held || is_deletion) && names_table(request, &it.name))
+    }
+
+    /// Items that are already past their time may be deleted as soon as time to live is enabled.
+    pub(crate) fn may_start_expiry(request: &Request) -> bool {
+        request.operation == "UpdateTimeToLive"
     }
 
     /// The states that a wait of days may end, by the deletion of expired items.

@@ -74,14 +74,15 @@ impl Session<'_> {
             timeline.states_ended_by(request),
             timeline.needs_time_of(request),
         );
-        self.end_states(ended, false).await?;
+        self.end_states(ended, Timeline::may_start_expiry(request))
+            .await?;
         match needs_time {
             true => self.service_clock_s().await.map(Some),
             false => Ok(None),
         }
     }
 
-    /// `expire`: what ends them is a wait, in which items may expire.
+    /// `expire`: items may expire from now on, without any write.
     pub(in crate::run) async fn end_states(
         &mut self,
         states: Vec<State>,
