@@ -99,6 +99,9 @@ pub struct VerifyExportArgs {
     /// With --repair: write conditional requests, which hold only while the item is as it was compared
     #[arg(long, requires = "repair")]
     if_unchanged: bool,
+    /// With --repair: vouch that the exports have no filter and no projection, where DescribeExport cannot tell
+    #[arg(long, requires = "repair")]
+    unfiltered: bool,
     /// Fail if the export, or the last one of its chain, shows the table as of longer ago than this, such as 26h
     #[arg(long, value_name = "TIME", value_parser = super::args::age)]
     max_age: Option<Duration>,
@@ -202,9 +205,15 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     let s3_endpoint = args.s3_endpoint.clone().or(args.endpoint.clone());
     let table_endpoint = args.endpoint.clone().or_else(|| environment.endpoint());
     let s3_endpoint = s3_endpoint.or_else(|| environment.s3_endpoint());
+    // Only a service that the user has named is asked: files on disk or in another store are no reason to call AWS.
+    let describes_without_table = args.repair.is_some()
+        && args.table_names().is_empty()
+        && (args.endpoint.is_some()
+            || (in_s3 && (table_endpoint.is_some() || s3_endpoint.is_none())));
+    let uses_dynamodb = describes_without_table || !args.table_names().is_empty();
     let is_plain_http = |url: &String| url.starts_with("http:");
     let uses_tls = (in_s3 && !s3_endpoint.as_ref().is_some_and(is_plain_http))
-        || (!args.table_names().is_empty() && !table_endpoint.as_ref().is_some_and(is_plain_http));
+        || (uses_dynamodb && !table_endpoint.as_ref().is_some_and(is_plain_http));
     trust_ca_bundle(args.ca_bundle.as_deref(), uses_tls, &environment)?;
     if uses_tls {
         environment.adopt_route();
@@ -245,6 +254,13 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         },
     };
     let (tables, region_note) = open_tables(args, region, table_endpoint.as_deref()).await?;
+    let export_service = if describes_without_table {
+        let (profile, endpoint) = (args.profile_name.as_deref(), table_endpoint.as_deref());
+        let found = table_client(&options.s3.region, profile, endpoint).await;
+        Some(found.map_err(|error| CommandError(error.to_string()))?)
+    } else {
+        None
+    };
     let read_shard = args.shard.filter(|_| args.parts.is_some());
     let scanned = scan_progress(tables.clone(), read_shard.unwrap_or_default());
     let bar = progress_bar(!tables.is_empty(), scanned.clone());
@@ -255,6 +271,8 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         parts: args.parts.clone(),
         repair: args.repair.clone(),
         is_repair_conditional: args.if_unchanged,
+        export_service,
+        is_unfiltered: args.unfiltered,
         end_min: args.max_age.map(|age| {
             let age_us = i64::try_from(age.as_micros()).unwrap_or(i64::MAX);
             ManifestTime(

@@ -17,6 +17,7 @@ mod cancel;
 mod compared_inputs;
 mod compat;
 mod currency;
+mod extent;
 mod inputs;
 mod keys;
 mod line_set;
@@ -49,6 +50,8 @@ pub mod table;
 pub mod verify;
 
 pub use cancel::Cancel;
+#[doc(hidden)]
+pub use extent::Extent;
 pub use report::Report;
 #[doc(hidden)]
 pub use tally::Expiry;

@@ -1,6 +1,8 @@
 //! Writes the differing items as the requests that bring the `--against` table or export to the expected state.
 
+mod admission;
 mod conditional;
+mod losses;
 
 use std::collections::BTreeMap;
 use std::io::{BufWriter, Write};
@@ -17,6 +19,8 @@ use crate::compared_inputs::{ComparedInputs, LiveTable};
 use crate::line_set::LineSet;
 use crate::lookup;
 use crate::spill::{IMAGES_BYTES, RecordDigests, RecordPosition, Spill};
+pub use admission::admit;
+use losses::Losses;
 
 /// How many keys wait in memory for their expected items. Each such batch reads the data files again.
 const PENDING_KEYS_MAX: usize = 500_000;
@@ -33,6 +37,9 @@ pub struct RepairFile<'p> {
     overtaken: u64,
     /// The items that get no conditional request, because it would be too long.
     too_wide: u64,
+    /// Why the exports may hold only part of their table. The file is then dropped if it has `losses`.
+    doubt: Option<&'p str>,
+    losses: Losses,
 }
 
 fn cannot_write(path: &Path, error: impl std::fmt::Display) -> CommandError {
@@ -43,7 +50,7 @@ fn cannot_write(path: &Path, error: impl std::fmt::Display) -> CommandError {
 }
 
 impl<'p> RepairFile<'p> {
-    pub fn create(path: &'p Path) -> Result<Self, CommandError> {
+    pub fn create(path: &'p Path, doubt: Option<&'p str>) -> Result<Self, CommandError> {
         if path
             .symlink_metadata()
             .is_ok_and(|metadata| !metadata.is_file())
@@ -64,6 +71,8 @@ impl<'p> RepairFile<'p> {
             updates: 0,
             overtaken: 0,
             too_wide: 0,
+            doubt,
+            losses: Losses::default(),
         })
     }
 
@@ -83,6 +92,9 @@ impl<'p> RepairFile<'p> {
             let Some(position) = records.first().map(|record| record.spot) else {
                 return Ok(());
             };
+            if let ([_, found], Some(_)) = (records, self.doubt) {
+                self.losses.add_change_at(inputs, position, found.spot)?;
+            }
             match inputs.table(position.export) {
                 Some(table) if position.export == repaired_input => {
                     self.delete(&table.key(position)?)
@@ -112,7 +124,7 @@ impl<'p> RepairFile<'p> {
             self.puts,
             self.deletes
         );
-        self.persist().map(|()| note)
+        self.finish(inputs, note)
     }
 
     /// Like [`Self::write`], but each line is an action of TransactWriteItems on the last table, with a condition.
@@ -172,7 +184,7 @@ impl<'p> RepairFile<'p> {
                 note += &format!("; NONE for {} with {reason}", counted(count, "item"));
             }
         }
-        self.persist().map(|()| note)
+        self.finish(inputs, note)
     }
 
     /// Writes the conditional request for one key. `found` is what the Scan of the table has seen there.
@@ -206,10 +218,28 @@ impl<'p> RepairFile<'p> {
             return Ok(());
         };
         match expected {
-            Some(_) => self.updates += 1,
-            None => self.deletes += 1,
+            Some(expected) => {
+                self.updates += 1;
+                self.losses.add_change(expected, &item);
+            }
+            None => {
+                self.deletes += 1;
+                self.losses.add_deletion();
+            }
         }
         self.write_line(&request)
+    }
+
+    /// Keeps the file and returns `note`, or drops a file that may do harm and returns why.
+    fn finish(mut self, inputs: &ComparedInputs, note: String) -> Result<String, CommandError> {
+        match self.doubt {
+            Some(doubt) if self.losses.exist(inputs)? => Ok(format!(
+                "{} was NOT written: it would delete items or remove attributes, and the exports may have a filter or a \
+                 projection: {doubt}. If you know that they have neither, give --unfiltered",
+                self.path.display()
+            )),
+            _ => self.persist().map(|()| note),
+        }
     }
 
     fn persist(self) -> Result<(), CommandError> {
@@ -228,6 +258,7 @@ impl<'p> RepairFile<'p> {
 
     fn delete(&mut self, key: &Value) -> Result<(), CommandError> {
         self.deletes += 1;
+        self.losses.add_deletion();
         self.write_line(&json!({ "DeleteRequest": { "Key": key } }))
     }
 

@@ -113,6 +113,15 @@ pub async fn send(
     send_within(PATIENCE, target, operation, body).await
 }
 
+/// Like [`send`], for a request that the work can do without. It is retried only for seconds.
+pub(crate) async fn send_briefly(
+    target: &dyn Target,
+    operation: &str,
+    body: &Value,
+) -> Result<RawAnswer, CommandError> {
+    send_within(Duration::ZERO, target, operation, body).await
+}
+
 async fn send_within(
     patience: Duration,
     target: &dyn Target,

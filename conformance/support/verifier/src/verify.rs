@@ -4,9 +4,11 @@ mod run;
 
 use std::num::NonZero;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use indicatif::ProgressBar;
+use lookback_client::Target;
 use lookback_formats::laws::KeyNames;
 use lookback_formats::manifest::ManifestTime;
 use object_store::aws::AwsCredentialProvider;
@@ -14,10 +16,11 @@ use tokio::runtime::Handle;
 
 use crate::compare::Relation;
 use crate::compared_inputs::ComparedInputs;
+use crate::extent::Extent;
 use crate::finding::Findings;
 use crate::inputs::Loader;
 use crate::place::S3;
-use crate::repair::RepairFile;
+use crate::repair::{self, RepairFile};
 use crate::report::{ExportReport, Report};
 use crate::spill::{IMAGES_BYTES, PLAIN_BYTES, Spill};
 use crate::table::TableScan;
@@ -60,7 +63,9 @@ pub struct Extras {
     /// A shared folder for splitting a verification across jobs. A job with a `shard` reads its share of the data and saves the
     /// record digests here, without comparing them. A final run without a shard loads and compares all saved digests.
     pub parts: Option<PathBuf>,
-    /// The file for the put and delete requests that would bring [`Options::against`] to the expected state.
+    /// The file for the put and delete requests that would bring [`Options::against`] to the expected state. It is not written
+    /// from an export with a filter or a projection. If no table's service can rule those out, it is written only if it deletes
+    /// and removes nothing.
     pub repair: Option<PathBuf>,
     /// Whether to keep the digests of all differing items, which [`Verified::classify_differences`] needs. Ignored if `repair` is set.
     pub keeps_differences: bool,
@@ -75,6 +80,12 @@ pub struct Extras {
     /// Whether each request of `repair` holds only while its item is as it was compared.
     #[doc(hidden)]
     pub is_repair_conditional: bool,
+    /// The service that describes the exports before a repair, if no table is compared.
+    #[doc(hidden)]
+    pub export_service: Option<Arc<dyn Target>>,
+    /// Whether the user vouches that the exports have no filter and no projection.
+    #[doc(hidden)]
+    pub is_unfiltered: bool,
 }
 
 impl Extras {
@@ -116,6 +127,12 @@ impl Verified {
     pub fn last_export_us(&self) -> Option<i64> {
         let ends = self.inputs.exports.iter().map(|it| it.kind.ends().0);
         ends.max()
+    }
+
+    /// Asks `service` whether the exports hold their whole table.
+    #[doc(hidden)]
+    pub async fn extent(&self, service: &dyn Target) -> Extent {
+        Extent::of(&self.inputs.exports, Some(service)).await
     }
 }
 
@@ -184,6 +201,7 @@ pub fn verify_with(
     let (relation, mut notes) =
         periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
     let key = keys::resolve(&inputs, options.key.as_ref())?;
+    let mut repair_doubt = None;
     if let Some(path) = &extras.repair {
         // After a gap nothing is compared, and the report says that no file was written.
         let has_gap = relation.is_none() && !findings.is_empty();
@@ -200,7 +218,10 @@ pub fn verify_with(
             ));
         }
         // Fails now rather than after the comparison.
-        RepairFile::create(path)?;
+        RepairFile::create(path, None)?;
+        if !has_gap {
+            repair_doubt = repair::admit(&inputs, extras, runtime)?;
+        }
     }
     if let Some(end_min) = extras.end_min {
         let chain = match inputs.exports.split_last() {
@@ -228,6 +249,7 @@ pub fn verify_with(
         inputs,
         key,
         relation,
+        repair_doubt,
         notes,
         findings,
         progress_bar,

@@ -210,6 +210,12 @@ async fn a_table_that_was_restored_under_its_own_name_is_judged_by_an_export() {
         json!({ "TableArn": arn, "S3Bucket": "drills", "S3Prefix": "kept", "ExportTime": at_s }),
     )
     .await;
+    call(
+        "ExportTableToPointInTime",
+        json!({ "TableArn": arn, "S3Bucket": "drills", "S3Prefix": "kept-in-part", "ExportTime": at_s,
+            "FilterSpecification": { "FilterExpression": "attribute_exists(tenant)" } }),
+    )
+    .await;
     let with_bucket = Options {
         copy: Some("orders".to_owned()),
         ..restore(&service, "temporary", &at, 0.0).await
@@ -243,6 +249,12 @@ async fn a_table_that_was_restored_under_its_own_name_is_judged_by_an_export() {
 
     let drill = async |options: Options| counts(&service.drill(options).await);
     assert_eq!(drill(options.clone()).await, (Status::Passed, [0, 0, 0]));
+    // The copy is not to blame for what a filter has kept out of the export.
+    let filtered = Options {
+        export: options.export.as_ref().map(|it| format!("{it}-in-part")),
+        ..options.clone()
+    };
+    assert_eq!(drill(filtered).await.0, Status::Unproved);
     enable_expiry(&service, "orders").await;
     assert_eq!(drill(options.clone()).await, (Status::Unproved, [0, 1, 0]));
     delete(&service, "orders", "secret-1").await;

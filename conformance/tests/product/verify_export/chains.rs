@@ -93,6 +93,7 @@ fn shards_partition_the_repair_requests_and_a_damaged_export_yields_none() {
             "pk",
             "--shard",
             shard,
+            "--unfiltered",
             "--repair",
             path,
         ]);

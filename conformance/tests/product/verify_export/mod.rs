@@ -7,6 +7,7 @@ mod copies;
 mod damage;
 mod fixtures;
 mod intact;
+mod partial;
 mod s3;
 mod tables;
 mod unverified;

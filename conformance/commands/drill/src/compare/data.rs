@@ -17,7 +17,7 @@ use lookback_verifier::compare::DifferenceKind;
 use lookback_verifier::lookup::Difference;
 use lookback_verifier::scan::is_in_shard;
 use lookback_verifier::table::TableScan;
-use lookback_verifier::{self as verify, Expiry, Extras, Verified};
+use lookback_verifier::{self as verify, Expiry, Extent, Extras, Verified};
 use serde_json::{Value, json};
 
 use crate::json::{JsonPointerExt, seconds};
@@ -112,7 +112,7 @@ pub async fn compare(
         copy.items_read.load(Ordering::Relaxed),
     )?;
     data.items_in_shard = items_in_shard.map(|count| count.load(Ordering::Relaxed));
-    data.doubt = doubt_about_given_export(plan, &verified);
+    data.doubt = doubt_about_given_export(plan, &verified).await;
     let mut classification_result = Ok(());
     match &plan.compared_with {
         ComparedWith::Live(_) => {
@@ -150,8 +150,9 @@ pub async fn compare(
     classification_result
 }
 
-/// Why agreement with the export of `--export` would prove nothing: it is of another table, or not of the instant of `--at`.
-fn doubt_about_given_export(plan: &Plan, verified: &Verified) -> Option<String> {
+/// Why agreement with the export of `--export` would prove nothing: it is of another table, of part of the table, or not of the
+/// instant of `--at`.
+async fn doubt_about_given_export(plan: &Plan, verified: &Verified) -> Option<String> {
     let ComparedWith::GivenExport(_) = plan.compared_with else {
         return None;
     };
@@ -163,6 +164,9 @@ fn doubt_about_given_export(plan: &Plan, verified: &Verified) -> Option<String> 
             None => String::new(),
         };
         return Some(format!("that is an export of the table {table}{advice}"));
+    }
+    if let Extent::Part(statement) = verified.extent(plan.service.target.as_ref()).await {
+        return Some(format!("{statement}; give --export one of the whole table"));
     }
     let export_us = verified.last_export_us()?;
     (matches!(plan.options.origin, Origin::At(_))

@@ -31,6 +31,8 @@ pub struct Run<'r> {
     pub key: Option<KeyNames>,
     /// The invariant to check between the inputs. `None` if each is only validated on its own.
     pub relation: Option<Relation>,
+    /// Why the exports are not known to hold their whole table, if a repair is to be written.
+    pub repair_doubt: Option<String>,
     pub notes: Vec<String>,
     pub findings: Findings,
     pub progress_bar: &'r ProgressBar,
@@ -222,12 +224,13 @@ impl Run<'_> {
         if let (Some(path), Some(differing)) = (&self.extras.repair, &differing) {
             // A record that could not be read would turn into the deletion of a good item.
             let is_safe = is_intact && !differences.counts.contains_key(&DifferenceKind::OldImage);
+            let file = || RepairFile::create(path, self.repair_doubt.as_deref());
             self.notes
                 .push(match self.key.as_ref().filter(|_| is_safe) {
                     Some(key) if self.extras.is_repair_conditional => {
-                        RepairFile::create(path)?.write_conditional(&self.inputs, key, differing)?
+                        file()?.write_conditional(&self.inputs, key, differing)?
                     }
-                    Some(key) => RepairFile::create(path)?.write(&self.inputs, key, differing)?,
+                    Some(key) => file()?.write(&self.inputs, key, differing)?,
                     None => format!(
                         "{} was NOT written: the exports are damaged or not fully verified",
                         path.display()
