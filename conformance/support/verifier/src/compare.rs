@@ -2,6 +2,7 @@
 //!
 //! The inputs (exports and live tables) are numbered in order.
 
+mod agreement;
 mod difference;
 mod relation;
 
@@ -21,6 +22,7 @@ use super::spill::{
     IMAGES_BYTES, PARTS, PartitionContent, RecordDigests, RecordPosition, Spill, SpillError,
 };
 use crate::compared_inputs::ComparedInputs;
+use agreement::{Agreement, Disagreement};
 use relation::Image;
 
 // Former names, kept for compatibility.
@@ -77,10 +79,13 @@ pub(crate) fn compare_inputs<const N: usize>(
     differences_max: usize,
     findings: &Findings,
 ) -> Result<Differences, SpillError> {
+    let kinds = inputs.kinds();
+    let continuities = overlap::classify_periods(&kinds);
     let comparison = Comparison {
         has_key,
-        continuities: overlap::classify_periods(&inputs.kinds()),
-        kinds: inputs.kinds(),
+        agreement: relation.and_then(|_| Agreement::of(&kinds, &continuities)),
+        continuities,
+        kinds,
         inputs,
         differing,
         spill_error: OnceLock::new(),
@@ -122,6 +127,8 @@ struct Comparison<'c> {
     has_key: bool,
     /// For each input, how its period relates to those before it.
     continuities: Vec<Continuity>,
+    /// The check of the exports that are not applied, if there are any.
+    agreement: Option<Agreement>,
     inputs: &'c ComparedInputs,
     /// The export type of each input.
     kinds: Vec<ExportKind>,
@@ -196,6 +203,9 @@ impl Comparison<'_> {
                 }
                 _ => records.push(entry),
             }
+        }
+        if let Some(disagreement) = self.agreement.as_ref().and_then(|it| it.check(&records)) {
+            self.report_disagreement(&disagreement);
         }
         records.retain(|entry| {
             self.continuities.get(usize::from(entry.spot.export)) != Some(&Continuity::Redundant)
@@ -288,6 +298,34 @@ impl Comparison<'_> {
             } else {
                 "a Scan returns one key twice".to_owned()
             },
+        });
+    }
+
+    fn report_disagreement(
+        &self,
+        Disagreement {
+            exports,
+            at,
+            record,
+        }: &Disagreement,
+    ) {
+        let [first, second] = exports.map(|index| {
+            let export = self.inputs.export(index as u16);
+            export.map_or_else(String::new, |it| it.objects.shown(&it.folder))
+        });
+        self.findings.note(
+            "exports of one period disagree, as they do if one has a filter or a projection: move that one away, or name the \
+             others by --incremental"
+                .to_owned(),
+        );
+        self.findings.add(Finding {
+            export: usize::from(record.export),
+            order: record.file as usize + 1,
+            line: Some(record.line),
+            offset: None,
+            check: Check::Record,
+            object: self.inputs.location_of(*record),
+            what: format!("two exports disagree about this item as of {at}: {first} and {second}"),
         });
     }
 

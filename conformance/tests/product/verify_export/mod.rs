@@ -8,6 +8,7 @@ mod damage;
 mod fixtures;
 mod intact;
 mod partial;
+mod repeated_periods;
 mod s3;
 mod tables;
 mod unverified;
