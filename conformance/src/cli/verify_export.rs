@@ -102,7 +102,7 @@ pub struct VerifyExportArgs {
     /// With --repair: vouch that the exports have no filter and no projection, where DescribeExport cannot tell
     #[arg(long, requires = "repair")]
     unfiltered: bool,
-    /// Fail if the export, or the last one of its chain, shows the table as of longer ago than this, such as 26h
+    /// Fail if the export, or the last one of its chain, shows the table as of longer ago than this, such as 26h; of several full exports, check the newest
     #[arg(long, value_name = "TIME", value_parser = super::args::age)]
     max_age: Option<Duration>,
     /// Compare only part K of N of the keys, K from 0; with --parts, read only that part of the data

@@ -14,7 +14,7 @@ fn last(chain: &[Export]) -> Option<&Export> {
 }
 
 /// When the export in this folder began. Its id is that time in milliseconds, a hyphen and a random number.
-fn start_time(location: &str) -> Option<ManifestTime> {
+pub fn start_time(location: &str) -> Option<ManifestTime> {
     let (start_ms, _) = location.rsplit('/').next()?.split_once('-')?;
     let start_ms = Some(start_ms).filter(|it| it.len() == 14)?;
     Some(ManifestTime(start_ms.parse::<i64>().ok()? * 1_000))

@@ -1,15 +1,15 @@
 //! Resolves the locations that the user gave into exports and live tables.
 
 use lookback_command::CommandError;
-use lookback_formats::manifest::Summary;
 use tokio::runtime::Handle;
 
 use crate::compared_inputs::{ComparedInputs, LiveTable};
 use crate::finding::Findings;
-use crate::manifests::{self, Export, STARTED_MARKER, SUMMARY_MANIFEST, join_path};
+use crate::manifests::{self, Export};
 use crate::objects::Objects;
 use crate::place::ExportLocation;
-use crate::{Extras, Options, currency, locate, reformatted};
+use crate::selection::{Inventory, Selection, no_full_export};
+use crate::{Extras, Options, currency, locate};
 
 /// Resolves locations to exports and live tables, and reads the exports' manifests.
 pub struct Loader<'l> {
@@ -20,15 +20,13 @@ pub struct Loader<'l> {
     pub findings: &'l Findings,
 }
 
-/// Which exports to select when a location holds several.
-#[derive(Clone, Copy, PartialEq)]
-enum Selection {
-    /// The only full export, and all incremental ones.
-    Chain,
-    /// All incremental exports.
-    Incrementals,
-    /// Exactly one export is expected, so several are an error.
-    Single,
+/// The exports that were found at a location, each narrowed to its own folder.
+struct Found {
+    exports: Vec<Objects>,
+    /// The locations of the exports of a chain that have only begun.
+    unfinished: Vec<String>,
+    /// Whether the location lies above the exports, and so does not name one.
+    is_prefix: bool,
 }
 
 impl Loader<'_> {
@@ -51,15 +49,19 @@ impl Loader<'_> {
                 "{export} is a table: compare it with a full export or another table by --against, without --incremental"
             )));
         }
-        let first = inputs
-            .first_table
-            .is_none()
-            .then_some((export, Selection::Chain));
+        // An export to compare with may itself be the newest one, so then the user has to name the first.
+        let is_against_export = against.is_some() && inputs.last_table.is_none();
+        let chain = match self.extras.end_min {
+            Some(_) if !is_against_export => Selection::NewestChain,
+            _ => Selection::Chain,
+        };
+        let first = inputs.first_table.is_none().then_some((export, chain));
         let last = against
             .iter()
-            .filter(|_| inputs.last_table.is_none())
+            .filter(|_| is_against_export)
             .map(|name| (name, Selection::Single));
         let (mut locations, mut unfinished) = (Vec::new(), Vec::new());
+        let mut is_first_prefix = None;
         for (name, selection) in first
             .into_iter()
             .chain(
@@ -69,7 +71,10 @@ impl Loader<'_> {
             )
             .chain(last)
         {
-            for objects in self.find_exports(name, selection, &mut unfinished)? {
+            let found = self.find_exports(name, selection)?;
+            is_first_prefix.get_or_insert(found.is_prefix);
+            unfinished.extend(found.unfinished);
+            for objects in found.exports {
                 let input_index = usize::from(inputs.first_export_index()) + locations.len();
                 locations.push(objects.shown(&objects.place.folder));
                 inputs
@@ -78,17 +83,18 @@ impl Loader<'_> {
             }
         }
         currency::report_unfinished(&unfinished, &inputs.exports, self.findings);
-        Ok(if inputs.exports.len() == locations.len() {
-            Ok(inputs)
-        } else {
-            Err(locations)
-        })
+        if inputs.exports.len() != locations.len() {
+            return Ok(Err(locations));
+        }
+        self.require_full_export(&inputs, is_first_prefix == Some(true))?;
+        Ok(Ok(inputs))
     }
 
     /// The only export at a location, if its manifests are usable.
     pub fn load_single(&self, name: &str) -> Result<Option<Export>, CommandError> {
         let objects = self
-            .find_exports(name, Selection::Single, &mut Vec::new())?
+            .find_exports(name, Selection::Single)?
+            .exports
             .pop()
             .ok_or_else(|| locate::not_found(name))?;
         manifests::load(0, objects, name, self.findings)
@@ -104,13 +110,8 @@ impl Loader<'_> {
         Some(LiveTable::new(scan.clone(), self.runtime))
     }
 
-    /// The exports at a location, each narrowed to its own folder. Those of a chain that have only begun go to `unfinished`.
-    fn find_exports(
-        &self,
-        name: &str,
-        selection: Selection,
-        unfinished: &mut Vec<String>,
-    ) -> Result<Vec<Objects>, CommandError> {
+    /// The exports at a location.
+    fn find_exports(&self, name: &str, selection: Selection) -> Result<Found, CommandError> {
         for place in ExportLocation::candidates(name, &self.options.s3, self.extras)? {
             let objects = Objects {
                 place,
@@ -118,12 +119,15 @@ impl Loader<'_> {
             };
             let mut folders = match selection {
                 Selection::Single => Vec::from_iter(locate::find(&objects, name)?),
-                Selection::Chain | Selection::Incrementals => locate::find_all(&objects, name)?,
+                _ => locate::find_all(&objects, name)?,
             };
+            let mut unfinished = Vec::new();
             if folders.len() > 1 {
-                folders = self
-                    .select_folders(&objects, &folders, selection, unfinished)?
-                    .ok_or_else(|| locate::ambiguous(&objects, name, &folders))?;
+                let inventory = Inventory::read(&objects, name, &folders)?;
+                (folders, unfinished) = (
+                    inventory.select(selection, self.findings)?,
+                    inventory.unfinished,
+                );
             }
             if !folders.is_empty() {
                 let narrowed = |folder| Objects {
@@ -133,48 +137,49 @@ impl Loader<'_> {
                     },
                     runtime: self.runtime.clone(),
                 };
-                return Ok(folders.into_iter().map(narrowed).collect());
+                return Ok(Found {
+                    is_prefix: !folders.contains(&objects.place.folder),
+                    exports: folders.into_iter().map(narrowed).collect(),
+                    unfinished,
+                });
             }
         }
         Err(locate::not_found(name))
     }
 
-    /// The export folders that `selection` asks for, the full export first. `None` if there is no incremental export, or if a
-    /// full export is needed and there is not exactly one.
-    fn select_folders(
+    /// Rejects a chain without its full export. Incremental exports can also be checked by themselves or against another one,
+    /// so the options tell whether a chain is meant. `is_prefix` is about the first location.
+    fn require_full_export(
         &self,
-        objects: &Objects,
-        folders: &[String],
-        selection: Selection,
-        unfinished: &mut Vec<String>,
-    ) -> Result<Option<Vec<String>>, CommandError> {
-        let (mut full, mut incremental) = (Vec::new(), Vec::new());
-        for folder in folders {
-            let bytes = objects.read_manifest(&join_path(folder, SUMMARY_MANIFEST))?;
-            if bytes.is_none()
-                && objects
-                    .list(folder)?
-                    .into_keys()
-                    .eq([join_path(folder, STARTED_MARKER)])
-            {
-                unfinished.push(objects.shown(folder));
-                continue;
-            }
-            // An export with a damaged summary stays in the chain, where it becomes a finding.
-            match bytes.and_then(|bytes| {
-                Summary::read(&reformatted::compact(&bytes, false))
-                    .ok()?
-                    .kind()
-                    .ok()
-            }) {
-                Some(kind) if !kind.is_incremental() => full.push(folder.clone()),
-                _ => incremental.push(folder.clone()),
-            }
+        inputs: &ComparedInputs,
+        is_prefix: bool,
+    ) -> Result<(), CommandError> {
+        if inputs.first_table.is_some() || inputs.exports.iter().any(|it| !it.kind.is_incremental())
+        {
+            return Ok(());
         }
-        Ok(match selection {
-            _ if incremental.is_empty() => None,
-            Selection::Incrementals => Some(incremental),
-            _ => (full.len() == 1).then(|| [full, incremental].concat()),
-        })
+        let (has_age, has_more) = (
+            self.extras.end_min.is_some(),
+            !self.options.incrementals.is_empty(),
+        );
+        let is_chain = match self.options.against {
+            Some(_) => inputs.last_table.is_some(),
+            None if is_prefix => has_age || has_more,
+            None => has_age && has_more,
+        };
+        if is_chain {
+            return Err(no_full_export(
+                &self.options.export,
+                inputs.exports.len(),
+                None,
+            ));
+        }
+        if is_prefix && self.options.against.is_none() {
+            self.findings.note(
+                "there is no full export here, so the incremental one is checked by itself; with --max-age, that is an error"
+                    .to_owned(),
+            );
+        }
+        Ok(())
     }
 }

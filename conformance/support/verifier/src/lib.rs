@@ -27,6 +27,7 @@ mod parts;
 mod periods;
 mod reformatted;
 mod repair;
+mod selection;
 mod tally;
 
 pub mod access;

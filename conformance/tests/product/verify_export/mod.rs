@@ -10,5 +10,6 @@ mod intact;
 mod partial;
 mod repeated_periods;
 mod s3;
+mod selection;
 mod tables;
 mod unverified;
