@@ -24,7 +24,7 @@ use crate::verify_export::access::{bucket_region, s3_credentials, table_client};
 use crate::verify_export::place::S3;
 use crate::verify_export::progress::items_text;
 use crate::verify_export::table::{SCHEME, TableScan};
-use crate::verify_export::text::text;
+use crate::verify_export::text::text_under;
 use crate::verify_export::{Extras, Options, verify_with};
 
 /// The exit status for a damaged export.
@@ -288,14 +288,15 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     let runtime = Handle::current();
     let worker_bar = bar.clone();
     let verified = tokio::task::spawn_blocking(move || {
-        verify_with(&options, &extras, &runtime, &worker_bar).map(|it| (it.report, it.keys))
+        verify_with(&options, &extras, &runtime, &worker_bar)
+            .map(|it| (it.report, it.keys, it.circumstances))
     });
     let verified = tokio::select! {
         verified = verified => verified,
         never = log_progress(&bar, scanned), if bar.is_hidden() => match never {},
     };
     bar.finish_and_clear();
-    let (mut report, keys) =
+    let (mut report, keys, circumstances) =
         verified.map_err(|error| CommandError(format!("verifying ended early: {error}")))??;
     if let [first, second] = report.exports.as_slice()
         && first.place == second.place
@@ -316,9 +317,12 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     } else if only_saves_shard_result && report.sound {
         report.notes.join("\n") + "\n"
     } else if let Some(scope) = scope {
-        format!("{} ({scope})\n", text(&report).trim_end())
+        format!(
+            "{} ({scope})\n",
+            text_under(&report, circumstances).trim_end()
+        )
     } else {
-        text(&report)
+        text_under(&report, circumstances)
     });
     Ok(match (report.sound, report.is_damaged()) {
         (true, _) => 0,

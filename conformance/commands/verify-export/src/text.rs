@@ -9,13 +9,19 @@ use crate::compare::DifferenceKind;
 use crate::finding::Finding;
 use crate::invariant;
 use crate::lookup::{Difference, Location};
-use crate::report::{Comparison, ExportReport, Report};
+use crate::report::{Circumstances, Comparison, ExportReport, Report};
 
 /// How much of a value is shown, in characters.
 const VALUE_CHARACTERS_MAX: usize = 60;
 
 /// Formats the report as plain text.
 pub fn text(report: &Report) -> String {
+    text_under(report, Circumstances::default())
+}
+
+/// Like [`text`], with a last line that can say more.
+#[doc(hidden)]
+pub fn text_under(report: &Report, circumstances: Circumstances) -> String {
     let mut text = String::new();
     for export in &report.exports {
         write_export(&mut text, export);
@@ -46,7 +52,8 @@ pub fn text(report: &Report) -> String {
         write_comparison(&mut text, comparison, report.exports.len());
     }
     text.push('\n');
-    text.push_str(&verdict(report, finding_count));
+    let last_line = mere_difference(report, circumstances);
+    text.push_str(&last_line.unwrap_or_else(|| verdict(report, finding_count)));
     text.push('\n');
     text
 }
@@ -161,6 +168,36 @@ fn format_value(value: Option<&Value>) -> String {
         shown.push('…');
     }
     shown
+}
+
+/// The last line, if the sides differ as later writes would make them, and nothing speaks against the files.
+fn mere_difference(report: &Report, circumstances: Circumstances) -> Option<String> {
+    let counts = &report.comparison.as_ref()?.difference_counts;
+    // A wrong old image is a contradiction among the exports, whatever the table holds.
+    if counts.is_empty()
+        || counts.contains_key(&DifferenceKind::OldImage)
+        || !report.finding_counts.is_empty()
+    {
+        return None;
+    }
+    let files = match circumstances.is_intact {
+        true => "the files are sound",
+        false => "no damage was found in the files",
+    };
+    let is_table = |it: &&ExportReport| it.place.starts_with(crate::table::SCHEME);
+    let statement = match report.exports.iter().filter(is_table).count() {
+        0 if circumstances.are_times_different => {
+            format!("{files}, and the exports of the two times differ")
+        }
+        0 => return None,
+        1 => format!("{files}, and they differ from the table"),
+        _ => "the tables differ".to_owned(),
+    };
+    let total: u64 = counts.values().sum();
+    Some(format!(
+        "DIFFERENT: {statement} ({})",
+        counted(total, "difference")
+    ))
 }
 
 /// The last line: whether the verification passed, with the numbers of findings and differences.

@@ -30,6 +30,16 @@ pub struct Report {
     pub notes: Vec<String>,
 }
 
+/// What a verification has found out beyond its [`Report`], whose members are fixed.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Circumstances {
+    /// Whether every file was checked in full, and has no finding.
+    pub is_intact: bool,
+    /// Whether two full exports of different times were compared, with no incremental one between them.
+    pub are_times_different: bool,
+}
+
 /// One export in a report.
 #[derive(Clone, Debug, Serialize)]
 pub struct ExportReport {

@@ -21,7 +21,7 @@ use crate::finding::Findings;
 use crate::inputs::Loader;
 use crate::place::S3;
 use crate::repair::{self, RepairFile};
-use crate::report::{ExportReport, Report};
+use crate::report::{Circumstances, ExportReport, Report};
 use crate::spill::{IMAGES_BYTES, PLAIN_BYTES, Spill};
 use crate::table::TableScan;
 use crate::{Cancel, currency, keys, parts, periods};
@@ -115,6 +115,9 @@ pub struct Verified {
     /// How many distinct keys were compared.
     #[doc(hidden)]
     pub keys: u64,
+    /// What the last line needs to tell damage from later writes.
+    #[doc(hidden)]
+    pub circumstances: Circumstances,
     /// The exports and live tables that were read.
     pub(crate) inputs: ComparedInputs,
     /// The digests of the items that differ, if [`Extras::keeps_differences`] is set.
@@ -194,6 +197,7 @@ pub fn verify_with(
                 inputs: ComparedInputs::default(),
                 differing: None,
                 keys: 0,
+                circumstances: Circumstances::default(),
             });
         }
     };

@@ -95,6 +95,30 @@ fn differences_are_reported_and_exit_with_1() {
 }
 
 #[test]
+fn exports_of_different_times_may_differ_and_be_sound() {
+    let bucket = tempdir().unwrap();
+    let export =
+        |id, hour, size| full_export(bucket.path(), id, Format::Ion, hour, &table_of_size(size));
+    let (first, same_time, later) = (export(1, 0, 20), export(2, 0, 21), export(3, 24, 21));
+    let assert_last_line = |other: &Path, expected: &str| {
+        let (status, out, _) = verify(&[path_str(&first), "--against", path_str(other)]);
+        assert!(
+            status == 1 && out.lines().last().unwrap().starts_with(expected),
+            "{out}"
+        );
+    };
+    assert_last_line(&later, "DIFFERENT: the files are sound, and the exports");
+    assert_last_line(&same_time, "NOT SOUND: 1 difference");
+    let data = &objects(&later.join("data"))[0];
+    let plain =
+        std::io::read_to_string(flate2::read::GzDecoder::new(fs::File::open(data).unwrap()));
+    fs::write(data, plain.unwrap()).unwrap();
+    assert_last_line(&later, "DIFFERENT: no damage was found in the files");
+    fs::remove_file(data).unwrap();
+    assert_last_line(&later, "NOT SOUND: 1 finding");
+}
+
+#[test]
 fn json_option_prints_the_report_as_json() {
     let bucket = tempdir().unwrap();
     let export = full_export(

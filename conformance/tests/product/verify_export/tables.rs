@@ -71,6 +71,13 @@ async fn a_table_is_compared_and_repaired() {
             r#"n: {"N":"1"} expected, nothing found"#,
         );
         verify(known_good, "dynamodb://orders", 1, "2 to put, 1 to delete");
+        let last_line = match known_good {
+            "s3://nightly" => {
+                "\nDIFFERENT: the files are sound, and they differ from the table (3 differences)\n"
+            }
+            _ => "\nDIFFERENT: the tables differ (3 differences)\n",
+        };
+        verify(known_good, "dynamodb://orders", 1, last_line);
         // With `--parts`, each shard saves the data that it read (a part) in a folder. A run without `--shard` then
         // compares the saved parts.
         let table_with_parts = format!("dynamodb://orders|--parts|{}", folder.path().display());

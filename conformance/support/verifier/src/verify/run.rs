@@ -14,7 +14,7 @@ use crate::finding::Findings;
 use crate::invariant::Invariant;
 use crate::parts::ShardResults;
 use crate::repair::RepairFile;
-use crate::report::{Comparison, ExportRead, ExportReport, Report};
+use crate::report::{Circumstances, Comparison, ExportRead, ExportReport, Report};
 use crate::scan::Scan;
 use crate::spill::Spill;
 use crate::{keys, lookup, pool};
@@ -166,6 +166,7 @@ impl Run<'_> {
             inputs: self.inputs,
             differing: None,
             keys: 0,
+            circumstances: Circumstances::default(),
         })
     }
 
@@ -246,8 +247,17 @@ impl Run<'_> {
             comparison,
             notes: self.notes,
         };
+        let are_times_different = matches!(
+            self.inputs.exports.as_slice(),
+            [first, last] if [first, last].iter().all(|it| !it.kind.is_incremental() && !it.is_bare())
+                && first.kind.ends() != last.kind.ends()
+        );
         Ok(Verified {
             report,
+            circumstances: Circumstances {
+                is_intact,
+                are_times_different,
+            },
             inputs: self.inputs,
             differing,
             keys: differences.keys,
