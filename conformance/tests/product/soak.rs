@@ -6,6 +6,7 @@ mod defective;
 mod expectations;
 mod injected_defects;
 mod outcome;
+mod sources;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

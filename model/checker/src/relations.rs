@@ -7,6 +7,7 @@
 
 mod compare;
 mod data;
+mod source;
 #[cfg(test)]
 mod tests;
 
@@ -16,6 +17,8 @@ use serde_json::Value;
 
 use self::compare::{Mismatch, at, compare};
 use self::data::{Conditions, DATA, Presence, Relation, View};
+use self::source::{CREATED_BY, Flaws};
+pub use self::source::{Flaw, SOURCE_CLAUSE};
 use crate::arn::table_name;
 
 /// A call that was not rejected.
@@ -56,6 +59,8 @@ pub struct Breach {
     pub basis: Option<(u64, String)>,
     /// Whether the subject was described as being in progress, which a client sees only by luck.
     pub is_transient: bool,
+    /// The same wrong value in the description of the table from which the subject was made.
+    pub repeats: Option<Box<Flaw>>,
 }
 
 /// Whether some relation rests on this clause.
@@ -96,6 +101,8 @@ pub struct Relations {
     deleted_tables: Vec<Facts>,
     /// The other subjects, by kind and ARN.
     subjects: BTreeMap<(&'static str, String), Facts>,
+    /// By the id of the table's CreateTable.
+    flaws: BTreeMap<u64, Flaws>,
 }
 
 impl Relations {
@@ -199,6 +206,13 @@ impl Relations {
                 }
             };
             let breaches = judge_members(call, view, shown, pointer, &mut facts);
+            if let Some(id) = created_by(&facts).filter(|_| !facts.contains_key("IsRestored")) {
+                self.flaws
+                    .entry(id)
+                    .or_default()
+                    .update(call, pointer, &facts);
+            }
+            let breaches = self.with_repeated_flaws(call, &facts, breaches);
             self.tables.extend(key.map(|key| (key, facts)));
             return breaches;
         };
@@ -216,7 +230,24 @@ impl Relations {
         let known = arn.and_then(|it| self.subjects.remove(&key(it)));
         let mut facts = known.unwrap_or_else(|| self.first_facts(call, shown));
         let breaches = judge_members(call, view, shown, pointer, &mut facts);
+        let breaches = self.with_repeated_flaws(call, &facts, breaches);
         self.subjects.extend(arn.map(|arn| (key(arn), facts)));
+        breaches
+    }
+
+    /// Marks the breaches that the description of the subject's table shows too.
+    fn with_repeated_flaws(
+        &self,
+        call: &Exchange<'_>,
+        facts: &Facts,
+        mut breaches: Vec<Breach>,
+    ) -> Vec<Breach> {
+        let flaws = created_by(facts).and_then(|id| self.flaws.get(&id));
+        if let Some((flaws, output)) = flaws.zip(call.output) {
+            for breach in &mut breaches {
+                breach.repeats = flaws.repeated_by(breach, output).cloned().map(Box::new);
+            }
+        }
         breaches
     }
 
@@ -243,6 +274,10 @@ impl Relations {
     fn first_facts(&self, call: &Exchange<'_>, shown: &Value) -> Facts {
         let (source, mut facts) = (self.source(call, shown), Facts::new());
         let inherited = |name: &str| source?.get(name).cloned();
+        match call.operation {
+            "CreateTable" => facts.extend(source::creation_facts(call)),
+            _ => facts.extend(inherited(CREATED_BY).map(|it| (CREATED_BY, it))),
+        }
         for origin in &DATA.origins {
             let applies = origin.operations.iter().any(|it| it == call.operation)
                 && origin.with.iter().all(|it| at(call.input, it).is_some())
@@ -307,6 +342,10 @@ fn text<'v>(object: &'v Value, path: &str) -> Option<&'v str> {
     at(object, path)?.as_str()
 }
 
+fn created_by(facts: &Facts) -> Option<u64> {
+    facts.get(CREATED_BY)?.value.as_u64()
+}
+
 fn has(facts: &Facts, name: &str, text: &str) -> bool {
     facts.get(name).is_some_and(|it| it.value == text)
 }
@@ -359,6 +398,7 @@ fn judge_members(
                     got: mismatch.got,
                     basis,
                     is_transient: matches!(status, Some("CREATING" | "IN_PROGRESS")),
+                    repeats: None,
                 });
             }
         }
@@ -423,5 +463,6 @@ fn overfull_page(call: &Exchange<'_>) -> Option<Breach> {
         got: Some(count.into()),
         basis: Some((call.id, format!("the request of {}", call.operation))),
         is_transient: false,
+        repeats: None,
     })
 }

@@ -43,6 +43,8 @@ pub(crate) use duplicates::DuplicateSource;
 pub(crate) use error_names::{is_indeterminate, without_namespace};
 pub(crate) use exports::ExportCounts;
 pub(crate) use expressions::{ExpressionPool, Expressions};
+#[doc(hidden)]
+pub use index::IndexFlaw;
 pub use index::TracedIndex;
 pub(crate) use legacy::Legacy;
 use lookback_protocol::key::Key;

@@ -5,6 +5,7 @@
 //! implement it. The module `lacks` has the names of the capabilities.
 
 mod admin_client;
+mod control;
 mod deletion;
 mod error;
 mod export;
@@ -34,6 +35,7 @@ use lookback_client::Answer;
 use lookback_client::Request;
 
 use admin_client::AdminClient;
+use control::Control;
 use error::{AdminError, Cause, require_success};
 use source::SourceTable;
 pub use table::create;
@@ -74,6 +76,7 @@ pub struct Driver {
     stuck_polls: Mutex<BTreeSet<String>>,
     /// How many reads and writes have been drawn after the load.
     final_calls: AtomicUsize,
+    control: Control,
 }
 
 /// Findings that are not part of the history. They are counted by their error messages.
@@ -89,6 +92,9 @@ pub struct Notes {
     pub skipped: BTreeMap<String, u32>,
     /// For each message of `contradictions`, the causes that identify it in expectations.
     pub causes: BTreeMap<String, BTreeSet<String>>,
+    /// For each cause of a source's defect, the causes of the copies that repeat it. Older expectations list those.
+    #[doc(hidden)]
+    pub former_causes: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Notes {
@@ -151,6 +157,7 @@ impl Driver {
             real_time_gains: Mutex::default(),
             stuck_polls: Mutex::default(),
             final_calls: AtomicUsize::new(0),
+            control: Control::default(),
         }
     }
 
@@ -166,11 +173,21 @@ impl Driver {
         }
     }
 
+    /// Sets the descriptions of the new tables, by their names, with which those of their copies are compared.
+    pub(crate) fn with_descriptions(mut self, descriptions: BTreeMap<String, Value>) -> Self {
+        self.control.descriptions = descriptions;
+        self
+    }
+
     /// Starts admin operations until `end_us`, waits for the unfinished ones until `deadline_us`, and deletes the export
     /// bucket.
     pub async fn run(self: &Arc<Self>, end_us: i64, deadline_us: i64) {
         self.set_deadline(deadline_us);
         self.run_random_operations(end_us).await;
+        {
+            let _task = self.caller.time.register_task();
+            self.record_suspects().await;
+        }
         self.remove_bucket().await;
     }
 
@@ -308,10 +325,26 @@ impl Driver {
         };
         let first = counts.keys().find(is_alike).cloned();
         let message = first.unwrap_or(message);
-        *counts.entry(message.clone()).or_default() += 1;
+        let (count, former_cause) = (
+            counts.entry(message.clone()).or_default(),
+            error.former_cause(),
+        );
+        // A defect of the source counts once, however many copies repeat it.
+        *count = if former_cause.is_some() {
+            1
+        } else {
+            *count + 1
+        };
         if let Some(cause) = error.cause()
             && notes.contradictions.contains_key(&message)
         {
+            if let Some(former) = former_cause {
+                notes
+                    .former_causes
+                    .entry(cause.clone())
+                    .or_default()
+                    .insert(former);
+            }
             notes.causes.entry(message).or_default().insert(cause);
         }
     }

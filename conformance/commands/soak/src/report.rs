@@ -16,6 +16,7 @@ use lookback_command::counted;
 use serde::Serialize;
 use serde_json::Value;
 
+pub(crate) use self::causes::LIVE_TABLE;
 use self::harm::Harm;
 use crate::Recorded;
 use crate::lacks::{BACKUPS, EXPORTS, PITR};

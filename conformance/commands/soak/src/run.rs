@@ -1,6 +1,7 @@
 //! Runs a soak test: creates the tables, runs the load and the admin operations (backups, restores, exports and table
 //! deletions), and makes the final checks.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -253,19 +254,23 @@ impl Run<'_> {
     /// Returns the findings outside the history, and the tables that were lost.
     async fn execute(&self) -> Result<(Notes, Vec<String>), SoakError> {
         let time = &self.caller.time;
+        let mut descriptions = BTreeMap::new();
         for (request, name) in self.traffic.tables().iter().zip(self.traffic.names()) {
             let created = create_within(self.caller, 0, request, name, self.plan.wait_s_max).await;
             if time.is_stopped() {
                 return Ok((Notes::default(), Vec::new()));
             }
-            if let Err(timed_out) = created.map_err(SoakError::Table)? {
-                let mut notes = Notes::default();
-                notes.oddities.insert(
-                    format!("a new table is not ACTIVE {timed_out}; raise --max-wait"),
-                    1,
-                );
-                return Ok((notes, Vec::new()));
-            }
+            match created.map_err(SoakError::Table)? {
+                Ok(description) => descriptions.insert(name.clone(), description),
+                Err(timed_out) => {
+                    let mut notes = Notes::default();
+                    notes.oddities.insert(
+                        format!("a new table is not ACTIVE {timed_out}; raise --max-wait"),
+                        1,
+                    );
+                    return Ok((notes, Vec::new()));
+                }
+            };
         }
         let load_us = (self.plan.seconds * 1e6) as i64;
         let begun_us = time.now_us();
@@ -285,7 +290,8 @@ impl Run<'_> {
                 &self.plan.prefix,
                 backup_windows.clone(),
             )
-            .with_options(self.options.clone(), self.plan.wait_s_max),
+            .with_options(self.options.clone(), self.plan.wait_s_max)
+            .with_descriptions(descriptions),
         );
         let clients = async {
             self.run_clients(&driver, &backup_windows, end_us).await;

@@ -17,6 +17,8 @@ pub struct SoakGate<'a> {
     expectations: Expectations,
     /// The causes of the runs so far.
     seen: BTreeSet<String>,
+    /// The causes by which older expectations list some of `seen`.
+    seen_formerly: BTreeSet<String>,
 }
 
 impl<'a> SoakGate<'a> {
@@ -37,6 +39,7 @@ impl<'a> SoakGate<'a> {
             seed: seed.unwrap_or_else(|| now_ms() % 1_000_000),
             expectations: expectations.unwrap_or_default(),
             seen: BTreeSet::new(),
+            seen_formerly: BTreeSet::new(),
         })
     }
 
@@ -52,7 +55,12 @@ impl<'a> SoakGate<'a> {
             self.gate
                 .set_update(self.expectations.text(), self.expectations.all().len());
         }
-        self.gate.set_unseen(self.expectations.unseen(&self.seen));
+        self.seen_formerly
+            .extend(report.former_causes().into_values().flatten());
+        self.gate.set_unseen(
+            self.expectations
+                .unseen(&(&self.seen | &self.seen_formerly)),
+        );
         report.compare(Some(&self.expectations.all()), &mut self.gate);
     }
 

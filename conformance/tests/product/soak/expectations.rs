@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 const BACKUP: &str = "on-demand-backup";
 const RESTORE: &str = "point-in-time-restore";
-const STEPS: u64 = 10_000;
+pub const STEPS: u64 = 10_000;
 
 /// A run that puts the items `a` and `b`. Much later it reads the keys `live` from the table, and these keys from artefacts.
 fn run(live: &str, artefacts: &[(&str, &str)]) -> Report {
@@ -50,7 +50,7 @@ fn run(live: &str, artefacts: &[(&str, &str)]) -> Report {
     report
 }
 
-fn status(mut report: Report, expected: &BTreeSet<String>) -> u8 {
+pub fn status(mut report: Report, expected: &BTreeSet<String>) -> u8 {
     let options = Options {
         command: "soak",
         expectations: None,
@@ -84,6 +84,14 @@ fn a_known_violation_hides_none_that_the_checker_only_counts() {
     let known = run("ab", &[(RESTORE, "aab")]).causes();
     let report = run("ab", &[(RESTORE, "aab"), (BACKUP, "abb")]);
     assert_eq!(status(report, &known), 1);
+}
+
+#[test]
+fn a_copy_is_not_blamed_for_duplicates_if_the_live_table_has_some() {
+    for copy in ["aab", "abb"] {
+        let causes = run("abb", &[(RESTORE, copy)]).causes();
+        assert_eq!(Vec::from_iter(&causes), ["live table: duplicate items"]);
+    }
 }
 
 #[test]

@@ -5,9 +5,11 @@ use crate::trace::{DuplicateSource, Trace};
 use crate::verdict::{Role, Violation};
 use crate::witness::{artefact_fact, item_name};
 
-/// One violation for the first duplicate item; the others are counted.
+/// One violation for the first duplicate item; the others are counted. Restored tables are scanned too, so a copy is blamed only
+/// if no ordinary read repeats an item.
 pub(super) fn judge(trace: &Trace) -> Option<Violation> {
-    let (item, source) = trace.duplicate_items.first_key_value()?;
+    let duplicates = trace.duplicate_items.iter();
+    let (item, source) = duplicates.min_by_key(|(_, source)| !source.is_read())?;
     let name = item_name(trace, trace.items.get(*item as usize)?);
     let label = "returned an item twice";
     // The only event of the witness.

@@ -16,7 +16,8 @@ fn changed_table(call: &ControlCall) -> Option<&str> {
     }
 }
 
-/// The first violation of each clause.
+/// The first violation of each clause, and of each member that a copy only repeats from the description of its table. The latter
+/// cites the table's clause first, and then those that the copies break as a result.
 pub(super) fn judge(calls: &ControlCalls) -> Vec<Violation> {
     let ordered = Vec::from_iter(calls.by_start().filter(|it| it.effects_max() > 0));
     // By table: each change, with its position in `ordered`.
@@ -30,6 +31,7 @@ pub(super) fn judge(calls: &ControlCalls) -> Vec<Violation> {
         }
     }
     let (mut relations, mut violations) = (Relations::default(), BTreeMap::new());
+    let mut of_sources = BTreeMap::new();
     for (position, call) in ordered.iter().enumerate() {
         // An export that a repeated token returns may be that of an earlier table.
         let own = Interval::new(calls.first_attempt(call).sent_us, call.effect().to_us);
@@ -53,21 +55,48 @@ pub(super) fn judge(calls: &ControlCalls) -> Vec<Violation> {
             returned_us: call.returned_us,
         });
         for breach in breaches.iter().filter(|it| it.got.is_some()) {
-            let basis = breach.basis.as_ref().filter(|it| it.0 != position as u64);
-            let basis = basis.and_then(|it| ordered.get(it.0 as usize).copied());
-            violations
-                .entry(breach.clause)
-                .or_insert_with(|| report(breach, basis, call));
+            let report_at = |breach: &Breach, position: u64| {
+                let call_at = |position: u64| ordered.get(position as usize).copied();
+                let basis = breach.basis.as_ref().filter(|it| it.0 != position);
+                report(
+                    breach,
+                    basis.and_then(|it| call_at(it.0)),
+                    call_at(position).unwrap_or(call),
+                )
+            };
+            let Some(flaw) = &breach.repeats else {
+                violations
+                    .entry(breach.clause)
+                    .or_insert_with(|| report_at(breach, position as u64));
+                continue;
+            };
+            let member = member_name(&flaw.breach).to_owned();
+            let violation = of_sources.entry(member).or_insert_with(|| {
+                let mut violation = report_at(&flaw.breach, flaw.shown_by);
+                violation.grade = crate::clauses::grade(breach.clause);
+                violation.witness.facts.push(call.fact("repeated it"));
+                violation
+            });
+            if !violation.clauses.iter().any(|it| it == breach.clause) {
+                violation.clauses.push(breach.clause.to_owned());
+            }
         }
     }
-    violations.into_values().collect()
+    of_sources
+        .into_values()
+        .chain(violations.into_values())
+        .collect()
+}
+
+fn member_name(Breach { at, .. }: &Breach) -> &str {
+    let mut names = at.rsplit('/');
+    names.find(|it| it.parse::<usize>().is_err()).unwrap_or(at)
 }
 
 /// `basis` is the earlier call that the response contradicts, if any.
 fn report(breach: &Breach, basis: Option<&ControlCall>, call: &ControlCall) -> Violation {
     let Breach { at, expected, .. } = breach;
-    let mut names = at.rsplit('/');
-    let member = names.find(|it| it.parse::<usize>().is_err()).unwrap_or(at);
+    let member = member_name(breach);
     let got = breach.got.clone().unwrap_or_default();
     let reason = breach.basis.as_ref().map(|it| format!(", as in {}", it.1));
     let summary = format!(

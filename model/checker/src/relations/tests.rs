@@ -3,10 +3,14 @@
 use serde_json::{Value, json};
 
 use super::data::DATA;
-use super::{Exchange, Relations};
+use super::{Breach, Exchange, Relations};
 
 /// The pointers of the members that the responses of these calls get wrong.
 fn wrong_members(calls: &[(&str, Value, Value)]) -> Vec<String> {
+    breaches(calls).into_iter().map(|it| it.at).collect()
+}
+
+fn breaches(calls: &[(&str, Value, Value)]) -> Vec<Breach> {
     let mut relations = Relations::default();
     let breaches = calls.iter().flat_map(|(operation, input, output)| {
         relations.judge(&Exchange {
@@ -23,7 +27,7 @@ fn wrong_members(calls: &[(&str, Value, Value)]) -> Vec<String> {
             returned_us: 0,
         })
     });
-    breaches.map(|it| it.at).collect()
+    breaches.collect()
 }
 
 #[test]
@@ -159,4 +163,54 @@ fn a_page_may_be_shorter_than_its_limit_and_not_longer() {
         )])
     };
     assert_eq!([page(1), page(2), page(3)].concat(), ["/TableNames"]);
+}
+
+/// Whether each wrong member of a restore repeats its source. `source` and `copy` replace members of the two descriptions.
+fn repeats(source: Value, overrides: Value, copy: Value) -> Vec<bool> {
+    let with = |mut object: Value, members: Value| {
+        for (name, value) in members.as_object().unwrap() {
+            object[name] = value.clone();
+        }
+        object
+    };
+    let table = json!({ "TableName": "t", "BillingMode": "PAY_PER_REQUEST", "AttributeDefinitions": [],
+        "GlobalSecondaryIndexes": [index("a", "ALL"), index("b", "ALL")] });
+    let restore = json!({ "SourceTableName": "t", "TargetTableName": "t2" });
+    let described = |members| json!({ "TableDescription": with(table.clone(), members) });
+    let calls = [
+        ("CreateTable", table.clone(), described(source)),
+        (
+            "RestoreTableToPointInTime",
+            with(restore, overrides),
+            described(with(copy, json!({ "TableName": "t2" }))),
+        ),
+    ];
+    let wrong = breaches(&calls).into_iter().filter(|it| it.got.is_some());
+    wrong.map(|it| it.repeats.is_some()).collect()
+}
+
+fn index(name: &str, projection: &str) -> Value {
+    json!({ "IndexName": name, "Projection": { "ProjectionType": projection } })
+}
+
+#[test]
+fn a_copy_repeats_only_the_same_wrong_value_in_the_same_place() {
+    let indexes = |list: [(&str, &str); 2]| json!({ "GlobalSecondaryIndexes": list.map(|(name, it)| index(name, it)) });
+    for (copy, expected) in [
+        ([("b", "ALL"), ("a", "KEYS_ONLY")], &[true][..]),
+        ([("b", "KEYS_ONLY"), ("a", "ALL")], &[false]),
+        ([("a", "INCLUDE"), ("b", "ALL")], &[false]),
+        ([("a", "ALL"), ("b", "ALL")], &[]),
+    ] {
+        let source = indexes([("a", "KEYS_ONLY"), ("b", "ALL")]);
+        assert_eq!(
+            repeats(source, json!({}), indexes(copy)),
+            expected,
+            "{copy:?}"
+        );
+    }
+    // A restore that ignores an override shows what its source rightly shows.
+    let mode = json!({ "BillingModeSummary": { "BillingMode": "PAY_PER_REQUEST" } });
+    let overrides = json!({ "BillingModeOverride": "PROVISIONED" });
+    assert_eq!(repeats(mode.clone(), overrides, mode), [false]);
 }

@@ -26,6 +26,13 @@ pub(crate) enum DuplicateSource {
     Pages { last: CallSummary, from_us: i64 },
 }
 
+impl DuplicateSource {
+    /// Whether an ordinary read returned both copies.
+    pub(crate) fn is_read(&self) -> bool {
+        !matches!(self, Self::Artefact(_))
+    }
+}
+
 /// The first key that occurs twice in `sorted`. An eventually consistent index may hold two versions of an item, so with
 /// `is_index` only identical entries count.
 pub(super) fn first_repeated_key(sorted: &[(u32, ValueId)], is_index: bool) -> Option<u32> {

@@ -1,6 +1,6 @@
 //! Compares the indexes of a restored table with its items.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_protocol::expression::Projection as Selection;
 use lookback_protocol::key::KeySchema;
@@ -28,6 +28,20 @@ pub struct TracedIndex {
     pub difference: Option<String>,
 }
 
+/// A way in which the entries of an index differ from those that its table's items imply.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum IndexFlaw {
+    /// Its key or one of its entries cannot be read.
+    Unreadable,
+    /// An entry occurs more or less often than it should.
+    Miscounted,
+    /// An entry matches no item.
+    Extra,
+    /// An item has no entry.
+    Missing,
+}
+
 impl TracedIndex {
     /// Compares an index with the items of its table. Only the projected attributes are compared, because a read of a local
     /// index may fetch the others from the table.
@@ -51,9 +65,6 @@ impl TracedIndex {
         (table, items): (&Value, &[Item]),
         (index, entries): (&Value, Vec<Box<RawValue>>),
     ) -> Option<String> {
-        let raw = |value: &Value, member| {
-            to_raw_value(value.get(member).unwrap_or(&Value::Null)).unwrap_or_default()
-        };
         let contents = IndexContents {
             name: String::new(),
             global: false,
@@ -66,6 +77,30 @@ impl TracedIndex {
         let table_key = parse_schema(&raw(table, "KeySchema"), &contents.attribute_definitions);
         describe_difference(&contents, table_key.as_ref(), items)
     }
+
+    /// Every way in which an index differs from the `items` of the table that `table` describes.
+    #[doc(hidden)]
+    pub fn flaws_of(
+        contents: &IndexContents,
+        table: &Value,
+        items: &[Box<RawValue>],
+    ) -> BTreeSet<IndexFlaw> {
+        let table_key = parse_schema(
+            &raw(table, "KeySchema"),
+            &raw(table, "AttributeDefinitions"),
+        );
+        let items = Vec::from_iter(items.iter().filter_map(|it| parse_item(it)));
+        let differences = differences(contents, table_key.as_ref(), &items);
+        differences.into_iter().map(|(flaw, _)| flaw).collect()
+    }
+}
+
+fn raw(object: &Value, member: &str) -> Box<RawValue> {
+    to_raw_value(&object.get(member)).unwrap_or_default()
+}
+
+fn parse_item(text: &RawValue) -> Option<Item> {
+    item_from_wire(serde_json::from_str::<WireItem>(text.get()).ok()?).ok()
 }
 
 fn parse_schema(key_schema: &RawValue, definitions: &RawValue) -> Option<KeySchema> {
@@ -79,41 +114,58 @@ fn describe_difference(
     table_key: Option<&KeySchema>,
     items: &[Item],
 ) -> Option<String> {
+    let first = differences(contents, table_key, items).into_iter().next();
+    first.map(|(_, words)| words)
+}
+
+/// The first difference of each kind, with its description.
+fn differences(
+    contents: &IndexContents,
+    table_key: Option<&KeySchema>,
+    items: &[Item],
+) -> Vec<(IndexFlaw, String)> {
     let Some(schema) = parse_schema(&contents.key_schema, &contents.attribute_definitions) else {
-        return Some("has a key that cannot be read".to_owned());
+        return vec![(
+            IndexFlaw::Unreadable,
+            "has a key that cannot be read".to_owned(),
+        )];
     };
     let projection: Projection =
         serde_json::from_str(contents.projection.get()).unwrap_or_default();
     let projected = projected_attributes(&projection, &schema, table_key);
-    let entries = contents.items.iter().map(|text| {
-        let wire = serde_json::from_str::<WireItem>(text.get()).ok()?;
-        item_from_wire(wire).ok()
-    });
+    let entries = contents.items.iter().map(|text| parse_item(text));
     let Some(entries) = entries.collect::<Option<Vec<Item>>>() else {
-        return Some("holds a malformed entry".to_owned());
+        return vec![(IndexFlaw::Unreadable, "holds a malformed entry".to_owned())];
     };
     let mut expected = count_entries(
         items.iter().filter(|item| is_indexed(&schema, item)),
         projected.as_ref(),
     );
     let actual = count_entries(entries.iter(), projected.as_ref());
+    let mut found: Vec<(IndexFlaw, String)> = Vec::new();
     for (entry, times) in actual {
-        match expected.remove(&entry) {
-            Some(expected_times) if expected_times == times => {}
-            Some(expected_times) => {
-                let entry = shortened_in_the_middle(&entry);
-                return Some(format!(
-                    "holds {entry} {times} times, not {expected_times} times"
-                ));
-            }
-            None => {
-                let entry = shortened_in_the_middle(&entry);
-                return Some(format!("holds {entry}, which matches no item"));
-            }
+        let (flaw, rest) = match expected.remove(&entry) {
+            Some(expected_times) if expected_times == times => continue,
+            Some(expected_times) => (
+                IndexFlaw::Miscounted,
+                format!(" {times} times, not {expected_times} times"),
+            ),
+            None => (IndexFlaw::Extra, ", which matches no item".to_owned()),
+        };
+        if found.iter().all(|it| it.0 != flaw) {
+            found.push((
+                flaw,
+                format!("holds {}{rest}", shortened_in_the_middle(&entry)),
+            ));
         }
     }
-    let missing = expected.into_keys().next()?;
-    Some(format!("lacks {}", shortened_in_the_middle(&missing)))
+    if let Some(missing) = expected.into_keys().next() {
+        found.push((
+            IndexFlaw::Missing,
+            format!("lacks {}", shortened_in_the_middle(&missing)),
+        ));
+    }
+    found
 }
 
 /// The attributes that an index holds; `None` if it holds all.

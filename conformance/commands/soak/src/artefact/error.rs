@@ -39,6 +39,8 @@ pub(super) enum AdminError {
 pub(super) struct Cause {
     path: String,
     kind: String,
+    /// The cause by which releases that blamed a copy for its source's defect list the violation.
+    former: Option<Box<Cause>>,
 }
 
 impl Cause {
@@ -46,7 +48,20 @@ impl Cause {
         Self {
             path: path.into(),
             kind: kind.into(),
+            former: None,
         }
+    }
+
+    /// This cause, for a violation that expectations may also list as `former`.
+    pub fn instead_of(self, former: Self) -> Self {
+        Self {
+            former: Some(Box::new(former)),
+            ..self
+        }
+    }
+
+    fn text(&self) -> String {
+        format!("{}: {}", self.path, self.kind)
     }
 }
 
@@ -60,10 +75,16 @@ impl AdminError {
     /// The cause, if this can be a violation.
     pub fn cause(&self) -> Option<String> {
         match self {
-            Self::Violation(it, _) | Self::CorruptExport(it, _) => {
-                Some(format!("{}: {}", it.path, it.kind))
-            }
+            Self::Violation(it, _) | Self::CorruptExport(it, _) => Some(it.text()),
             Self::NoSystemBackup => Some("system-backup: not listed".to_owned()),
+            _ => None,
+        }
+    }
+
+    /// The cause by which older expectations list this violation, if that is another one.
+    pub fn former_cause(&self) -> Option<String> {
+        match self {
+            Self::Violation(it, _) => it.former.as_deref().map(Cause::text),
             _ => None,
         }
     }

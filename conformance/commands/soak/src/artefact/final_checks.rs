@@ -41,6 +41,7 @@ impl Driver {
                 result => self.record_failure(result),
             }
         }
+        self.record_suspects().await;
         lost_tables
     }
 }

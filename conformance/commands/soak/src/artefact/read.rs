@@ -3,21 +3,20 @@
 use std::time::Duration;
 
 use lookback_checker::history::{Artefact, IndexContents};
-use lookback_client::definition::Definition;
 use lookback_client::ledger::Resource;
 use lookback_client::pagination::Cursors;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use super::{AdminError, Cause, Driver};
-use crate::caller::{request_body, set};
+use super::{AdminError, Driver};
+use crate::caller::set;
 
 /// The maximum number of repeated scans while waiting for a global index to stop changing.
 const RESCANS_MAX: u32 = 8;
 
 /// The members that list a table's indexes, each with whether those are global.
-const INDEX_FIELDS: [(&str, bool); 2] = [
+pub(super) const INDEX_FIELDS: [(&str, bool); 2] = [
     ("LocalSecondaryIndexes", false),
     ("GlobalSecondaryIndexes", true),
 ];
@@ -44,47 +43,14 @@ impl Driver {
                 self.record_failure(read.map(|index| indexes.push(index)));
             }
         }
-        self.record_failure(self.check_index_definitions(&artefact, &description));
-        self.caller.recorder.artefact(Artefact {
+        let artefact = Artefact {
             items,
             indexes,
             ..artefact
-        });
+        };
+        self.record_copy(artefact, &description).await;
         let table = Resource::Table(Default::default(), restored.to_owned());
         self.remove(&table).await
-    }
-
-    /// Checks that a restored table has every index of its source (RESTORE-017). The checker cannot: it sees only the
-    /// indexes that were read.
-    fn check_index_definitions(
-        &self,
-        artefact: &Artefact,
-        restored: &Value,
-    ) -> Result<(), AdminError> {
-        let mut tables = self.traffic.names().iter().zip(self.traffic.tables());
-        let Some((_, create_table)) = tables.find(|(name, _)| **name == artefact.table) else {
-            return Ok(());
-        };
-        let source: Value =
-            serde_json::from_slice(&request_body(&create_table)).unwrap_or_default();
-        for (field, _) in INDEX_FIELDS {
-            for index in listed_indexes(&source, field) {
-                // `read_index` reports an incomplete description, as inconclusive.
-                let expected = Definition::of(index);
-                let mut copies = listed_indexes(restored, field).map(Definition::of);
-                if !copies.any(|copy| copy.is_consistent_with(&expected)) {
-                    let cause = Cause::new(&artefact.kind, format!("wrong {field}"));
-                    return Err(AdminError::Violation(
-                        cause,
-                        format!(
-                            "a restored table lacks one of its source's {field}, or has it with other keys or another \
-                         projection (RESTORE-017)"
-                        ),
-                    ));
-                }
-            }
-        }
-        Ok(())
     }
 
     /// Reads the definition and items of an index.
@@ -108,11 +74,7 @@ impl Driver {
                 .to_owned()
                 .into());
         };
-        let (items, is_stable) = if global {
-            self.scan_until_stable(table, name).await?
-        } else {
-            (self.scan(table, Some(name), true).await?, true)
-        };
+        let (items, is_stable) = self.scan_index(table, name, global).await?;
         Ok(IndexContents {
             name: name.to_owned(),
             global,
@@ -124,12 +86,16 @@ impl Driver {
         })
     }
 
-    /// Scans a global index until two consecutive scans agree. Returns the items, and whether the scans agreed.
-    async fn scan_until_stable(
+    /// Scans an index: a global one until two consecutive scans agree. Returns the items, and whether they have settled.
+    pub(super) async fn scan_index(
         &self,
         table: &str,
         index: &str,
+        is_global: bool,
     ) -> Result<(Vec<Box<RawValue>>, bool), AdminError> {
+        if !is_global {
+            return Ok((self.scan(table, Some(index), true).await?, true));
+        }
         let mut items = self.scan(table, Some(index), false).await?;
         for _ in 0..RESCANS_MAX {
             self.pause(Duration::from_secs(1)).await;
@@ -150,7 +116,7 @@ impl Driver {
     }
 
     /// Reads all items of a table or of one of its indexes, without recording the calls.
-    async fn scan(
+    pub(super) async fn scan(
         &self,
         table: &str,
         index: Option<&str>,
@@ -180,7 +146,10 @@ impl Driver {
     }
 }
 
-fn listed_indexes<'a>(table: &'a Value, field: &str) -> impl Iterator<Item = &'a Value> + use<'a> {
+pub(super) fn listed_indexes<'a>(
+    table: &'a Value,
+    field: &str,
+) -> impl Iterator<Item = &'a Value> + use<'a> {
     let indexes = table.get(field).and_then(Value::as_array);
     indexes.into_iter().flatten()
 }

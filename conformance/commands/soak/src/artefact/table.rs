@@ -23,17 +23,19 @@ pub async fn create(
     name: &str,
 ) -> Result<(), String> {
     let active = create_within(caller, client, request, name, WAIT_S_MAX).await?;
-    active.map_err(|timed_out| format!("{name} is not ACTIVE {timed_out}"))
+    active
+        .map(drop)
+        .map_err(|timed_out| format!("{name} is not ACTIVE {timed_out}"))
 }
 
-/// Like [`create`]. The inner error means that the table exists, but has not become ACTIVE within `wait_s_max`.
+/// Like [`create`], and returns the table's description. The inner error means that the table exists, but has not become ACTIVE within `wait_s_max`.
 pub(crate) async fn create_within(
     caller: &Caller,
     client: u32,
     request: &Request,
     name: &str,
     wait_s_max: f64,
-) -> Result<Result<(), TimedOut>, String> {
+) -> Result<Result<Value, TimedOut>, String> {
     // While the task is registered, a run that advances the target's clock gives it time to run first.
     let _task = caller.time.register_task();
     let (_, answer) = caller
@@ -49,7 +51,9 @@ pub(crate) async fn create_within(
     while !caller.time.is_stopped() {
         let answer = caller.call_unrecorded("DescribeTable", &body).await?;
         if answer.at("/Table/TableStatus").and_then(Value::as_str) == Some("ACTIVE") {
-            return Ok(Ok(()));
+            // The checker needs the description too, so that it does not blame a copy for repeating it.
+            caller.call_with(client, "DescribeTable", &body).await;
+            return Ok(Ok(answer.at("/Table").cloned().unwrap_or_default()));
         }
         if let Err(timed_out) = wait.pause(&target).await {
             return Ok(Err(timed_out));

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_checker::differences::Differences;
 use lookback_checker::history::Entry;
 use lookback_checker::judge;
+use lookback_checker::relations::SOURCE_CLAUSE;
 use lookback_checker::verdict::{Rule, Source, Violation};
 use lookback_formats::Format;
 use lookback_gate::causes::{Gate, not_offered};
@@ -14,7 +15,8 @@ use lookback_gate::junit::Status;
 
 use super::{Harm, Report, checker_options};
 
-const LIVE_TABLE: &str = "live table";
+pub(crate) const LIVE_TABLE: &str = "live table";
+const CONTROL_PLANE: &str = "control plane";
 /// The clause against an item that comes back twice, which [`Differences`] does not count.
 const DUPLICATE_CLAUSE: &str = "ITEM-021";
 
@@ -100,6 +102,7 @@ impl Paths {
         }
         let kind = match violation.rule {
             _ if is_duplicate => "duplicate items".to_owned(),
+            _ if clauses_of_copies(violation).is_some() => SOURCE_CLAUSE.to_owned(),
             // The checker files the rules without a variant here, and their clauses tell them apart.
             Rule::ItemOrder if paths.is_empty() && !violation.clauses.is_empty() => {
                 violation.clauses.join(", ")
@@ -108,10 +111,16 @@ impl Paths {
         };
         match (paths.is_empty(), is_wrong_data) {
             (true, true) => vec![format!("{LIVE_TABLE}: {kind}")],
-            (true, false) => vec![format!("control plane: {kind}")],
+            (true, false) => vec![format!("{CONTROL_PLANE}: {kind}")],
             _ => paths.iter().map(|path| format!("{path}: {kind}")).collect(),
         }
     }
+}
+
+/// If the violation is a wrong description of a live table, the clauses that its copies break by repeating it.
+fn clauses_of_copies(violation: &Violation) -> Option<&[String]> {
+    let (first, others) = violation.clauses.split_first()?;
+    (first == SOURCE_CLAUSE).then_some(others)
 }
 
 fn artefact_ids(violation: &Violation) -> impl Iterator<Item = u64> {
@@ -179,6 +188,25 @@ impl Report {
         examples
     }
 
+    /// For each cause of a source's defect, the causes of the copies that repeat it. Older expectations list those.
+    #[doc(hidden)]
+    pub fn former_causes(&self) -> BTreeMap<String, BTreeSet<String>> {
+        let mut formers = self.recorded.notes.former_causes.clone();
+        for clauses in self.verdict.violations.iter().filter_map(clauses_of_copies) {
+            let causes = clauses.iter().map(|it| format!("{CONTROL_PLANE}: {it}"));
+            let cause = format!("{CONTROL_PLANE}: {SOURCE_CLAUSE}");
+            formers.entry(cause).or_default().extend(causes);
+        }
+        formers
+    }
+
+    /// Adds to `listed` each cause that it lists by its former ones.
+    fn with_renamed_causes(&self, listed: &BTreeSet<String>) -> BTreeSet<String> {
+        let mut formers = self.former_causes();
+        formers.retain(|_, formers| formers.is_subset(listed));
+        formers.into_keys().chain(listed.iter().cloned()).collect()
+    }
+
     fn missing_feature_causes(&self) -> impl Iterator<Item = String> {
         self.recorded.notes.lacks.iter().map(|it| not_offered(it))
     }
@@ -213,6 +241,8 @@ impl Report {
     #[doc(hidden)]
     pub fn compare(&mut self, expected: Option<&BTreeSet<String>>, gate: &mut Gate<'_>) {
         let (paths, causes) = (Paths::of(self), self.violated_causes());
+        let expected = expected.map(|it| self.with_renamed_causes(it));
+        let expected = expected.as_ref();
         let status = |is_expected| match is_expected {
             true => Status::Expected,
             false => Status::Unexpected,

@@ -15,7 +15,10 @@ impl Resolver {
         artefacts: &[TracedArtefact],
     ) -> BTreeMap<u32, DuplicateSource> {
         let mut confirmed = BTreeMap::new();
-        for duplicate in std::mem::take(&mut builder.duplicate_items) {
+        let mut duplicates = std::mem::take(&mut builder.duplicate_items);
+        // An ordinary read that repeats an item is reported in place of a copy that does.
+        duplicates.sort_by_key(|it| !it.found_in.is_read());
+        for duplicate in duplicates {
             match self.confirmed_duplicate_item(builder, artefacts, &duplicate) {
                 Some(item) => {
                     confirmed.entry(item).or_insert(duplicate.found_in);
