@@ -24,7 +24,7 @@ use crate::verify_export::access::{bucket_region, s3_credentials, table_client};
 use crate::verify_export::place::S3;
 use crate::verify_export::progress::items_text;
 use crate::verify_export::table::{SCHEME, TableScan};
-use crate::verify_export::text::text;
+use crate::verify_export::text::text_under;
 use crate::verify_export::{Extras, Options, verify_with};
 
 /// The exit status for a damaged export.
@@ -99,7 +99,10 @@ pub struct VerifyExportArgs {
     /// With --repair: write conditional requests, which hold only while the item is as it was compared
     #[arg(long, requires = "repair")]
     if_unchanged: bool,
-    /// Fail if the export, or the last one of its chain, shows the table as of longer ago than this, such as 26h
+    /// With --repair: vouch that the exports have no filter and no projection, where DescribeExport cannot tell
+    #[arg(long, requires = "repair")]
+    unfiltered: bool,
+    /// Fail if the export, or the last one of its chain, shows the table as of longer ago than this, such as 26h; of several full exports, check the newest
     #[arg(long, value_name = "TIME", value_parser = super::args::age)]
     max_age: Option<Duration>,
     /// Compare only part K of N of the keys, K from 0; with --parts, read only that part of the data
@@ -202,9 +205,15 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     let s3_endpoint = args.s3_endpoint.clone().or(args.endpoint.clone());
     let table_endpoint = args.endpoint.clone().or_else(|| environment.endpoint());
     let s3_endpoint = s3_endpoint.or_else(|| environment.s3_endpoint());
+    // Only a service that the user has named is asked: files on disk or in another store are no reason to call AWS.
+    let describes_without_table = args.repair.is_some()
+        && args.table_names().is_empty()
+        && (args.endpoint.is_some()
+            || (in_s3 && (table_endpoint.is_some() || s3_endpoint.is_none())));
+    let uses_dynamodb = describes_without_table || !args.table_names().is_empty();
     let is_plain_http = |url: &String| url.starts_with("http:");
     let uses_tls = (in_s3 && !s3_endpoint.as_ref().is_some_and(is_plain_http))
-        || (!args.table_names().is_empty() && !table_endpoint.as_ref().is_some_and(is_plain_http));
+        || (uses_dynamodb && !table_endpoint.as_ref().is_some_and(is_plain_http));
     trust_ca_bundle(args.ca_bundle.as_deref(), uses_tls, &environment)?;
     if uses_tls {
         environment.adopt_route();
@@ -245,6 +254,13 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         },
     };
     let (tables, region_note) = open_tables(args, region, table_endpoint.as_deref()).await?;
+    let export_service = if describes_without_table {
+        let (profile, endpoint) = (args.profile_name.as_deref(), table_endpoint.as_deref());
+        let found = table_client(&options.s3.region, profile, endpoint).await;
+        Some(found.map_err(|error| CommandError(error.to_string()))?)
+    } else {
+        None
+    };
     let read_shard = args.shard.filter(|_| args.parts.is_some());
     let scanned = scan_progress(tables.clone(), read_shard.unwrap_or_default());
     let bar = progress_bar(!tables.is_empty(), scanned.clone());
@@ -255,6 +271,8 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         parts: args.parts.clone(),
         repair: args.repair.clone(),
         is_repair_conditional: args.if_unchanged,
+        export_service,
+        is_unfiltered: args.unfiltered,
         end_min: args.max_age.map(|age| {
             let age_us = i64::try_from(age.as_micros()).unwrap_or(i64::MAX);
             ManifestTime(
@@ -270,14 +288,15 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     let runtime = Handle::current();
     let worker_bar = bar.clone();
     let verified = tokio::task::spawn_blocking(move || {
-        verify_with(&options, &extras, &runtime, &worker_bar).map(|it| (it.report, it.keys))
+        verify_with(&options, &extras, &runtime, &worker_bar)
+            .map(|it| (it.report, it.keys, it.circumstances))
     });
     let verified = tokio::select! {
         verified = verified => verified,
         never = log_progress(&bar, scanned), if bar.is_hidden() => match never {},
     };
     bar.finish_and_clear();
-    let (mut report, keys) =
+    let (mut report, keys, circumstances) =
         verified.map_err(|error| CommandError(format!("verifying ended early: {error}")))??;
     if let [first, second] = report.exports.as_slice()
         && first.place == second.place
@@ -298,9 +317,12 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     } else if only_saves_shard_result && report.sound {
         report.notes.join("\n") + "\n"
     } else if let Some(scope) = scope {
-        format!("{} ({scope})\n", text(&report).trim_end())
+        format!(
+            "{} ({scope})\n",
+            text_under(&report, circumstances).trim_end()
+        )
     } else {
-        text(&report)
+        text_under(&report, circumstances)
     });
     Ok(match (report.sound, report.is_damaged()) {
         (true, _) => 0,

@@ -14,7 +14,7 @@ use crate::finding::Findings;
 use crate::invariant::Invariant;
 use crate::parts::ShardResults;
 use crate::repair::RepairFile;
-use crate::report::{Comparison, ExportRead, ExportReport, Report};
+use crate::report::{Circumstances, Comparison, ExportRead, ExportReport, Report};
 use crate::scan::Scan;
 use crate::spill::Spill;
 use crate::{keys, lookup, pool};
@@ -31,6 +31,8 @@ pub struct Run<'r> {
     pub key: Option<KeyNames>,
     /// The invariant to check between the inputs. `None` if each is only validated on its own.
     pub relation: Option<Relation>,
+    /// Why the exports are not known to hold their whole table, if a repair is to be written.
+    pub repair_doubt: Option<String>,
     pub notes: Vec<String>,
     pub findings: Findings,
     pub progress_bar: &'r ProgressBar,
@@ -164,6 +166,7 @@ impl Run<'_> {
             inputs: self.inputs,
             differing: None,
             keys: 0,
+            circumstances: Circumstances::default(),
         })
     }
 
@@ -222,12 +225,13 @@ impl Run<'_> {
         if let (Some(path), Some(differing)) = (&self.extras.repair, &differing) {
             // A record that could not be read would turn into the deletion of a good item.
             let is_safe = is_intact && !differences.counts.contains_key(&DifferenceKind::OldImage);
+            let file = || RepairFile::create(path, self.repair_doubt.as_deref());
             self.notes
                 .push(match self.key.as_ref().filter(|_| is_safe) {
                     Some(key) if self.extras.is_repair_conditional => {
-                        RepairFile::create(path)?.write_conditional(&self.inputs, key, differing)?
+                        file()?.write_conditional(&self.inputs, key, differing)?
                     }
-                    Some(key) => RepairFile::create(path)?.write(&self.inputs, key, differing)?,
+                    Some(key) => file()?.write(&self.inputs, key, differing)?,
                     None => format!(
                         "{} was NOT written: the exports are damaged or not fully verified",
                         path.display()
@@ -243,8 +247,17 @@ impl Run<'_> {
             comparison,
             notes: self.notes,
         };
+        let are_times_different = matches!(
+            self.inputs.exports.as_slice(),
+            [first, last] if [first, last].iter().all(|it| !it.kind.is_incremental() && !it.is_bare())
+                && first.kind.ends() != last.kind.ends()
+        );
         Ok(Verified {
             report,
+            circumstances: Circumstances {
+                is_intact,
+                are_times_different,
+            },
             inputs: self.inputs,
             differing,
             keys: differences.keys,
