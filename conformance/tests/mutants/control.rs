@@ -12,7 +12,7 @@ use lookback_conformance::run::{CaseResult, CaseRun, Verdict};
 use lookback_runner::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
 use lookback_runner::words;
 
-use crate::hooks::modified_target::{Objects, edit_data_lines, gzip};
+use crate::hooks::modified_target::{Objects, gzip};
 use crate::model::{Behaviour, unmodified};
 use crate::mutant::Layer;
 use crate::prelude::*;
@@ -144,17 +144,60 @@ fn of_the_live_table() -> Vec<Mutant> {
     mutants.concat()
 }
 
-/// A live table that rejects one way of writing and silently drops another, in front of `behaviour`.
-pub fn beside(behaviour: &Behaviour) -> Behaviour {
+/// Live tables with defects of writes and of reads, to put in front of a mutant of a path.
+pub const LIVE_TABLES: [(&str, Defect); 4] = [
+    ("wrong-updates", |model, call, next| {
+        match call.is("UpdateItem") {
+            true if mentions(&call, "REMOVE ") => {
+                Reply::error("ValidationException", "not understood")
+            }
+            true if mentions(&call, "list_append") => Reply::ok(json!({})),
+            _ => next(model, call),
+        }
+    }),
+    ("stamped-puts", |model, call, next| {
+        let stamp = |it: &mut Value| {
+            // A stamp must not make an item too large.
+            if let Some(item) = it
+                .get_mut("Item")
+                .filter(|it| it.to_string().len() < 100_000)
+            {
+                item["_stamp"] = json!({ "N": "1" });
+            }
+        };
+        next(model, call.edited(|body| body.for_each_object(stamp)))
+    }),
+    ("stamped-scans", |model, call, next| {
+        let (is_scan, mut reply) = (call.is("Scan"), next(model, call));
+        let items = reply.body.get_mut("Items").and_then(Value::as_array_mut);
+        for item in items.into_iter().flatten().filter(|_| is_scan) {
+            item["_version"] = json!({ "N": "1" });
+        }
+        reply
+    }),
+    ("repeating-scans", |model, call, next| {
+        let (is_scan, mut reply) = (call.is("Scan"), next(model, call));
+        if let Some(Value::Array(items)) = reply.body.get_mut("Items").filter(|_| is_scan) {
+            items.splice(..0, items.first().cloned());
+        }
+        reply
+    }),
+];
+
+type Defect = fn(&mut Model, Call, &Behaviour) -> Reply;
+
+pub fn beside(defect: Defect, behaviour: &Behaviour) -> Behaviour {
     let behaviour = Arc::clone(behaviour);
-    Arc::new(move |model, call| match call.is("UpdateItem") {
-        true if mentions(&call, "REMOVE ") => Reply::error("ValidationException", "not understood"),
-        true if mentions(&call, "list_append") => Reply::ok(json!({})),
-        _ => behaviour(model, call),
-    })
+    Arc::new(move |model, call| defect(model, call, &behaviour))
 }
 
-fn findings(result: &CaseResult) -> Vec<&Finding> {
+/// Whether a path is blamed, or at least not acquitted.
+pub fn is_suspected(result: &CaseResult) -> bool {
+    let mut findings = findings(result).into_iter();
+    !blamed_paths(result).is_empty() || findings.any(|it| it.blamed == Blamed::Unjudged)
+}
+
+pub fn findings(result: &CaseResult) -> Vec<&Finding> {
     result.failure.iter().flat_map(Findings::counted).collect()
 }
 
@@ -174,7 +217,7 @@ pub fn returns_wrong_data(result: &CaseResult) -> bool {
     })
 }
 
-/// A mutant that makes a path wrong still does so beside a defect of the live table.
+/// A mutant that makes a path wrong is not acquitted by any defect of the live table.
 pub fn assert_path_stays_blamed(mutant: &Mutant, cases: &[Case], runs: &[CaseRun]) {
     let mut results = runs.iter().map(CaseResult::from);
     // A mutant of items changes the copies too, in a way that depends on which writes have succeeded.
@@ -182,9 +225,16 @@ pub fn assert_path_stays_blamed(mutant: &Mutant, cases: &[Case], runs: &[CaseRun
     let wrong = results.find(|it| is_of_a_path && !blamed_paths(it).is_empty());
     if let (Layer::Model(behaviour), Some(alone)) = (&mutant.layer, wrong) {
         let case = cases.iter().find(|it| it.id == alone.id).unwrap();
-        let behaviour = beside(behaviour);
-        let result = runner::judge(|| runner::model(&behaviour), &[case]).remove(0);
-        assert_eq!(blamed_paths(&result), blamed_paths(&alone), "{result:#?}");
+        for (name, defect) in LIVE_TABLES {
+            let behaviour = beside(defect, behaviour);
+            let result = runner::judge(|| runner::model(&behaviour), &[case]).remove(0);
+            let are_its_paths = blamed_paths(&result).is_subset(&blamed_paths(&alone));
+            assert!(
+                is_suspected(&result) && are_its_paths,
+                "{name}: {}",
+                summary(&result)
+            );
+        }
     }
 }
 
@@ -196,7 +246,7 @@ pub fn assert_live_table_is_not_blamed(mutant: &Mutant, runs: &[CaseRun]) {
     for result in runs.iter().map(CaseResult::from) {
         let is_blamed = findings(&result)
             .iter()
-            .any(|it| it.blamed == Blamed::LiveTable && it.tier() == Some(Tier::Data));
+            .any(|it| it.blamed.is_live_table() && it.tier() == Some(Tier::Data));
         assert!(!is_blamed, "the live table is blamed: {}", summary(&result));
     }
 }
@@ -214,10 +264,12 @@ pub fn judge(mutant: &Mutant, cases: &[&Case]) -> Vec<CaseResult> {
 
 fn is_judged(result: &CaseResult) -> bool {
     matches!(result.verdict, Verdict::Pass | Verdict::Fail)
-        && findings(result).iter().all(|it| it.tier().is_some())
+        && findings(result)
+            .iter()
+            .all(|it| it.tier().is_some() && it.blamed != Blamed::Unjudged)
 }
 
-fn summary(result: &CaseResult) -> String {
+pub fn summary(result: &CaseResult) -> String {
     let text = result.failure.as_ref().map(words::summary);
     let text = text.or(result.reason.clone()).unwrap_or_default();
     format!("{} blames {:?}: {text}", result.id, blamed_paths(result))
@@ -266,7 +318,7 @@ fn own_case(steps: Value) -> Case {
 }
 
 /// Writes an item in this way, backs the table up, changes it, and expects the item in the copy.
-fn restores(write: Value) -> Case {
+pub fn restores(write: Value) -> Case {
     let item = json!({ "pk": { "S": "a" } });
     own_case(json!([
         { "call": "PutItem", "in": { "TableName": "${t}", "Item": { "pk": { "S": "b" } } } },
@@ -315,44 +367,6 @@ fn a_statement_is_judged_by_the_control() {
     assert_eq!(blames(true, true), []);
     assert_eq!(blames(true, false), [Blamed::Path(RecoveryPath::Backup)]);
     assert_eq!(blames(false, true), [Blamed::LiveTable]);
-}
-
-/// A twin cannot repeat a loss that happens only once. From the first difference on, the live table itself is read in time.
-fn a_loss_by_chance_is_the_live_tables() {
-    let key = json!({ "pk": { "S": "a" } });
-    let case = restores(json!({ "call": "UpdateItem", "in": { "TableName": "${t}", "Key": key } }));
-    let loses_once = mutant("", "").on("UpdateItem").handles(|model, call| {
-        match model.remember_first("table", json!(call.table_name())) == call.table_name() {
-            true => Reply::ok(json!({})),
-            false => model.forward(&call),
-        }
-    });
-    let second = Case {
-        id: "file/second".to_owned(),
-        ..case.clone()
-    };
-    let results = judge(&loses_once, &[&case, &second]);
-    assert_eq!(
-        findings(&results[1])[0].blamed,
-        Blamed::LiveTable,
-        "{results:#?}"
-    );
-}
-
-fn a_right_service_is_asked_for_no_control(corpus: &Corpus) {
-    let is_control = |call: &Call| {
-        mentions(call, "-live-") || (call.is("Scan") && call.table_name().ends_with("-t"))
-    };
-    let strict = mutant("", "").handles(move |model, call| {
-        assert!(!is_control(&call), "{} {}", call.operation(), call.body);
-        model.forward(&call)
-    });
-    let cases = [case(corpus, CASES[2]), case(corpus, CASES[4])];
-    assert!(
-        judge(&strict, &cases)
-            .iter()
-            .all(|it| it.verdict == Verdict::Pass)
-    );
 }
 
 fn an_empty_control_proves_nothing() {
@@ -465,46 +479,6 @@ fn a_wrong_read_is_blamed_on_its_own_path(corpus: &Corpus) {
         let result = CaseResult::from(&runner::run(&mutant.layer, &[case(corpus, id)])[0]);
         let blamed = BTreeSet::from_iter(findings(&result).iter().map(|it| it.blamed));
         assert_eq!(blamed, [Blamed::Path(path)].into(), "{}", summary(&result));
-    }
-}
-
-/// A live table that shows an item once does not explain a second copy, but one that shows it twice does.
-fn a_repetition_is_blamed_where_it_begins(corpus: &Corpus) {
-    let in_files = mutant("", "").edits_export_files(edit_data_lines(|it| vec![it.to_owned(); 2]));
-    let in_scans = |suffix: &'static str| {
-        mutant("", "")
-            .when(move |_, call| call.is("Scan") && call.table_name().ends_with(suffix))
-            .edits_response(|_, _, body| {
-                if let Some(Value::Array(items)) = body.get_mut("Items") {
-                    items.extend_from_within(..);
-                }
-            })
-    };
-    let put =
-        json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": { "pk": { "S": "a" } } } });
-    let restore = restores(put);
-    let [full, incremental] = [
-        "export-full/state-at-a-time",
-        "export-incr/one-record-for-many-writes",
-    ]
-    .map(|id| case(corpus, id));
-    for (mutant, case, expected) in [
-        (&in_files, full, Blamed::Path(RecoveryPath::Export)),
-        (
-            &in_files,
-            incremental,
-            Blamed::Path(RecoveryPath::Incremental),
-        ),
-        (
-            &in_scans("-copy"),
-            &restore,
-            Blamed::Path(RecoveryPath::Backup),
-        ),
-        (&in_scans(""), &restore, Blamed::LiveTable),
-    ] {
-        let result = CaseResult::from(&runner::run(&mutant.layer, &[case])[0]);
-        let blamed = BTreeSet::from_iter(findings(&result).iter().map(|it| it.blamed));
-        assert_eq!(blamed, [expected].into(), "{}", summary(&result));
     }
 }
 
@@ -626,9 +600,6 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         trial("control-excuses-no-confused-arn", || {
             a_confused_arn_is_the_paths_fault(corpus)
         }),
-        trial("control-excuses-only-its-own-repetitions", || {
-            a_repetition_is_blamed_where_it_begins(corpus)
-        }),
         trial("control-precedes-an-expiry", || {
             a_later_expiry_explains_no_loss(corpus)
         }),
@@ -648,13 +619,6 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             "control-judges-a-statement",
             a_statement_is_judged_by_the_control,
         ),
-        trial(
-            "control-explains-a-loss-by-chance",
-            a_loss_by_chance_is_the_live_tables,
-        ),
-        trial("control-is-not-read-from-a-right-service", || {
-            a_right_service_is_asked_for_no_control(corpus)
-        }),
         trial(
             "control-that-is-empty-proves-nothing",
             an_empty_control_proves_nothing,

@@ -5,7 +5,7 @@ mod defects;
 mod drill;
 mod exploration;
 mod situations;
-mod target;
+pub mod target;
 
 use std::sync::Arc;
 
@@ -198,22 +198,32 @@ pub fn trials(
         .into_iter()
         .filter(|it| !matches!(it.defect, Defect::Write(_)));
     for (number, mutant) in of_paths.enumerate() {
-        let name = format!("control-{}-beside-a-wrong-live-table", mutant.name());
-        let trial = trial(name, move || {
-            let case = case_by_id(cases, mutant.case_id(smoke));
-            let live = || runner::model(&control::beside(&crate::model::unmodified()));
-            let target = || {
-                Arc::new(damaged(
-                    live(),
-                    mutant.mechanism,
-                    mutant.source_origin,
-                    mutant.defect,
-                )) as _
-            };
-            let result = runner::judge(target, &[case]).remove(0);
-            assert!(!control::blamed_paths(&result).is_empty(), "{result:#?}");
-        });
-        trials.push(trial.with_ignored_flag(number % control::SAMPLE_STRIDE != 0));
+        let mutant: &'static DataMutant = Box::leak(Box::new(mutant));
+        for (position, (live_name, defect)) in control::LIVE_TABLES.into_iter().enumerate() {
+            let name = format!("control-{}-beside-{live_name}", mutant.name());
+            let trial = trial(name, move || {
+                let case = case_by_id(cases, mutant.case_id(smoke));
+                let live = || runner::model(&control::beside(defect, &crate::model::unmodified()));
+                let target = || {
+                    Arc::new(damaged(
+                        live(),
+                        mutant.mechanism,
+                        mutant.source_origin,
+                        mutant.defect,
+                    )) as _
+                };
+                let result = runner::judge(target, &[case]).remove(0);
+                assert!(
+                    control::is_suspected(&result),
+                    "{}",
+                    control::summary(&result)
+                );
+            });
+            let stride = control::SAMPLE_STRIDE * control::LIVE_TABLES.len();
+            trials.push(
+                trial.with_ignored_flag(number % stride != position * control::SAMPLE_STRIDE),
+            );
+        }
     }
     for mutant in mutants() {
         let (name, mechanism) = (&mutant.defect_name, mutant.mechanism);

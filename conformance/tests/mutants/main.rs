@@ -10,6 +10,7 @@
 //! - [`content`]: mutations of backup content; [`hooks`]: mutations of HTTP responses and S3 objects;
 //! - [`data`]: defects in restored, exported and imported items, for the cases with generated data;
 //! - [`control`]: a defect of the live table is never blamed on a path, and hides none of a path;
+//! - [`evidence`]: the runner gathers what blame needs, and the table of paths gives the true reason;
 //! - [`gate`]: what expectations make of a mutant;
 //! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
 //! - [`smoke`]: computes the cases of `check --profile smoke` from the mutants;
@@ -40,6 +41,7 @@ mod control;
 mod data;
 mod dropped_settings;
 mod errors;
+mod evidence;
 mod export_files;
 mod exports;
 mod gate;
@@ -176,6 +178,7 @@ fn main() {
     trials.extend(promises::trials(corpus));
     trials.extend(blame::trials());
     trials.extend(control::trials(whole_corpus));
+    trials.extend(evidence::trials(whole_corpus));
     trials.extend(stories::trials(whole_corpus));
     trials.extend(shared_prefix::trials(whole_corpus));
     trials.extend(gate::trials(whole_corpus));

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
+use lookback_conformance::case::paths::RecoveryPath;
 use lookback_conformance::case::{Case, Need};
 use lookback_conformance::cli::args::{CheckArgs, Profile};
 use lookback_conformance::corpus::Corpus;
@@ -20,7 +21,6 @@ use lookback_conformance::run::CaseRun;
 use lookback_conformance::target::model::Model;
 use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
 use lookback_conformance::tier::Tier;
-use lookback_conformance::tier::path::RecoveryPath;
 use lookback_reference::Settings;
 use lookback_runner::check::SmokeProfile;
 

@@ -7,6 +7,7 @@ mod fifth_release;
 mod fourth_release;
 mod options;
 mod second_release;
+mod sixth_release;
 mod third_release;
 
 use std::path::{Path, PathBuf};

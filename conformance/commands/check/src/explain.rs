@@ -18,12 +18,12 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Map, Value};
 
 use crate::bind::mentions;
+use crate::case::paths::flattened;
 use crate::case::step::OtherCaller;
 use crate::case::{Case, Step, TableSpec, load, plain_data};
 use crate::check::{SelectionError, add_case_file, case_file_id, find_case};
 use crate::corpus::Corpus;
 use crate::run::{generated_objects, relies_on_transient_status};
-use crate::tier::path::flattened;
 pub use shell::quote;
 use shell::variable;
 use steps::Script;

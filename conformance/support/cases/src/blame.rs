@@ -1,15 +1,80 @@
-//! Decides whose fault a wrong item is. Nothing here does I/O.
+//! Decides whose fault a wrong item is, from the case and its [transcript](crate::transcript) alone.
 //!
-//! An item is a path's fault only if it differs from what the case expects *and* from the *control*: what the live table showed
-//! at the instant that the path was asked for.
+//! An item is a path's fault if it differs from what the case expects *and* from the control: what the table showed before the
+//! path got it. It is the live table's if the control has that very item wrong in the same way. Without such evidence it is
+//! [not judged](Blamed::Unjudged). Evidence that can still be had is returned as a [`Lack`](crate::transcript::readings::Lack).
 //!
-//! - [`timeline`]: the states that a case's tables go through, and which of them each backup, copy and export is of;
-//! - [`control`]: the items of a live table in one such state, and which wrong items they explain;
-//! - [`twin`]: the requests that give a new live table the history of another, where that is gone or has never existed;
-//! - [`strength`]: the clause that a finding breaks, and how well that is supported.
+//! | what came back | its control | decided in |
+//! | --- | --- | --- |
+//! | a restored table, an export, the import of an export | the source table; for a period, at both ends | [`trace`] |
+//! | an import of uploaded files, a copy that was written to | a twin | [`trace`] |
+//! | an index, a Query, a lookup | the same read of a twin | [`reads`] |
+//! | an export that has to match a pattern, or an earlier read | none: the live table has to be right | [`indirect`] |
+//! | the source, after a path has had it | the same table before | [`source`] |
+//!
+//! [`strength`] finds the clause that a finding breaks, and how well that is supported.
 
-pub(crate) mod control;
-pub(crate) mod filter;
+pub(crate) mod indirect;
+pub(crate) mod reads;
+pub(crate) mod source;
 pub mod strength;
-pub(crate) mod timeline;
-pub(crate) mod twin;
+pub(crate) mod trace;
+
+use serde_json::Value;
+
+use crate::case::{Case, Step};
+use crate::finding::{Blamed, Finding, Findings, Insight, Kind, Place, RecoveryPath};
+use crate::finding::{StepId, StepKind, Tier};
+use crate::judge::wrong::Compared;
+use crate::transcript::{State, Transcript};
+
+/// The blame for an item that is wrong in a table whose writes are the cause.
+fn of_live_table(transcript: &Transcript, state: State, key: &Value) -> Blamed {
+    match transcript.is_misanswered(state, key) {
+        true => Blamed::MisansweredWrite,
+        false => Blamed::LiveTable,
+    }
+}
+
+/// The findings of a comparison at a step. If the live table has shown none of the items either, the path was not judged.
+pub(crate) fn findings(
+    step: StepId,
+    compared: &Compared,
+    blames: &[Blamed],
+    insight: Option<Insight>,
+) -> Vec<Finding> {
+    let mut findings = compared.findings(blames);
+    if let Some(first) = findings.first_mut() {
+        first.insight = insight;
+    }
+    let is_whole = match &compared.place {
+        Place::Read(read) => *read == Default::default(),
+        _ => step.kind != StepKind::Items { reads_index: true },
+    };
+    if is_whole && compared.shows_nothing() && blames.iter().all(|it| it.is_live_table()) {
+        let why = "none to compare, since the live table was empty too".to_owned();
+        findings.push(Finding {
+            blamed: Blamed::LiveTable,
+            ..Finding::unchecked(step, Kind::NotCompared, why)
+        });
+    }
+    findings
+}
+
+/// Names the path by which the items of a step came, within the top-level step `index`, in the findings that are that path's
+/// fault. Where they came by none, there is nothing to choose between.
+pub(crate) fn name_path(case: &Case, index: usize, step: &Step, findings: &mut Findings) {
+    let is_data = findings.tier() == Tier::Data;
+    let path = RecoveryPath::of_compared_items(case, index, step);
+    for finding in &mut findings.0 {
+        finding.blamed = match (finding.blamed, path) {
+            (Blamed::Step, Some(path)) if is_data => Blamed::Path(path),
+            (Blamed::Unjudged, None) => Blamed::Step,
+            (Blamed::Unjudged, _) if !is_data && !finding.is_wrong_rejection() => Blamed::Step,
+            (blamed, _) => blamed,
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -17,6 +17,8 @@ pub mod locate;
 pub mod names;
 pub mod operations;
 #[doc(hidden)]
+pub mod paths;
+#[doc(hidden)]
 pub mod plain_data;
 mod programs;
 pub mod schema;

@@ -7,19 +7,19 @@ mod path;
 mod sides;
 mod step;
 mod tier;
-mod verdict;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use crate::verdict::Verdict;
 use crate::verdict::reason::ReasonKind;
 pub use checksum::{checksum, mask_volatile};
 pub use path::RecoveryPath;
+pub(crate) use sides::KEPT_CHARS_MAX;
 pub use sides::{Got, Reply, Shown, Wanted};
 pub use step::{StepId, StepKind};
 pub use tier::Tier;
 pub(crate) use tier::{EXPORT_MEMBERS, ITEM_MEMBERS, json_mentions_any, reads_items};
-pub use verdict::Verdict;
 
 /// One difference from what a case expects, or one check that could not be made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -172,6 +172,10 @@ pub enum Insight {
     NoDataFile,
     /// The first data file or line of the export that cannot be read, and why.
     UnreadableFile(String),
+    /// The first line of the file manifest that names no data file.
+    UnreadableManifest(String),
+    /// The source of a path has other items than before this operation.
+    ChangedSource(String),
     /// The export has no file manifest, so that the files of other exports were read too.
     NoManifest,
     /// The export agrees with its control. The expected items come from the read with this label, which was wrong.
@@ -202,6 +206,32 @@ pub enum Blamed {
     Path(RecoveryPath),
     /// The items came back by a path, which has only passed on what the live table showed.
     LiveTable,
+    /// A kind of [`Self::LiveTable`]: a write of this item was wrongly rejected or accepted, so nothing was lost.
+    MisansweredWrite,
+    /// The items came back by a path, and no control says whether the live table had them right.
+    Unjudged,
+}
+
+impl Blamed {
+    pub fn path(self) -> Option<RecoveryPath> {
+        match self {
+            Self::Path(path) => Some(path),
+            _ => None,
+        }
+    }
+
+    pub fn is_live_table(self) -> bool {
+        matches!(self, Self::LiveTable | Self::MisansweredWrite)
+    }
+
+    /// Who is blamed for wrong items.
+    pub fn culprit(self) -> &'static str {
+        match self {
+            Self::Path(path) => path.display_name(),
+            Self::Unjudged => "path or live table",
+            _ => "live table",
+        }
+    }
 }
 
 impl Finding {
@@ -272,10 +302,7 @@ impl Finding {
 
     /// The path that is blamed.
     pub fn recovery_path(&self) -> Option<RecoveryPath> {
-        match self.blamed {
-            Blamed::Path(path) => Some(path),
-            _ => None,
-        }
+        self.blamed.path()
     }
 
     /// Whether the service returned wrong items, and not an error or no copy at all.

@@ -9,13 +9,13 @@
 //! | stage | modules |
 //! | --- | --- |
 //! | finding | `finding`: what a case has found, as data; `words`: the same for people; `verdict`: the result of a case |
-//! | case | [`case`]: the file format; [`bind`]: `${...}` and computed values; [`pattern`]: what a response must match; [`corpus`]: clauses, records and cases; [`tier`]: what a case can find |
+//! | case | [`case`]: the file format; [`bind`]: `${...}` and computed values; [`pattern`]: what a response must match; [`corpus`]: clauses, records and cases |
 //! | judge | `judge`: compares responses and items with a case; `released`: findings in the form of the released API |
-//! | blame | `blame`: whether a wrong item is the fault of a path or of the live table |
+//! | blame | `transcript`: what a case has done to its tables, and what they showed; `blame`: whose fault a wrong item is |
 //! | compare | [`expectations`]: known failures |
-//! | service | [`target`]: what is checked; `journal`: what a run writes down |
+//! | service | [`target`]: what is checked; [`recording`] and [`resume`]: what a run writes down |
 //! | run | [`run`]: sends the steps, and passes what it observes through the stages above |
-//! | kinds of run | [`aws`]: runs that cost money; [`recording`] and [`resume`]: runs that are replayed, or take days |
+//! | kinds of run | [`aws`]: runs that cost money; the replay of a recording, and the invocations of a run that takes days |
 
 pub mod aws;
 pub mod bind;
@@ -28,21 +28,26 @@ pub mod corpus;
 pub mod expectations;
 #[doc(hidden)]
 pub mod finding;
+mod judge;
+pub mod pattern;
 #[cfg_attr(
     not(feature = "embedded"),
     allow(dead_code, reason = "a replay needs the model")
 )]
-mod journal;
-mod judge;
-pub mod pattern;
 pub mod recording;
 #[doc(hidden)]
 pub mod released;
 pub mod resume;
 pub mod run;
 pub mod target;
-pub mod tier;
+mod transcript;
 #[doc(hidden)]
 pub mod verdict;
 #[doc(hidden)]
 pub mod words;
+
+/// How severe a difference is.
+pub mod tier {
+    pub use crate::compat::StepDifference;
+    pub use crate::finding::Tier;
+}

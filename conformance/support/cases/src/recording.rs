@@ -6,12 +6,18 @@
 
 #[cfg(feature = "embedded")]
 mod analysis;
+mod earlier_controls;
+pub(crate) mod file;
 mod header;
+mod redact;
 #[cfg(feature = "embedded")]
 mod replay;
+pub(crate) mod tape;
+mod taped_target;
 #[cfg(test)]
 mod tests;
 
-pub use crate::journal::recording::{Recorder, Recording};
+pub use file::{Recorder, Recording};
 #[cfg(feature = "embedded")]
 pub use replay::Replay;
+pub(crate) use tape::{Event, Tape};

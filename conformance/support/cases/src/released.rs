@@ -3,8 +3,10 @@
 //! Everything here is frozen. Users' expectations hold the names of steps and places, and checksums of this wording.
 //!
 //! - [`wording`]: a finding as a [`Difference`]; [`reading`]: the way back, for results that exist only in that form;
+//! - [`entry`]: what identifies a finding in the expectations of `check`;
 //! - [`outline`]: what identifies a finding of `explore`.
 
+pub mod entry;
 pub mod outline;
 mod reading;
 pub mod wording;
@@ -24,7 +26,7 @@ use crate::pattern;
 use crate::pattern::Difference;
 use crate::verdict::{CaseResult, Observed};
 use crate::words;
-pub(crate) use reading::{finding_of, origin_of};
+pub(crate) use reading::finding_of;
 
 /// Where and why a case failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -13,9 +13,14 @@
 //! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions. [`invocation`] has the
 //! steps before and after the cases. A file that is rejected with an [`error`] is never modified.
 
+pub(crate) mod created;
+pub mod error;
+pub mod file;
 pub mod invocation;
+pub mod keeper;
+pub mod state;
 
-pub use crate::journal::resume::{error, file, keeper, state};
+pub(crate) use created::CreatedResources;
 pub use error::ResumeError;
 pub use keeper::ResumeStore;
 pub use state::{TargetIdentity, Waiting};

@@ -1,9 +1,9 @@
 //! Runs cases against a target and returns verdicts.
 //!
 //! ```text
-//! schedule ── steps ──┬── observe          sends requests, and reads controls
+//! schedule ── steps ──┬── observe          sends requests and reads controls, into crate::transcript
 //!                     ├── crate::judge     what differs from the case
-//!                     └── crate::blame     whose fault that is
+//!                     └── crate::blame     whose fault that is, by the transcript
 //! ```
 //!
 //! A step ends its case early by returning a `Stop`. Time-outs and broken connections never fail a case.
@@ -45,11 +45,11 @@ pub use steps::generated::source::generated_objects;
 #[doc(hidden)]
 pub use steps::table::TABLE_WITHIN_S;
 
-pub use crate::journal::resume::CreatedResources;
+pub use crate::resume::created::CreatedResources;
 pub use steps::suspend::{format_timestamp, is_gone};
 
-use crate::journal::Recorder;
-use crate::journal::resume::ResumeStore;
+use crate::recording::Recorder;
+use crate::resume::ResumeStore;
 use crate::target::retry::Backoff;
 use lookback_account::names;
 use observe::identity::Identity;
@@ -101,8 +101,6 @@ pub struct Shared {
     pub interrupted: AtomicBool,
     /// Set if the target never reports that backups are available, so that later cases do not wait for that.
     skips_backup_wait: AtomicBool,
-    /// Set once items have differed from a case: from then on, cases read what their live tables show.
-    reads_controls: AtomicBool,
     /// The caller's partition, region and account, once they are known.
     identity: tokio::sync::OnceCell<Identity>,
     /// By how much the target's clock is ahead of this machine's, in seconds.

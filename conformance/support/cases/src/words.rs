@@ -33,6 +33,8 @@ pub fn step(finding: &Finding) -> String {
     let origin = match finding.blamed {
         Blamed::Path(path) => format!(" ({})", path.display_name()),
         Blamed::LiveTable => " (the live table showed the same)".to_owned(),
+        Blamed::MisansweredWrite => " (its write got a wrong response)".to_owned(),
+        Blamed::Unjudged => " (no control says whose fault it is)".to_owned(),
         Blamed::Step => String::new(),
     };
     let text = format!("{} {label}{origin}", finding.step.position);
@@ -180,6 +182,7 @@ pub fn got(finding: &Finding) -> String {
         (Got::NoResponse { .. }, _) => "none: the connection was closed".to_owned(),
         (Got::NoDataFile, _) => "no data file".to_owned(),
         (Got::OtherFormat, _) => "DynamoDB JSON, although ExportFormat was ION".to_owned(),
+        (Got::UnreadableManifest, _) => "a file manifest that cannot be read".to_owned(),
         (Got::UnreadableFile, _) => "a data file that is missing or cannot be parsed".to_owned(),
         (Got::Words(why), Kind::NotReturned) => format!("no items, because {why}"),
         (Got::Status(text) | Got::Words(text) | Got::Phrase(text), _) => text.clone(),
@@ -247,6 +250,8 @@ fn insight_words(insight: &Insight) -> String {
     match insight {
         Insight::NoDataFile => "the export is COMPLETED, but has written no data file".to_owned(),
         Insight::UnreadableFile(why) => format!("a data file cannot be read: {why}"),
+        Insight::UnreadableManifest(line) => format!("this line of manifest-files.json is no object with a dataFileS3Key: {line}"),
+        Insight::ChangedSource(operation) => format!("the source table had other items before {operation}, and nothing has written to it since"),
         Insight::NoManifest => {
             "manifest-files.json is missing, so the data files of every export under this prefix were read".to_owned()
         }
@@ -320,8 +325,7 @@ pub fn cause(finding: &Finding) -> String {
     let operation = finding.operation();
     let member = finding.wildcard_pointer().unwrap_or_else(|| place(finding));
     let got = finding.got.reply().map_or_else(|| got(finding), outcome);
-    let path = finding.recovery_path();
-    let culprit = path.map_or("live table", |it| it.display_name());
+    let culprit = finding.blamed.culprit();
     let is_data = finding.tier() == Some(Tier::Data);
     let is_from_call = finding.blamed == Blamed::Step && operation != "items";
     match (&finding.wanted, &finding.place) {
@@ -345,6 +349,12 @@ pub fn cause(finding: &Finding) -> String {
         _ if finding.insight == Some(Insight::NoDataFile) => format!("{culprit}: no data file"),
         _ if matches!(finding.insight, Some(Insight::UnreadableFile(_))) => {
             format!("{culprit}: a data file that cannot be read")
+        }
+        _ if matches!(finding.insight, Some(Insight::UnreadableManifest(_))) => {
+            format!("{culprit}: a file manifest that cannot be read")
+        }
+        _ if matches!(finding.insight, Some(Insight::ChangedSource(_))) => {
+            format!("{culprit}: it changes its source table")
         }
         (Wanted::ScannedItems, _) => format!("{culprit}: a valid Scan is rejected with {got}"),
         (Wanted::ReadableFiles, _) => format!("{culprit}: {got}"),

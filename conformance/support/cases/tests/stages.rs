@@ -3,16 +3,22 @@
 
 use std::path::{Path, PathBuf};
 
-const STAGES: [&[&str]; 10] = [
+const STAGES: [&[&str]; 11] = [
     &["finding", "verdict", "words"],
     &["bind", "case", "corpus", "pattern", "tier"],
     &["judge", "released"],
+    &["transcript"],
     &["blame"],
     &["expectations"],
-    &["journal", "target"],
+    &["recording", "resume", "target"],
     &["run"],
     &["aws"],
-    &["recording", "resume"],
+    &[
+        "recording/analysis",
+        "recording/header",
+        "recording/replay",
+        "resume/invocation",
+    ],
     &["command_error", "compat", "lib"],
 ];
 
@@ -20,6 +26,18 @@ fn stage(module: &str) -> usize {
     let found = STAGES.iter().position(|stage| stage.contains(&module));
     assert!(found.is_some(), "give the module {module:?} a stage");
     found.unwrap()
+}
+
+/// The stage of a file is that of its top module, unless it has its own.
+fn stage_of_file(root: &Path, path: &Path) -> usize {
+    let module = path.strip_prefix(root).unwrap().with_extension("");
+    let module = module.to_str().unwrap();
+    let has_own = STAGES.iter().any(|stage| stage.contains(&module));
+    stage(if has_own {
+        module
+    } else {
+        module.split('/').next().unwrap()
+    })
 }
 
 /// The source files below a folder, without tests.
@@ -37,8 +55,7 @@ fn no_module_uses_a_later_stage() {
     let used_module = regex::Regex::new(r"\bcrate::(\w*)").unwrap();
     let mut upward = Vec::new();
     for path in sources(&root) {
-        let top = path.strip_prefix(&root).unwrap().iter().next().unwrap();
-        let own = stage(top.to_str().unwrap().trim_end_matches(".rs"));
+        let own = stage_of_file(&root, &path);
         let text = std::fs::read_to_string(&path).unwrap();
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
         for line in code.lines().filter(|it| !it.trim_start().starts_with("//")) {
@@ -53,11 +70,10 @@ fn no_module_uses_a_later_stage() {
 }
 
 #[test]
-fn only_a_run_and_its_journal_talk_to_a_service() {
+fn only_a_run_and_its_recording_talk_to_a_service() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     for path in sources(&root) {
-        let top = path.strip_prefix(&root).unwrap().iter().next().unwrap();
-        let is_pure = stage(top.to_str().unwrap().trim_end_matches(".rs")) < stage("target");
+        let is_pure = stage_of_file(&root, &path) < stage("target");
         let text = std::fs::read_to_string(&path).unwrap();
         assert!(!(is_pure && text.contains(".await")), "{}", path.display());
     }

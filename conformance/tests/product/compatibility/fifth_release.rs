@@ -55,8 +55,11 @@ async fn a_drill_is_resumed() {
 fn unchanged_emulators_are_green_with_their_released_expectations() {
     let reports = PathBuf::from(std::env::var("LOOKBACK_REPORTS").unwrap());
     let (corpus, mut red) = (Corpus::load(&Source::BuiltIn).unwrap(), Vec::new());
-    for name in ["moto", "ministack", "roto"] {
-        let file = std::fs::File::open(path(&format!("{name}.json.gz"))).unwrap();
+    let files =
+        ["0be33f6e", "e48774f5"].map(|it| ["moto", "ministack", "roto"].map(|name| (it, name)));
+    for (release, name) in files.concat() {
+        let file = super::folder().join(format!("{release}/{name}.json.gz"));
+        let file = std::fs::File::open(file).unwrap();
         let text = std::io::read_to_string(flate2::read::GzDecoder::new(file)).unwrap();
         let rules = Rules {
             expectations: Some(serde_json::from_str(&text).unwrap()),
@@ -79,7 +82,7 @@ fn unchanged_emulators_are_green_with_their_released_expectations() {
                 took_s: 0.0,
             };
             if policy.standing_of(&result) != Standing::Expected {
-                red.push(format!("{name}: {}", result.id));
+                red.push(format!("{release}, {name}: {}", result.id));
             }
         }
     }

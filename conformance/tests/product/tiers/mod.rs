@@ -4,6 +4,7 @@ mod gate;
 mod service;
 mod short_statuses;
 
+use lookback_conformance::case::paths::RecoveryPath;
 use lookback_conformance::expectations::{KnownDifferences, Standing};
 use lookback_conformance::pattern::Difference;
 use lookback_conformance::report::levels::Level;
@@ -12,7 +13,6 @@ use lookback_conformance::report::terminal::{self, Layout};
 use lookback_conformance::report::{Report, actions, causes, changes, junit, page};
 use lookback_conformance::run::{CaseRun, Failure, Verdict};
 use lookback_conformance::tier::Tier;
-use lookback_conformance::tier::path::RecoveryPath;
 use serde_json::{Value, json};
 
 use service::{CORPUS, Defect, GENERATED_DATA_CASE, expectations_from, report, run, run_where};

@@ -4,6 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use async_trait::async_trait;
 use lookback_conformance::case::Case;
+use lookback_conformance::case::paths::is_data_case_id;
 use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::expectations::standing::Rules;
 use lookback_conformance::expectations::{Expectations, Policy};
@@ -12,7 +13,6 @@ use lookback_conformance::run::{CaseRun, Options, run_case};
 use lookback_conformance::target::model::Model;
 use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
 use lookback_conformance::tier::Tier;
-use lookback_conformance::tier::path::is_data_case_id;
 use serde_json::Value;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};

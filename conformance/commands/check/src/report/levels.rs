@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{CaseReport, JudgedCase};
 use crate::case::Case;
+use crate::case::paths::calls;
 use crate::corpus::Corpus;
 use crate::run::Verdict;
-use crate::tier::path::calls;
 
 /// A conformance level: a named set of cases that a service must pass to be fit for one use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -10,9 +10,9 @@ use serde::Serialize;
 
 use super::levels::Level;
 use super::{CaseReport, Report};
+use crate::case::paths::is_data_case_id;
 use crate::expectations::Standing;
 use crate::run::Verdict;
-use crate::tier::path::is_data_case_id;
 
 /// The exit status of a run that found something unexpected.
 pub const FAILED: u8 = outcome::FAILED;

@@ -10,18 +10,25 @@ use std::collections::BTreeMap;
 
 use lookback_command::counted;
 
+use super::causes::most_important;
 use super::table::title;
 use super::{Judged, Report};
 use crate::case::Case;
+use crate::case::paths::is_data_case_id;
 use crate::corpus::Corpus;
 use crate::expectations::Expectations;
-use crate::finding::{Blamed, Finding, RecoveryPath, Tier, Verdict};
+use crate::expectations::known::Entry;
+use crate::finding::{Blamed, Findings, RecoveryPath, Tier, Verdict};
+use crate::pattern::difference::shortened;
 use crate::run::{CaseResult, PathQuestion};
-use crate::tier::path::is_data_case_id;
-use shows::{Ending, Shows, is_item_call, of_live_table, of_path};
+use crate::words;
+use shows::{Ending, Shows, live_defect, of_live_table, of_path};
 
 /// The opening and closing markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- paths:begin -->\n", "<!-- paths:end -->");
+
+/// The length limit of the reason why a path is not judged.
+const REASON_CHARS_MAX: usize = 240;
 
 /// What the cases show together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,10 +49,13 @@ enum Answer {
 pub struct Row {
     title: String,
     cells: Vec<Cell>,
-    /// The failing cases that have kept a path from being judged.
-    blocked_ids: Vec<String>,
+    /// The cases that have kept a path from being judged, each with the name of its cell.
+    blocked: Vec<(&'static str, String)>,
     /// The cases that have shown the live table to be wrong.
     live_ids: Vec<String>,
+    /// For a report: what is wrong with the live table, the worst first, each with a case that shows it. A path may have more to
+    /// answer for in that case, so the causes of a report need not name it.
+    live_defects: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -122,11 +132,36 @@ impl Row {
     pub fn of_judged(corpus: &Corpus, report: &Judged) -> Self {
         let runs: BTreeMap<_, _> = report.cases.iter().map(|case| (&case.id, case)).collect();
         let title = title(&report.target.name, &report.target.versions);
-        Self::new(title, corpus, |case| {
+        let mut row = Self::new(title, corpus, |case| {
             let run = runs.get(&case.id)?;
             let reason = run.reason.as_deref().unwrap_or_default();
             Some(Ending::of_run(run.verdict, reason, run.failure.as_ref()))
-        })
+        });
+        let mut defects = BTreeMap::new();
+        for case in corpus
+            .cases
+            .iter()
+            .filter(|it| row.live_ids.contains(&it.id))
+        {
+            let findings = runs
+                .get(&case.id)
+                .map(|it| it.findings())
+                .unwrap_or_default();
+            let entries = Vec::from_iter(findings.iter().filter_map(|it| Entry::all_of(it).pop()));
+            let all = Vec::from_iter(&entries);
+            for (finding, entry) in findings.iter().zip(&entries) {
+                // Items that a wrong response explains are listed as that response.
+                let shows = live_defect(corpus, case, &all, entry)
+                    .filter(|_| entry.blamed != Blamed::MisansweredWrite);
+                let cause = words::cause(finding).replace("live table: ", "");
+                shows.map(|it| defects.entry((it, cause)).or_insert(&case.id));
+            }
+        }
+        let defects = defects.into_iter();
+        row.live_defects = defects
+            .map(|((_, cause), id)| format!("{cause} (--case {id})"))
+            .collect();
+        row
     }
 
     /// The row for a file of expected verdicts. Unlisted cases count as passes, unless the file shows that they have not run.
@@ -137,46 +172,41 @@ impl Row {
                 verdict: listed.map_or(Verdict::Pass, |it| it.verdict),
                 reason: listed.map_or("", |it| &it.reason),
                 differences: file.differences.get(&case.id).cloned(),
-                has_only_rejections: false,
             })
         })
     }
 
-    pub(super) fn blocked_ids(&self) -> &[String] {
-        &self.blocked_ids
+    /// The cases whose failures have kept a path from being judged. A time-out after a failure is not its doing.
+    pub(super) fn blocked_ids(&self, report: &Judged) -> Vec<String> {
+        let blocked = report.cases.iter().filter(|case| {
+            let ending = case.failure.as_ref().map(Findings::ending);
+            self.blocked.iter().any(|(_, id)| *id == case.id)
+                && ending.is_some_and(|it| it.is_none_or(|(it, _)| it != Verdict::Indeterminate))
+        });
+        blocked.map(|it| it.id.clone()).collect()
     }
 
-    /// What is wrong with the live table, each with a case that shows it. A path may have more to answer for in that case, so the
-    /// causes of a report need not name it.
-    pub(super) fn live_defects(&self, report: &Judged) -> BTreeMap<String, String> {
-        let mut defects = BTreeMap::new();
-        for case in report
-            .cases
-            .iter()
-            .filter(|it| self.live_ids.contains(&it.id))
-        {
-            let mut findings = case.findings();
-            findings.retain(|it| it.tier().is_some() && it.recovery_path().is_none());
-            let own = findings.iter().min_by_key(|it| {
-                let is_live = it.blamed == Blamed::LiveTable || it.is_wrong_status_or_error();
-                (it.tier(), !is_live)
-            });
-            // Wrong items must not hide a way of writing that is rejected.
-            let has_right_paths = case
-                .findings()
-                .iter()
-                .all(|it| it.recovery_path().is_none());
-            let is_rejected_write =
-                |it: &&&Finding| has_right_paths && it.is_wrong_rejection() && is_item_call(it);
-            for own in own
-                .into_iter()
-                .chain(findings.iter().filter(is_rejected_write))
-            {
-                let cause = crate::words::cause(own).replace("live table: ", "");
-                defects.entry(cause).or_insert_with(|| case.id.clone());
-            }
+    /// What is wrong with the live table, or why a path is not judged.
+    pub(super) fn remarks(&self, cell: &Cell, report: &Judged) -> Vec<String> {
+        if cell.name == LIVE_TABLE {
+            return self.live_defects.clone();
         }
-        defects
+        let mut blocked = self.blocked.iter().filter(|(name, _)| *name == cell.name);
+        let remark = blocked.find_map(|(_, id)| {
+            let case = report.cases.iter().find(|it| it.id == *id)?;
+            let findings = case.findings();
+            let unjudged = findings.iter().find(|it| it.blamed == Blamed::Unjudged);
+            let ending = case.failure.as_ref().and_then(Findings::ending);
+            let why = (unjudged.map(|it| words::cause(it)))
+                .or(ending.map(|(_, why)| words::plain_names(why)))
+                .or_else(|| most_important(&findings).map(words::cause))
+                .or_else(|| case.why())?;
+            Some(format!(
+                "{} (--case {id})",
+                shortened(&why, REASON_CHARS_MAX)
+            ))
+        });
+        Vec::from_iter(remark)
     }
 
     pub(super) fn cells(&self) -> &[Cell] {
@@ -213,11 +243,11 @@ impl Row {
         let has_own_case = cases
             .iter()
             .any(|(_, column, ending)| column.is_none() && ending.is_some());
-        let (mut cells, mut blocked_ids) = (vec![live_cell(&live, has_own_case)], Vec::new());
+        let (mut cells, mut blocked) = (vec![live_cell(&live, has_own_case)], Vec::new());
         let mut are_exports_offered = true;
         for column in columns() {
             let own = cases.iter().filter(|(_, it, _)| *it == Some(column));
-            let shown = own.clone().map(|(case, _, ending)| {
+            let shown = own.map(|(case, _, ending)| {
                 (
                     *case,
                     ending
@@ -225,7 +255,8 @@ impl Row {
                         .map_or(Shows::NotRun, |it| of_path(corpus, case, column, it)),
                 )
             });
-            let mut cell = path_cell(column, &Vec::from_iter(shown));
+            let shown = Vec::from_iter(shown);
+            let mut cell = path_cell(column, &shown);
             // Cases of incremental exports are skipped without a simulated clock. Both kinds of export use the same operation,
             // so a service without full exports has no incremental ones either.
             match (column, cell.answer) {
@@ -236,17 +267,23 @@ impl Row {
                 _ => {}
             }
             if matches!(cell.answer, Answer::NotJudged | Answer::NotProved(_)) {
-                let has_failed = |it: &Ending<'_>| it.verdict == Verdict::Fail;
-                let failed = own.filter(|(.., ending)| ending.as_ref().is_some_and(has_failed));
-                blocked_ids.extend(failed.map(|(case, ..)| case.id.clone()));
+                let mut open = shown.clone();
+                open.retain(|(case, shows)| {
+                    let has_failed = || ending(case).is_some_and(|it| it.verdict == Verdict::Fail);
+                    matches!(shows, Shows::Unjudged | Shows::NotCompared)
+                        || (*shows == Shows::NotRun && has_failed())
+                });
+                open.sort_by_key(|(case, shows)| (*shows, !is_data_case_id(&case.id)));
+                blocked.extend(open.iter().map(|(case, _)| (cell.name, case.id.clone())));
             }
             cells.push(cell);
         }
         Self {
             title,
             cells,
-            blocked_ids,
+            blocked,
             live_ids,
+            live_defects: Vec::new(),
         }
     }
 }
@@ -338,6 +375,8 @@ fn path_cell(column: Option<RecoveryPath>, cases: &[(&Case, Shows)]) -> Cell {
     };
     let answer = if shown.contains(&Shows::WrongData) || shown.contains(&Shows::NoData) {
         Answer::WrongData
+    } else if shown.contains(&Shows::Unjudged) {
+        Answer::NotJudged
     } else if deciding_case_shows(Shows::RightData) && !deciding_case_shows(Shows::NotCompared) {
         let right = cases.iter().filter(|(_, it)| *it == Shows::RightData);
         proof::missing(column, right.map(|(case, _)| *case))

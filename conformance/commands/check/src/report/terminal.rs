@@ -32,8 +32,8 @@ const SHOWN_CHARS_MAX: usize = 600;
 const IDS_MAX: usize = 20;
 /// How many root causes of failures are listed. Causes of wrong data are always listed, and a verbose report lists all.
 const CAUSES_MAX: usize = 15;
-/// How many defects of the live table stand below its row.
-const LIVE_DEFECTS_MAX: usize = 3;
+/// How many lines stand below a row of the table of paths.
+const REMARKS_MAX: usize = 3;
 
 /// Up to this many cases are shown in full. More are shown by cause.
 #[doc(hidden)]
@@ -128,7 +128,7 @@ pub(super) fn render(
         false => {
             let lines_max =
                 LINES_MAX.saturating_sub(head.lines().count() + foot.lines().count() + 1);
-            let blocked_ids = paths.map(Row::blocked_ids).unwrap_or_default();
+            let blocked_ids = &paths.map(|it| it.blocked_ids(report)).unwrap_or_default();
             let causes = by_cause::render(&cases, blocked_ids, lines_max, layout.columns);
             format!("fix first\n{causes}")
         }
@@ -152,10 +152,8 @@ fn table_of_paths(paths: &Row, report: &Judged) -> String {
     let mut lines = Lines::new(2, 19, None);
     for cell in paths.cells_to_show(report) {
         lines.line(cell.name, &cell.in_words());
-        if cell.name == super::paths::LIVE_TABLE {
-            for (cause, id) in paths.live_defects(report).iter().take(LIVE_DEFECTS_MAX) {
-                lines.line("", &format!("  {cause} (--case {id})"));
-            }
+        for remark in paths.remarks(&cell, report).iter().take(REMARKS_MAX) {
+            lines.line("", &format!("  {remark}"));
         }
     }
     match lines.text() {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_cases::case::{Case, load};
-use lookback_cases::finding::Blamed;
+use lookback_cases::finding::{Blamed, RecoveryPath};
 use lookback_cases::released::outline::by_step;
 use lookback_cases::run::{
     CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_case, judge_many,
@@ -107,6 +107,8 @@ impl Explorer {
     }
 }
 
+const LIVE_TABLE: &str = "live table";
+
 /// Runs a case on the reference model, and returns why it does not pass; `None` if it passes.
 pub(super) async fn model_failure(case: &Case) -> Option<String> {
     match judge_case(&Model::new(Default::default()), case, 0, &Options::new()).await {
@@ -149,24 +151,34 @@ impl Execution {
                 difference.tier
             };
             // The paths are still judged after a defect of the live table.
-            let is_live = difference.blamed == Blamed::LiveTable;
+            let is_live = difference.blamed.is_live_table();
             if tier == Tier::Data && !is_live && !gate.judges_whole_programs {
                 step_with_wrong_data = Some(difference.step);
             }
-            let step_description = if is_live {
-                "live table"
-            } else if difference.step.is_some() {
-                origin.subject.as_str()
-            } else {
-                "preparation"
+            let step = difference
+                .step
+                .and_then(|it| Some((it, self.case.steps.get(it)?)));
+            let own_path = step
+                .and_then(|(index, step)| RecoveryPath::of_compared_items(&self.case, index, step));
+            let own_subject = step.map_or("preparation", |_| &origin.subject);
+            // A program calls a copy a live table once it writes to it, and knows nothing of what an earlier path has lost.
+            let is_other = |path| own_path != Some(path) || own_subject == LIVE_TABLE;
+            let (subject, clause) = match difference.blamed {
+                Blamed::Path(path) if is_other(path) => {
+                    (path.display_name(), path.guarantee_clause())
+                }
+                Blamed::Unjudged => (difference.blamed.culprit(), origin.clause),
+                _ if is_live => (LIVE_TABLE, "ITEM-024"),
+                _ => (own_subject, origin.clause),
             };
             findings.push(Finding {
                 program: Some(self.program.ending_at(origin.step)),
-                clause: if is_live { "ITEM-024" } else { origin.clause }.to_owned(),
+                clause: clause.to_owned(),
                 has_wrong_items: difference.is_about_items,
+                former_cause: (!is_live).then(|| format!("{own_subject}: {}", difference.cause)),
                 ..Finding::new(
                     tier,
-                    format!("{step_description}: {}", difference.cause),
+                    format!("{subject}: {}", difference.cause),
                     difference.detail,
                 )
             });

@@ -36,6 +36,9 @@ pub struct Finding {
     /// Whether the service returned wrong items rather than an error.
     #[serde(skip)]
     pub(super) has_wrong_items: bool,
+    /// The cause by the subject of its step, whoever is blamed. Expectations up to release 0.3.0 list that.
+    #[serde(skip)]
+    pub(super) former_cause: Option<String>,
 }
 
 impl Finding {
@@ -58,6 +61,7 @@ impl Finding {
             is_new: true,
             program: None,
             has_wrong_items: false,
+            former_cause: None,
         }
     }
 }
@@ -104,7 +108,8 @@ pub struct Summary {
 impl Summary {
     /// Adds a finding, or merges it into the one with the same cause, keeping the shorter program.
     pub(crate) fn add(&mut self, mut finding: Finding, gate: &Gate) {
-        finding.is_new = gate.fails(finding.tier, &finding.cause);
+        let fails = |cause: &String| gate.fails(finding.tier, cause);
+        finding.is_new = fails(&finding.cause) && finding.former_cause.iter().all(fails);
         let length = |it: &Finding| it.program.as_ref().map(|program| program.steps().len());
         match self
             .findings
@@ -114,10 +119,14 @@ impl Summary {
             Some(existing) if length(&finding) < length(existing) => {
                 *existing = Finding {
                     count: existing.count + 1,
+                    is_new: existing.is_new || finding.is_new,
                     ..finding
                 }
             }
-            Some(existing) => existing.count += 1,
+            Some(existing) => {
+                existing.count += 1;
+                existing.is_new |= finding.is_new;
+            }
             None => self.findings.push(finding),
         }
         // Within a severity, wrong items come before errors, because they can go unnoticed in a user's tests.

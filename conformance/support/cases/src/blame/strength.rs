@@ -5,9 +5,10 @@
 //! that guarantee then applies instead.
 
 use crate::case::Case;
+use crate::case::paths::is_data_case_id;
 use crate::corpus::{Corpus, Strength};
 use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepKind, Tier, Wanted};
-use crate::tier::path::is_data_case_id;
+use crate::released::entry::Entry;
 
 /// The clause by which reads return what was written.
 const LIVE_READS_CLAUSE: &str = "ITEM-024";
@@ -61,17 +62,15 @@ impl CaseEvidence {
     /// Finds a well supported clause that wrong data violates, and returns its strength and id. Returns `None` if there is
     /// none, or if the case's own expectations are already well supported.
     ///
-    /// The guarantee of `path` applies only if `were_items_returned`: it says which items are right, not which requests must be
-    /// accepted.
-    pub fn stronger_clause_for_wrong_data(
-        &self,
-        path: Option<RecoveryPath>,
-        were_items_returned: bool,
-    ) -> Option<(Strength, &str)> {
-        let guarantee = self
-            .guarantees
-            .iter()
-            .find(|(it, _)| were_items_returned && Some(*it) == path);
+    /// Such a clause says which items are right, and not which requests must be accepted. The guarantee of a path is about its
+    /// table: which indexes a copy has is for the case's own evidence to say.
+    pub fn stronger_clause(&self, wrong: &Entry) -> Option<(Strength, &str)> {
+        let is_of_index = wrong.step.kind == StepKind::Items { reads_index: true };
+        if wrong.kind == Kind::NotReturned || (is_of_index && wrong.is_failed_read) {
+            return None;
+        }
+        let mut guarantees = self.guarantees.iter();
+        let guarantee = guarantees.find(|(it, _)| Some(*it) == wrong.recovery_path());
         let guarantee = guarantee.map(|(path, strength)| (*strength, path.guarantee_clause()));
         let strongest_cited = self
             .strongest_cited
@@ -81,7 +80,7 @@ impl CaseEvidence {
         clauses.find(|(strength, _)| self.case_strength.is_weak() && !strength.is_weak())
     }
 
-    /// Like [`Self::stronger_clause_for_wrong_data`], for the first data difference of a failure that has such a clause.
+    /// Like [`Self::stronger_clause`], for the first data difference of a failure that has such a clause.
     /// A difference that a live table shows too violates the clause of live reads, and a crash that of responses.
     pub fn stronger_clause_for_failure(
         &self,
@@ -94,19 +93,13 @@ impl CaseEvidence {
         data.retain(|it| it.tier() == Some(Tier::Data));
         // A path's own fault decides, even beside one of the live table.
         if data.iter().any(|it| it.recovery_path().is_some()) {
-            data.retain(|it| it.blamed != Blamed::LiveTable);
+            data.retain(|it| !it.blamed.is_live_table());
         }
         data.into_iter().find_map(|it| {
-            if it.blamed == Blamed::LiveTable {
+            if it.blamed.is_live_table() {
                 return self.live_reads.map(|it| (it, LIVE_READS_CLAUSE));
             }
-            // Which indexes a copy has is for the case's own evidence to say.
-            let lacks_index =
-                it.step.kind == StepKind::Items { reads_index: true } && !it.shows_wrong_items();
-            self.stronger_clause_for_wrong_data(
-                it.recovery_path(),
-                it.kind != Kind::NotReturned && !lacks_index,
-            )
+            self.stronger_clause(Entry::all_of(it).first()?)
         })
     }
 
@@ -130,7 +123,8 @@ impl CaseEvidence {
                 .or_else(|| clause_of_preparing_write(case, first));
         }
         let Some(path) = first.recovery_path() else {
-            return is_data_case_id(&case.id).then_some(LIVE_READS_CLAUSE);
+            let is_live = is_data_case_id(&case.id) && first.blamed != Blamed::Unjudged;
+            return is_live.then_some(LIVE_READS_CLAUSE);
         };
         // A clause of that path that the case cites is more exact than the path's general guarantee.
         let groups: &[&str] = match path {
@@ -196,7 +190,9 @@ mod tests {
         let case_evidence = CaseEvidence::of(&Corpus::load(&Source::BuiltIn).unwrap(), &case);
         assert_eq!(
             case_evidence
-                .stronger_clause_for_wrong_data(Some(RecoveryPath::Backup), true)
+                .stronger_clause(&Entry::read(
+                    "data | steps/1 items of t (backup) | /Items/missing"
+                ))
                 .unwrap()
                 .1,
             "CONSISTENCY-001"

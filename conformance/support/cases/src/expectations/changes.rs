@@ -4,9 +4,8 @@ use super::Standing;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::known::{ABSENT, Entry, KnownDifferences, entries_of, wrong_count};
-use crate::finding::{Finding, Findings, Tier, mask_volatile};
-use crate::released::wording::{self, NOT_COMPARED};
+use super::known::{Entry, KnownDifferences, wrong_count};
+use crate::finding::{Finding, Findings, Kind, Place, Tier};
 use crate::verdict::Verdict;
 
 /// The members of an export's or import's description that depend on how far the job is.
@@ -71,33 +70,33 @@ impl KnownDifferences {
         failure: &Findings,
         tier: Tier,
     ) -> (Standing, Vec<Change>) {
-        let found = Self::of(failure);
+        let found = Self::exactly(failure.counted());
         let findings = failure.counted();
         let early_end = findings.iter().copied().find(|it| {
             it.early_end_verdict() == Some(Verdict::Indeterminate) || it.is_missed_status()
         });
-        let is_in_scope = |entry: &Entry<'_>| match entry.tier {
+        let is_in_scope = |entry: &Entry| match entry.tier {
             Some(entry_tier) => entry_tier <= tier,
-            None => early_end.is_none() && (tier > Tier::Data || entry.location == NOT_COMPARED),
+            None => early_end.is_none() && (tier > Tier::Data || entry.kind == Kind::NotCompared),
         };
         let first_unseen = self.first_unseen_step();
-        let was_unseen = |entry: &Entry<'_>| {
+        let was_unseen = |entry: &Entry| {
             entry.tier != Some(Tier::Data)
-                && first_unseen
-                    .is_some_and(|first| entry.outline().step.index.is_none_or(|it| it >= first))
+                && first_unseen.is_some_and(|first| entry.step.index.is_none_or(|it| it >= first))
         };
-        let new: Vec<Entry<'_>> = found
+        let new: Vec<&Entry> = found
             .not_covered_by(self)
-            .filter(is_in_scope)
+            .filter(|it| is_in_scope(it))
             .filter(|entry| !was_unseen(entry) && !self.is_excused(excuses, entry, &findings))
             .collect();
         let all = failure.0.iter().enumerate();
         let counted = all.filter(|(_, it)| !new.is_empty() && findings.contains(it));
         let mut changes = Vec::from_iter(counted.filter_map(|(position, finding)| {
-            let texts = entries_of(finding);
-            let entry = new
-                .iter()
-                .find(|it| texts.iter().any(|text| it.text == text))?;
+            let own = Entry::all_of(finding);
+            let entry = new.iter().find(|it| {
+                own.iter()
+                    .any(|own| own.is_like(it) && own.blamed == it.blamed)
+            })?;
             let counts = self.counts(entry, &findings);
             Some(Change::New { position, counts })
         }));
@@ -106,8 +105,8 @@ impl KnownDifferences {
             let gone = self
                 .data_entries_missing_from(&found)
                 .map(|it| Change::Gone {
-                    step: it.step.to_owned(),
-                    pointer: it.pointer().to_owned(),
+                    step: it.blamed_step(),
+                    pointer: it.pointer.clone(),
                 });
             changes.extend(gone);
         }
@@ -126,13 +125,17 @@ impl KnownDifferences {
     }
 
     /// For a new difference in the data: how many there were at its place, and how many there are.
-    fn counts(&self, entry: &Entry<'_>, findings: &[&Finding]) -> Option<CountsAtPlace> {
-        if entry.tier != Some(Tier::Data) || entry.location.starts_with('(') {
+    fn counts(&self, entry: &Entry, findings: &[&Finding]) -> Option<CountsAtPlace> {
+        if entry.tier != Some(Tier::Data)
+            || entry.kind == Kind::NotReturned
+            || !matches!(entry.place, Place::Member(_) | Place::Read(_))
+        {
             return None;
         }
         let counts = findings.iter().flat_map(|finding| {
-            let texts = entries_of(finding).into_iter();
-            let here = texts.filter(|text| Entry::parse(text).has_place_of(entry));
+            let is_counted = entry.recovery_path().is_none() || finding.blamed == entry.blamed;
+            let own = Entry::all_of(finding).into_iter();
+            let here = own.filter(move |it| is_counted && it.has_place_of(entry));
             here.map(|_| wrong_count(finding))
         });
         let now = counts.fold(0, u64::saturating_add);
@@ -146,16 +149,15 @@ impl KnownDifferences {
 
     /// Whether a difference in a response body, which has no entry of its own, is no change of the service. Differences in data
     /// are never excused.
-    fn is_excused(&self, excuses: Excuses, entry: &Entry<'_>, findings: &[&Finding]) -> bool {
+    fn is_excused(&self, excuses: Excuses, entry: &Entry, findings: &[&Finding]) -> bool {
         let mut known = self
             .entries()
-            .filter(|known| known.is_in_body() && known.has_step_of(entry));
+            .filter(|known| known.is_in_body() && known.step_name == entry.step_name);
         // A background job may end before its first response.
-        let is_job_over = findings.iter().any(|it| {
-            it.wanted.is_string("IN_PROGRESS")
-                && mask_volatile(wording::step(it).trim()) == entry.step
-        });
-        let pointer = entry.pointer();
+        let is_job_over = findings
+            .iter()
+            .any(|it| it.wanted.is_string("IN_PROGRESS") && it.step == entry.step);
+        let pointer = &entry.pointer;
         let member = pointer.rsplit('/').next().unwrap_or_default();
         match excuses {
             _ if !entry.is_in_body() => false,
@@ -163,9 +165,9 @@ impl KnownDifferences {
             Excuses::ItsMember if is_job_over && PROGRESS_MEMBERS.contains(&member) => true,
             Excuses::ItsMember => known.any(|known| {
                 // A member that was absent and is now present, though wrong, is no step down.
-                let was_absent = known.location.ends_with(ABSENT)
-                    && known.location != entry.location
-                    && format!("{pointer}/").starts_with(&format!("{}/", known.pointer()));
+                let was_absent = known.is_absent()
+                    && !known.is_like(entry)
+                    && format!("{pointer}/").starts_with(&format!("{}/", known.pointer));
                 // What a listing returns in place of the right entries depends on what other cases have left there.
                 was_absent
                     || (known.is_about_choice_of_entries() && entry.is_about_choice_of_entries())

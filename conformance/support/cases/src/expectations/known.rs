@@ -1,134 +1,101 @@
 //! The known differences of a failing case, in a form that is the same in every run.
-//!
-//! An entry is a text `TIER | STEP | LOCATION`, with the number of differences that it allows. For a
-//! wrong HTTP status, the location is followed by the returned error type. For wrong items, it is followed by a checksum of the
-//! difference, so that a new loss of data in the same step makes a new entry. Any other member that is missing is marked as
-//! `absent`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use crate::finding::{
-    Blamed, EXACT_COUNT_MAX, Finding, Findings, Got, Kind, Mismatch, RecoveryPath, StepKind, Tier,
-    mask_volatile,
+    Blamed, EXACT_COUNT_MAX, Finding, Findings, Got, Kind, Mismatch, StepKind, Tier, mask_volatile,
 };
-use crate::released::{origin_of, wording};
+pub use crate::released::entry::Entry;
 use crate::verdict::Verdict;
 use crate::verdict::reason::ReasonKind;
 use crate::words::plain_names;
 
-/// Replaces the tier in the entry of a check that could not be made.
-const SKIPPED_CHECK: &str = "unjudged";
-/// Follows the location of a member that is missing.
-pub(super) const ABSENT: &str = " absent";
+/// How one case is known to fail: each entry, by its text in a file, with its maximum count.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(from = "Written", into = "Written")]
+pub struct KnownDifferences(BTreeMap<String, (Entry, u64)>);
 
-/// How one case is known to fail: each `TIER | STEP | LOCATION` entry with its maximum count.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct KnownDifferences(BTreeMap<String, u64>);
+type Written = BTreeMap<String, u64>;
 
-/// One known difference, parsed from its `TIER | STEP | LOCATION` text.
-pub struct Entry<'a> {
-    pub(super) text: &'a str,
-    /// The severity; `None` for a check that could not be made.
-    pub tier: Option<Tier>,
-    pub step: &'a str,
-    /// Where in the response the difference is, followed by its error type or checksum, if any.
-    pub location: &'a str,
+#[doc(hidden)]
+impl From<Written> for KnownDifferences {
+    fn from(written: Written) -> Self {
+        let entries = written.into_iter();
+        Self(BTreeMap::from_iter(entries.map(|(text, count)| {
+            let entry = Entry::read(&text);
+            (text, (entry, count))
+        })))
+    }
 }
 
-impl<'a> Entry<'a> {
-    pub(super) fn parse(text: &'a str) -> Self {
-        let (tier, rest) = text.split_once(" | ").unwrap_or_default();
-        let (step, location) = rest.rsplit_once(" | ").unwrap_or_default();
-        Self {
-            text,
-            tier: tier.parse().ok(),
-            step,
-            location,
-        }
+#[doc(hidden)]
+impl From<KnownDifferences> for Written {
+    fn from(known: KnownDifferences) -> Self {
+        Self::from_iter(known.0.into_iter().map(|(text, (_, count))| (text, count)))
     }
+}
 
-    pub fn blamed(&self) -> Blamed {
-        origin_of(self.step).1
+impl PartialEq for KnownDifferences {
+    fn eq(&self, other: &Self) -> bool {
+        Written::from(self.clone()) == Written::from(other.clone())
     }
+}
 
-    /// The path that is blamed.
-    pub fn recovery_path(&self) -> Option<RecoveryPath> {
-        match self.blamed() {
-            Blamed::Path(path) => Some(path),
-            _ => None,
-        }
-    }
+impl Eq for KnownDifferences {}
 
-    /// The finding as far as the entry knows it: its step, place and blame.
-    pub fn outline(&self) -> Finding {
-        let at = self
-            .location
-            .split_inclusive(')')
-            .next()
-            .filter(|it| it.starts_with('('));
-        let difference = crate::pattern::Difference::words(at.unwrap_or(self.pointer()), "", "");
-        crate::released::finding_of(self.step, &difference)
-    }
-
-    /// Whether a read of generated items was rejected, never ended, or returned something that is no item.
-    pub fn is_failed_read(&self) -> bool {
-        self.location.starts_with("/Items/unreadable")
-    }
-
-    /// The location without the word that says how the value differs there.
-    pub(super) fn pointer(&self) -> &'a str {
-        let (pointer, word) = self
-            .location
-            .rsplit_once(' ')
-            .unwrap_or(("", self.location));
-        let is_checksum = word.len() == 8 && word.bytes().all(|it| it.is_ascii_hexdigit());
-        match is_checksum || word == "all" || word == ABSENT.trim() {
-            true => pointer,
-            false => self.location,
-        }
-    }
-
-    /// The origin that a step names is a diagnosis, which other runs and releases may make differently.
-    pub(super) fn has_step_of(&self, other: &Entry<'_>) -> bool {
-        origin_of(self.step).0 == origin_of(other.step).0
-    }
-
-    pub(super) fn has_place_of(&self, other: &Entry<'_>) -> bool {
-        self.tier == other.tier && self.has_step_of(other) && self.pointer() == other.pointer()
-    }
-
+impl Entry {
     /// Whether a member of a response differs that holds no items.
     pub(super) fn is_in_body(&self) -> bool {
-        self.tier > Some(Tier::Data) && self.location.starts_with('/')
+        self.tier > Some(Tier::Data) && self.pointer.starts_with('/')
     }
 
     /// Whether a listing has other entries than expected, as opposed to an entry with a wrong member. That shows in the list as a
     /// whole, in the cursor, or in the ARN of an entry.
     pub(super) fn is_about_choice_of_entries(&self) -> bool {
-        let is_listing = self.step.rsplit(' ').next().is_some_and(is_listing);
-        let is_absent = self.location.ends_with(ABSENT);
         let is_cursor = |name: &str| name == "NextToken" || name.starts_with("LastEvaluated");
-        is_listing
-            && match Vec::from_iter(self.pointer().split('/').skip(1)).as_slice() {
-                [member] => !is_absent || is_cursor(member),
+        is_listing(self.step.operation())
+            && match Vec::from_iter(self.pointer.split('/').skip(1)).as_slice() {
+                [member] => !self.is_absent() || is_cursor(member),
                 [_, "*"] => true,
-                [_, "*", member] => !is_absent && member.ends_with("Arn"),
+                [_, "*", member] => !self.is_absent() && member.ends_with("Arn"),
                 _ => false,
             }
+    }
+
+    /// Whether the blame of this known entry allows for that of a found one. Items that the live table had wrong do not allow
+    /// for a path's.
+    fn allows_blame_of(&self, found: &Self) -> bool {
+        let is_open = matches!(self.blamed, Blamed::Step | Blamed::Unjudged);
+        let is_loss = found.tier == Some(Tier::Data) && found.recovery_path().is_some();
+        is_open || !is_loss || self.blamed == found.blamed
+    }
+
+    /// Whether it counts so many missing items that its count is rounded up to a power of ten.
+    fn is_rounded(&self, count: u64) -> bool {
+        count > EXACT_COUNT_MAX
+            && matches!(self.step.kind, StepKind::Items { .. })
+            && self.mismatch() == Some(Mismatch::Missing)
     }
 }
 
 impl KnownDifferences {
-    /// The differences of a failure.
+    /// The differences of a failure, with large counts rounded up.
     #[doc(hidden)]
     pub fn of(failure: &Findings) -> Self {
-        Self::of_findings(failure.counted())
+        let mut known = Self::exactly(failure.counted());
+        for (_, count) in known
+            .0
+            .values_mut()
+            .filter(|(it, count)| it.is_rounded(*count))
+        {
+            *count = 10_u64.saturating_pow((*count - 1).ilog10() + 1);
+        }
+        known
     }
 
-    fn of_findings(findings: Vec<&Finding>) -> Self {
+    pub(super) fn exactly(findings: Vec<&Finding>) -> Self {
         let (mut entries, mut seen) = (BTreeMap::new(), BTreeSet::new());
         for finding in findings {
             // Items that were not compared after such an end have their own entry.
@@ -142,72 +109,74 @@ impl KnownDifferences {
             let member = finding.pointer().filter(|it| !it.is_empty());
             let is_further_element =
                 is_call && member.is_some_and(|it| seen.insert((finding.step.name(), it)));
-            for text in entries_of(finding) {
-                let count: &mut u64 = entries.entry(text).or_default();
+            for entry in Entry::all_of(finding) {
+                let (_, count) = entries.entry(entry.text()).or_insert((entry, 0_u64));
                 *count = match finding.tier() {
                     Some(Tier::Data) => count.saturating_add(wrong_count(finding)),
                     _ => (*count + u64::from(is_further_element)).max(1),
                 };
             }
         }
-        for (_, count) in entries
-            .iter_mut()
-            .filter(|(text, count)| is_rounded(text, **count))
-        {
-            *count = 10_u64.saturating_pow((*count - 1).ilog10() + 1);
-        }
         Self(entries)
     }
 
     #[doc(hidden)]
-    pub fn entries(&self) -> impl Iterator<Item = Entry<'_>> {
-        self.0.keys().map(|text| Entry::parse(text))
+    pub fn entries(&self) -> impl Iterator<Item = &Entry> + Clone {
+        self.0.values().map(|(entry, _)| entry)
+    }
+
+    /// Forgets who is blamed.
+    pub(super) fn forget_blame(&mut self) {
+        self.0
+            .values_mut()
+            .for_each(|(it, _)| it.blamed = Blamed::Step);
+    }
+
+    /// The sum of the counts of some entries; `None` if there is no such entry.
+    fn sum(&self, counts: impl Fn(&Entry) -> bool) -> Option<u64> {
+        let counted = self.0.values().filter(|(it, _)| counts(it));
+        counted.map(|(_, count)| *count).reduce(u64::saturating_add)
     }
 
     /// The count of an entry, whoever is blamed.
-    pub(super) fn count(&self, text: &str) -> Option<u64> {
-        let entry = Entry::parse(text);
-        let counts = self.0.iter().filter_map(|(other, count)| {
-            let other = Entry::parse(other);
-            (other.has_place_of(&entry) && other.location == entry.location).then_some(*count)
-        });
-        counts.reduce(u64::saturating_add)
+    fn count(&self, entry: &Entry) -> Option<u64> {
+        self.sum(|it| it.is_like(entry))
     }
 
-    /// The sum of the counts at the place of an entry, and whether it is rounded up.
-    pub(super) fn count_at_place_of(&self, entry: &Entry<'_>) -> (u64, bool) {
-        let entries = self.0.iter();
-        let here = entries.filter(|(text, _)| Entry::parse(text).has_place_of(entry));
-        here.fold((0, false), |(sum, was_rounded), (text, count)| {
-            let is_rounded = was_rounded || is_rounded(text, *count);
-            (u64::saturating_add(sum, *count), is_rounded)
-        })
+    /// How many differences the place of a found entry is known to have with its blame, and whether that is rounded up.
+    pub(super) fn count_at_place_of(&self, entry: &Entry) -> (u64, bool) {
+        let is_here = |it: &Entry| it.has_place_of(entry) && it.allows_blame_of(entry);
+        let mut entries = self.0.values();
+        let is_rounded = entries.any(|(it, count)| is_here(it) && it.is_rounded(*count));
+        (self.sum(is_here).unwrap_or(0), is_rounded)
     }
 
     /// Whether a finding has an entry.
     pub(super) fn has(&self, finding: &Finding) -> bool {
-        let texts = entries_of(finding);
-        texts.iter().all(|text| self.count(text).is_some())
+        let entries = Entry::all_of(finding);
+        entries.iter().all(|it| self.count(it).is_some())
     }
 
     /// The entries about data that `found` lacks, except those whose count depends on timing.
     pub(super) fn data_entries_missing_from<'a>(
         &'a self,
         found: &'a Self,
-    ) -> impl Iterator<Item = Entry<'a>> {
-        let entries = self.0.iter();
+    ) -> impl Iterator<Item = &'a Entry> {
+        let entries = self.0.values();
         entries
-            .filter(|(text, count)| found.count(text).is_none() && !is_rounded(text, **count))
-            .map(|(text, _)| Entry::parse(text))
+            .filter(|(it, count)| found.count(it).is_none() && !it.is_rounded(*count))
+            .map(|(it, _)| it)
             .filter(|it| it.tier == Some(Tier::Data))
     }
 
-    /// The entries of `self` that `known` lacks, or has with a smaller count.
+    /// The entries of `self` that `known` lacks, has with a smaller count, or blames on another than their path.
     #[doc(hidden)]
-    pub fn not_covered_by<'a>(&'a self, known: &'a Self) -> impl Iterator<Item = Entry<'a>> {
-        let entries = self.0.iter();
-        let new = entries.filter(|(text, _)| known.count(text) < self.count(text));
-        new.map(|(text, _)| Entry::parse(text))
+    pub fn not_covered_by<'a>(&'a self, known: &'a Self) -> impl Iterator<Item = &'a Entry> {
+        let new = self.0.values().filter(|(entry, count)| {
+            known.count(entry) < self.count(entry)
+                || known.sum(|it| it.is_like(entry) && it.allows_blame_of(entry)) < Some(*count)
+        });
+        new.map(|(entry, _)| entry)
     }
 
     /// Whether release 0.2.0, which recorded these differences, cannot have seen a finding. It ended a case at a rejected write,
@@ -215,14 +184,17 @@ impl KnownDifferences {
     /// It read exports without manifests together, and compared only the first copy of a repeated item. Where it went on past a
     /// rejected write of generated data, it left that write out, so later steps had other wrong items.
     pub(super) fn had_not_reached(&self, finding: &Finding) -> bool {
-        let known = Vec::from_iter(self.entries().map(|it| it.outline()));
-        let judged = known.iter().filter(|it| it.kind == Kind::Differs);
+        let known = self.entries();
+        let judged = known
+            .clone()
+            .filter(|it| it.tier.is_some() && it.kind != Kind::NotReturned);
         let last_judged = judged.map(|it| it.step.index).max().flatten();
-        let has_ended = known.iter().any(|it| it.kind == Kind::NotCompared);
-        let is_in_known_step = known.iter().any(|it| it.step == finding.step);
-        let had_copies = self.entries().any(|it| {
-            it.location.starts_with("/Items/repeated") && it.outline().step == finding.step
-        });
+        let has_ended = known.clone().any(|it| it.kind == Kind::NotCompared);
+        let in_step = known.clone().filter(|it| it.step == finding.step);
+        let is_in_known_step = in_step.clone().next().is_some();
+        let had_copies = in_step
+            .clone()
+            .any(|it| it.mismatch() == Some(Mismatch::Repeated));
         let may_be_of_copy = matches!(
             finding.kind,
             Kind::Generated {
@@ -230,7 +202,7 @@ impl KnownDifferences {
                 ..
             }
         );
-        let follows_rejected_write = known.iter().any(|it| {
+        let follows_rejected_write = known.clone().any(|it| {
             it.step.kind == StepKind::GeneratedWrites
                 && it.is_wrong_status_or_error()
                 && it.step.index < finding.step.index
@@ -241,18 +213,14 @@ impl KnownDifferences {
             || finding.is_of_separated_export
             || (had_copies && may_be_of_copy)
             || (has_ended && finding.step.index >= last_judged)
-            || (finding.blamed == Blamed::LiveTable && (is_in_known_step || !finding.is_of_scan()))
+            || (finding.blamed.is_live_table() && (is_in_known_step || !finding.is_of_scan()))
     }
 
     /// The index of the step at which the recorded run has missed a transient status. Nothing is known from there on.
     pub(super) fn first_unseen_step(&self) -> Option<usize> {
-        let mut ends = self
-            .entries()
-            .filter(|it| it.tier.is_none())
-            .map(|it| it.outline());
-        ends.find(|it| it.kind == Kind::EarlyEnd(Verdict::Unspecified))?
-            .step
-            .index
+        let mut entries = self.entries();
+        let end = entries.find(|it| it.kind == Kind::EarlyEnd(Verdict::Unspecified));
+        end?.step.index
     }
 
     /// Whether a failure shows a loss of data that is not among the known differences: wrong items, or a restore, export or
@@ -261,15 +229,14 @@ impl KnownDifferences {
         let (mut findings, was_accepted) = (failure.counted(), failure.error().is_none());
         findings
             .retain(|it| it.shows_wrong_items() || (was_accepted && it.kind == Kind::NotReturned));
-        let found = Self::of_findings(findings);
+        let found = Self::exactly(findings);
         found.not_covered_by(self).next().is_some()
     }
 
     /// Whether `reason` says that the run's time limit ended a poll early, at a step that is known to fail.
     pub(crate) fn explains_timeout(&self, reason: &str) -> bool {
         let reason = plain_names(&mask_volatile(reason));
-        let is_step_in_reason =
-            |entry: Entry<'_>| reason.contains(&plain_names(origin_of(entry.step).0));
+        let is_step_in_reason = |entry: &Entry| reason.contains(&plain_names(&entry.step_name));
         ReasonKind::parse(&reason) == ReasonKind::RunTimeLimit
             && self.entries().any(is_step_in_reason)
     }
@@ -278,19 +245,22 @@ impl KnownDifferences {
     /// entries are kept as well. Rounded counts, which depend on timing, never decrease.
     pub(crate) fn update(&mut self, failure: &Findings) {
         let mut found = Self::of(failure);
-        for (text, count) in found
+        for (entry, count) in found
             .0
-            .iter_mut()
-            .filter(|(text, count)| is_rounded(text, **count))
+            .values_mut()
+            .filter(|(it, count)| it.is_rounded(*count))
         {
-            *count = self.count(text).map_or(*count, |before| before.max(*count));
+            *count = self
+                .sum(|it| it.is_like(entry) && it.blamed == entry.blamed)
+                .unwrap_or(0)
+                .max(*count);
         }
         if failure
             .counted()
             .iter()
             .any(|it| self.explains_timeout(it.why_unchecked()))
         {
-            found.0.retain(|text, _| Entry::parse(text).tier.is_some());
+            found.0.retain(|_, (entry, _)| entry.tier.is_some());
             self.0.extend(found.0);
         } else {
             *self = found;
@@ -310,50 +280,10 @@ pub(super) fn wrong_count(finding: &Finding) -> u64 {
     }
 }
 
-pub(super) fn entries_of(finding: &Finding) -> Vec<String> {
-    let is_data = finding.tier() == Some(Tier::Data);
-    let is_in_member = finding.pointer().is_some_and(|it| !it.is_empty());
-    let detail = match &finding.kind {
-        Kind::Listed { checksums, .. } => {
-            return checksums.iter().map(|it| entry(finding, it)).collect();
-        }
-        _ if finding.is_wrong_status_or_error() => wording::outcome(finding),
-        // Only the counts are stable: the item that a finding names is just an example.
-        Kind::Generated {
-            count,
-            count_blamed_elsewhere,
-            expected_count,
-            ..
-        } if is_data && count.saturating_add(*count_blamed_elsewhere) == *expected_count => {
-            "all".to_owned()
-        }
-        Kind::Differs if is_data => wording::checksum(finding),
-        Kind::Differs if is_in_member && finding.got == Got::Nothing => ABSENT.trim().to_owned(),
-        _ => String::new(),
-    };
-    vec![entry(finding, &detail)]
-}
-
-/// Formats one entry. `detail` follows the location: an error type, a checksum, `all` if every item is wrong, `absent`, or
-/// nothing.
-fn entry(finding: &Finding, detail: &str) -> String {
-    let location = format!("{} {detail}", wording::wildcard_place(finding)).replace('|', "!");
-    mask_volatile(&format!(
-        "{} | {} | {}",
-        finding.tier().map_or(SKIPPED_CHECK, Tier::word),
-        wording::step(finding).trim(),
-        location.trim()
-    ))
-}
-
-/// Whether an entry counts so many missing items that its count is rounded up to a power of ten.
-fn is_rounded(entry: &str, count: u64) -> bool {
-    count > EXACT_COUNT_MAX && entry.contains(" items of ") && entry.contains(" | /Items/missing")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::finding::Wanted;
 
     #[test]
     fn counts_of_0_2_0_bind_unless_it_counted_otherwise() {
@@ -365,7 +295,8 @@ mod tests {
                 count_blamed_elsewhere: 0,
                 expected_count: 9,
             },
-            ..Entry::parse(changed).outline()
+            step: Entry::read(changed).step,
+            ..Finding::at("", Wanted::Items, Got::Nothing)
         };
         let earlier_write = "behaviour | steps/2 $write | (error) HTTP 400 ValidationException";
         let later_write = earlier_write.replace("/2", "/7");
@@ -377,7 +308,9 @@ mod tests {
             (vec!["data | steps/5 items of u | /Items/repeated"], true),
             (vec!["data | steps/4 items of t | /Items/repeated"], false),
         ] {
-            let known = KnownDifferences(entries.iter().map(|it| (it.to_string(), 1)).collect());
+            let known = KnownDifferences::from(Written::from_iter(
+                entries.iter().map(|it| (it.to_string(), 1)),
+            ));
             assert_eq!(known.had_not_reached(&finding), is_excused, "{entries:?}");
         }
     }

@@ -37,6 +37,7 @@ impl Policy {
     pub fn new(corpus: &Corpus, rules: &Rules, tier: Tier) -> Self {
         let (cases, mut rules) = (corpus.cases.iter(), rules.clone());
         if let Some(file) = &mut rules.expectations {
+            file.forget_earlier_blame();
             file.note_changed_cases(&corpus.cases);
         }
         let evidence = cases.map(|case| (case.id.clone(), CaseEvidence::of(corpus, case)));

@@ -12,7 +12,9 @@ use crate::verdict::{CaseResult, Verdict};
 const REMARKS: [&str; 6] = ["$schema", "title", "why", "note", "clauses", "records"];
 
 /// The way of running cases. It grows when an unchanged case can find more in an unchanged service. Release 0.2.0 had the first.
-const REVISION: u32 = 2;
+const REVISION: u32 = 3;
+/// From this revision on, cases get as far as they do today.
+const REVISION_OF_DETOURS: u32 = 2;
 /// Takes the place of a revision during a run, if the case has had another text.
 const EARLIER_TEXT: u32 = 0;
 
@@ -30,7 +32,7 @@ pub(super) enum Age {
     NoEntry,
 }
 
-/// The verdict of a case at an update, and the version of the case that got it. A file holds it as `pass 1a2b3c4d r2`.
+/// The verdict of a case at an update, and the version of the case that got it. A file holds it as `pass 1a2b3c4d r3`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct RecordedVerdict {
@@ -115,6 +117,15 @@ impl Expectations {
         }
     }
 
+    /// Up to release 0.3.0, blame depended on which cases had run before. It binds nobody, for one run.
+    pub(super) fn forget_earlier_blame(&mut self) {
+        for (id, known) in &mut self.differences {
+            if self.ran.get(id).is_none_or(|it| it.revision < REVISION) {
+                known.forget_blame();
+            }
+        }
+    }
+
     /// Whether an update of release 0.1d or earlier wrote this file. Those had no relations, and did not say what ran.
     pub(super) fn is_of_first_releases(&self) -> bool {
         self.ran.is_empty() && self.not_run.is_empty() && !self.measured_on.is_empty()
@@ -134,7 +145,7 @@ impl Expectations {
             None if self.not_run.contains(id) => Age::Current,
             None => Age::NoEntry,
             Some(EARLIER_TEXT) => Age::EarlierText,
-            Some(revision) if revision < REVISION => Age::EarlierRelease,
+            Some(revision) if revision < REVISION_OF_DETOURS => Age::EarlierRelease,
             Some(_) => Age::Current,
         }
     }
@@ -143,7 +154,11 @@ impl Expectations {
     #[doc(hidden)]
     pub fn is_of_earlier_release<'i>(&self, mut ids: impl Iterator<Item = &'i str>) -> bool {
         self.is_of_first_releases()
-            || ids.any(|id| self.ran.get(id).is_some_and(|it| it.revision < REVISION))
+            || ids.any(|id| {
+                self.ran
+                    .get(id)
+                    .is_some_and(|it| it.revision < REVISION_OF_DETOURS)
+            })
     }
 
     /// Whether the file shows that a case which it does not list was not measured.

@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 
 use super::Expectations;
+use crate::case::paths::flattened;
 use crate::case::{Case, Step};
 use crate::finding::Finding;
-use crate::tier::path::flattened;
 use crate::verdict::reason::{REJECTS_VALID_TOO, ReasonKind};
 use crate::verdict::{CaseResult, Verdict};
 

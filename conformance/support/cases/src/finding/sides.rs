@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// The longest value or message that a finding keeps in full, in characters.
-const KEPT_CHARS_MAX: usize = 300;
+pub(crate) const KEPT_CHARS_MAX: usize = 300;
 
 /// A value or a pattern as JSON text, truncated if it is long.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -128,6 +128,8 @@ pub enum Got {
     NoDataFile,
     /// A data file of an export is missing, or cannot be parsed.
     UnreadableFile,
+    /// A line of an export's file manifest names no data file.
+    UnreadableManifest,
     /// An export that was asked for Ion has written DynamoDB JSON.
     OtherFormat,
     /// What only people read. Nothing depends on these words.

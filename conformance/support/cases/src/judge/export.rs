@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;
+use lookback_protocol::value::Item;
 use lookback_traffic::dataset::{Contents, Key, Schema};
 
 use super::allowed_versions::AllowedVersions;
@@ -31,6 +32,12 @@ pub struct ExportPeriod {
     /// The keys with an acknowledged write in the period.
     pub written: BTreeSet<Key>,
     pub has_old_images: bool,
+}
+
+impl ExportPeriod {
+    fn old_image(&self, key: &Key) -> Option<&Item> {
+        self.before.get(key).filter(|_| self.has_old_images)
+    }
 }
 
 impl ExportCheck {
@@ -83,7 +90,7 @@ impl ExportCheck {
                 vec![Some((Mismatch::Extra, ("no record".to_owned(), got)))]
             }
             Some(period) => {
-                let before = period.before.get(&key).filter(|_| period.has_old_images);
+                let before = period.old_image(&key);
                 let key_item = self.schema.key_item(&key);
                 vec![
                     mismatch(Some(&key_item), Some(keys), || {
@@ -99,15 +106,20 @@ impl ExportCheck {
             .contains(&key)
             .then(|| repetition(&name()));
         for (mismatch, words) in wrongs.into_iter().flatten().chain(repeated) {
-            let (old, new) = (old.map(item_json), new.map(item_json));
-            let found = match self.period {
-                None => Found::Items(new.into_iter().collect()),
-                Some(_) => Found::Record { old, new },
-            };
-            self.tally.add(&self.schema, &key, mismatch, found, words);
+            let before = self.period.as_ref().and_then(|it| it.old_image(&key));
+            let sides = [(before, after), (old, new)].map(|it| self.images(it));
+            self.tally.add(&self.schema, &key, mismatch, sides, words);
         }
         self.exported_keys.insert(key);
         Ok(())
+    }
+
+    fn images(&self, (old, new): (Option<&Item>, Option<&Item>)) -> Found {
+        let (old, new) = (old.map(item_json), new.map(item_json));
+        match self.period {
+            None => Found::Items(new.into_iter().collect()),
+            Some(_) => Found::Record { old, new },
+        }
     }
 
     /// `unreadable` describes the lines and files that could not be parsed.
@@ -128,7 +140,7 @@ impl ExportCheck {
                 .and_then(|period| period.before.get(key))
         };
         let mut total = 0;
-        for (key, _) in self
+        for (key, after) in self
             .contents
             .written_since(0)
             .filter(|(key, after)| before(*key) != *after)
@@ -139,8 +151,9 @@ impl ExportCheck {
                     format!("a record of {}", item_name(&self.schema, key)),
                     Got::Nothing,
                 );
+                let sides = [self.images((before(key), after)), Found::Nothing];
                 self.tally
-                    .add(&self.schema, key, Mismatch::Missing, Found::Nothing, words);
+                    .add(&self.schema, key, Mismatch::Missing, sides, words);
             }
         }
         self.tally.finish(Read::default(), total)

@@ -26,11 +26,12 @@ impl Tally {
         schema: &Schema,
         key: &Key,
         mismatch: Mismatch,
-        found: Found,
+        [expected, found]: [Found; 2],
         (wanted, got): (String, Got),
     ) {
         let wrong = Wrong {
             key: key_json(schema, key),
+            expected,
             found,
             ..Wrong::of_read(mismatch, Wanted::Words(wanted), got)
         };
@@ -44,13 +45,8 @@ impl Tally {
 
     pub fn finish(mut self, read: Read, expected_count: usize) -> Compared {
         self.0.sort_by(|(one, _), (other, _)| one.cmp(other));
-        Compared {
-            place: Place::Read(read),
-            expected_count,
-            read_count: 0,
-            wrongs: self.0.into_iter().map(|(_, wrong)| wrong).collect(),
-            requests: Vec::new(),
-        }
+        let wrongs = self.0.into_iter().map(|(_, wrong)| wrong).collect();
+        Compared::new(Place::Read(read), wrongs, expected_count, 0)
     }
 }
 
@@ -152,8 +148,9 @@ impl<'a> Comparison<'a> {
             .into_iter()
             .chain(was_returned.then(|| repetition(&item_label())))
         {
-            let found = Found::Items(vec![found.clone()]);
-            self.tally.add(self.schema, &key, mismatch, found, words);
+            let sides = [expected.map(item_json), Some(found.clone())];
+            let sides = sides.map(|it| Found::Items(Vec::from_iter(it)));
+            self.tally.add(self.schema, &key, mismatch, sides, words);
         }
         Some(item)
     }
@@ -177,8 +174,13 @@ impl<'a> Comparison<'a> {
             .filter(|(_, (_, was_returned))| !was_returned);
         for (key, _) in unreturned.filter(|_| !self.is_aborted) {
             let words = (item_name(self.schema, key), Got::Nothing);
-            self.tally
-                .add(self.schema, key, Mismatch::Missing, Found::Nothing, words);
+            self.tally.add(
+                self.schema,
+                key,
+                Mismatch::Missing,
+                [Found::Nothing, Found::Nothing],
+                words,
+            );
         }
         let mut compared = self.tally.finish(read, self.expected.len());
         if !compared.wrongs.is_empty() {

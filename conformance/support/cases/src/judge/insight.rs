@@ -17,6 +17,13 @@ pub fn of_files(export: &Value) -> Option<Insight> {
     let text_at = |pointer: &str| export.pointer(pointer).and_then(Value::as_str);
     let has_data_files = export.pointer("/data/0").is_some();
     let manifest = text_at("/files_text");
+    let names_no_file = |line: &&str| {
+        let entry = line.parse::<Value>().unwrap_or_default();
+        !line.trim().is_empty() && !entry.get("dataFileS3Key").is_some_and(Value::is_string)
+    };
+    if let Some(line) = manifest.and_then(|it| it.lines().find(names_no_file)) {
+        return Some(Insight::UnreadableManifest(shortened(line, KEPT_CHARS_MAX)));
+    }
     match text_at("/wrong/lines/0") {
         Some(why) => Some(Insight::UnreadableFile(shortened(why, KEPT_CHARS_MAX))),
         // Only an empty file manifest shows that an export without data files is complete.
@@ -97,7 +104,9 @@ pub fn of_story(
     });
     Some(Insight::Story {
         sentence: match leading {
-            Some(Blamed::LiveTable) => format!("in the live table too, {}", explanation.sentence),
+            Some(blamed) if blamed.is_live_table() => {
+                format!("in the live table too, {}", explanation.sentence)
+            }
             _ => format!("in {}, {}", note?, explanation.sentence),
         },
         writes: writes.collect(),

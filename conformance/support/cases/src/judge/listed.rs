@@ -132,6 +132,10 @@ impl ListedItems {
             let found = items
                 .iter()
                 .find(|it| item::items_equal(&partial_key, &key(it)));
+            // The other attributes are right as they are.
+            let attributes = found.into_iter().chain([partial_item]);
+            let whole = attributes.filter_map(Value::as_object).flatten();
+            let whole = Value::from_iter(whole.map(|(name, it)| (name, it.clone())));
             let (mismatch, found, wanted, got) = match found {
                 Some(found) => {
                     let part = project(found, |name| partial_item.get(name).is_some());
@@ -149,6 +153,7 @@ impl ListedItems {
             wrongs.push(Wrong {
                 mismatch,
                 key: partial_key,
+                expected: Found::Items(vec![whole]),
                 found,
                 wanted: Wanted::Words(wanted),
                 got,
@@ -167,6 +172,7 @@ impl ListedItems {
                 wrongs.push(Wrong {
                     mismatch: Mismatch::Extra,
                     key: key(first),
+                    expected: Found::Nothing,
                     checksums: vec![checksum("", &expected, &shown(first))],
                     wanted: Wanted::Words(expected),
                     got: Got::Words(format!("the item {}", format_brief(&key(first)))),
@@ -194,13 +200,12 @@ fn compared(
     expected_count: usize,
     read_count: usize,
 ) -> Compared {
-    Compared {
-        place: Place::Member(pointer.to_owned()),
+    Compared::new(
+        Place::Member(pointer.to_owned()),
+        wrongs,
         expected_count,
         read_count,
-        wrongs,
-        requests: Vec::new(),
-    }
+    )
 }
 
 /// Compares the records of an incremental export with the list `changes`.
@@ -251,6 +256,7 @@ fn pair_by_key(
                 Wrong {
                     mismatch: Mismatch::Changed,
                     key: expected.key,
+                    expected: as_found(expected.value),
                     found: as_found(found.value),
                     wanted: Wanted::Words(wanted),
                     got: Got::Words(got),
@@ -262,6 +268,7 @@ fn pair_by_key(
             None => Wrong {
                 mismatch: Mismatch::Missing,
                 key: expected.key,
+                expected: as_found(expected.value),
                 found: Found::Nothing,
                 wanted: Wanted::Words(label),
                 got: Got::Nothing,
@@ -279,6 +286,7 @@ fn pair_by_key(
             got: Got::Words(format!("the {noun} {}{suffix}", format_brief(&found.key))),
             checksums: vec![identity(&found.canonical_form)],
             key: found.key,
+            expected: Found::Nothing,
             found: as_found(found.value),
         }));
     }

@@ -6,9 +6,9 @@ use serde_json::Value;
 use crate::bind::{BindError, Bindings};
 use crate::case::expectation::CrcMode;
 use crate::case::{Crc, Expectation, OneOrMany, Quantity};
-use crate::finding::{Finding, Got, Place, Tier, Variant, Wanted};
+use crate::finding::{Finding, Got, KEPT_CHARS_MAX, Place, Reply, Tier, Variant, Wanted};
 use crate::pattern;
-use lookback_client::Answer;
+use lookback_client::{Answer, shortened};
 
 /// Returns the expectation with every `${name}` variable replaced by its value.
 ///
@@ -69,7 +69,29 @@ pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectati
 
 /// The differences between an expectation and a response; empty if the response meets the expectation.
 pub fn findings(expectation: &Expectation, answer: &Answer) -> Vec<Finding> {
-    compare(expectation, answer, true)
+    let mut findings = compare(expectation, answer, true);
+    let asks_only_success = expectation.body.is_none() && expectation.any_of.is_empty();
+    if findings.is_empty() && asks_only_success && !expectation.wants_error() {
+        let operation = Wanted::Success("BatchExecuteStatement".to_owned());
+        let rejection = statement_errors(answer).into_iter().flatten().next();
+        findings.extend(rejection.map(|it| Finding::new(Place::Error, operation, Got::Reply(it))));
+    }
+    findings
+}
+
+/// For each statement of a BatchExecuteStatement, its error. That operation reports them with HTTP 200.
+pub fn statement_errors(answer: &Answer) -> Vec<Option<Reply>> {
+    let responses = answer.at("/Responses").and_then(Value::as_array);
+    let errors = responses.into_iter().flatten().map(|response| {
+        let error = response.get("Error").filter(|it| it.is_object())?;
+        let text = |member| Some(shortened(error.get(member)?.as_str()?, KEPT_CHARS_MAX));
+        Some(Reply {
+            status: answer.raw.status,
+            error: text("Code").or(Some("Error".to_owned())),
+            message: text("Message"),
+        })
+    });
+    errors.collect()
 }
 
 /// Lists the differences. If `implies_success`, an expectation without a status or an error requires HTTP 200. The flag is false

@@ -16,6 +16,7 @@ pub struct Wrong {
     pub mismatch: Mismatch,
     /// Its key attributes, or all that is known of it. Null if the whole read went wrong.
     pub key: Value,
+    pub expected: Found,
     pub found: Found,
     pub wanted: Wanted,
     pub got: Got,
@@ -23,7 +24,7 @@ pub struct Wrong {
     pub checksums: Vec<String>,
 }
 
-/// What came back in place of the expected item.
+/// What a case expects of an item, or what came back in its place.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Found {
     Nothing,
@@ -38,12 +39,30 @@ pub enum Found {
     Failure,
 }
 
+impl Found {
+    pub fn items(&self) -> &[Value] {
+        match self {
+            Self::Items(items) => items,
+            _ => &[],
+        }
+    }
+
+    /// The old and the new image.
+    pub fn images(&self) -> [Option<&Value>; 2] {
+        match self {
+            Self::Record { old, new } => [old.as_ref(), new.as_ref()],
+            _ => [None; 2],
+        }
+    }
+}
+
 impl Wrong {
     /// A read that went wrong as a whole.
     pub fn of_read(mismatch: Mismatch, wanted: Wanted, got: Got) -> Self {
         Self {
             mismatch,
             key: Value::Null,
+            expected: Found::Nothing,
             found: Found::Failure,
             wanted,
             got,
@@ -99,14 +118,38 @@ pub struct Compared {
 }
 
 impl Compared {
+    /// A difference in a response, as a read with one wrong item.
+    pub fn of_response(finding: &Finding) -> Self {
+        let mut wrong = Wrong::of_read(
+            Mismatch::Changed,
+            finding.wanted.clone(),
+            finding.got.clone(),
+        );
+        if !finding.got.is_error() {
+            wrong.found = Found::Items(vec![json!(finding.got)]);
+        }
+        Self::new(finding.place.clone(), vec![wrong], 0, 0)
+    }
+
+    pub fn new(place: Place, wrongs: Vec<Wrong>, expected_count: usize, read_count: usize) -> Self {
+        Self {
+            place,
+            expected_count,
+            read_count,
+            wrongs,
+            requests: Vec::new(),
+        }
+    }
+
+    pub fn is_all_missing(&self) -> bool {
+        let wrongs = self.wrongs.iter();
+        let missing = wrongs.filter(|it| it.mismatch == Mismatch::Missing);
+        self.expected_count > 0 && missing.count() >= self.expected_count
+    }
+
     /// Whether the read failed, or returned none of the expected items.
     pub fn shows_nothing(&self) -> bool {
-        let missing = self
-            .wrongs
-            .iter()
-            .filter(|it| it.mismatch == Mismatch::Missing);
-        let is_all_missing = self.expected_count > 0 && missing.count() >= self.expected_count;
-        is_all_missing || self.wrongs.iter().any(|it| it.got.is_error())
+        self.is_all_missing() || self.wrongs.iter().any(|it| it.got.is_error())
     }
 
     /// The request that has returned the first wrong item, or should have.

@@ -47,6 +47,14 @@ pub(crate) fn items_equal(left: &Value, right: &Value) -> bool {
     differs(left, right).is_none()
 }
 
+/// Whether two items are equal, or both absent.
+pub(crate) fn are_equal(one: Option<&Value>, other: Option<&Value>) -> bool {
+    match (one, other) {
+        (Some(one), Some(other)) => items_equal(one, other),
+        _ => one.is_none() && other.is_none(),
+    }
+}
+
 /// Pairs off equal elements of two lists. Returns the expected elements that are missing, and the found ones that are extra.
 pub(crate) fn unmatched(
     mut expected: Vec<Value>,

@@ -12,7 +12,7 @@ use regex::Regex;
 use serde_json::Value;
 
 use crate::case::Case;
-use crate::journal::tape::{Event, Received, Sent, Tape, last_attempt_events};
+use crate::recording::tape::{CONTROL_STEP, Event, Received, Sent, Tape, last_attempt_events};
 use crate::run::{CaseResult, Options, Verdict, run_on_tape};
 use crate::target::model::Model;
 
@@ -132,7 +132,7 @@ fn last_answers(events: &[Event]) -> BTreeMap<(&str, &str), (&Sent, &Received)> 
             Event::Exchange {
                 request,
                 answer: Ok(answer),
-            } if !request.operation.starts_with("s3:") => {
+            } if !request.operation.starts_with("s3:") && step != CONTROL_STEP => {
                 answers.insert((step, request.operation.as_str()), (request, answer));
             }
             _ => {}

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use lookback_command::CommandError;
 
 use crate::case::Case;
-use crate::journal::recording::{Header, Recorder, VERSION};
+use crate::recording::file::{Header, Recorder, VERSION};
 use crate::run::Options;
 use crate::target::Target;
 

@@ -9,9 +9,9 @@ use lookback_command::CommandError;
 use super::analysis::{self, CaseAnalysis};
 use crate::aws::guard::unfinished_result;
 use crate::case::Case;
-use crate::journal::recording::{Entry, Header, Recording};
-use crate::journal::tape::Tape;
-use crate::journal::taped_target::{Offline, TapedTarget};
+use crate::recording::file::{Entry, Header, Recording};
+use crate::recording::tape::Tape;
+use crate::recording::taped_target::{Offline, TapedTarget};
 use crate::run::{
     CaseResult, CaseRun, Options, Shared, UnsupportedCapabilities, Verdict, run_on_tape,
 };

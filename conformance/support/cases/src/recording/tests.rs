@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::*;
 use crate::case::{Case, load};
-use crate::journal::Event;
-use crate::journal::redact::Redactor;
+use crate::recording::Event;
+use crate::recording::redact::Redactor;
 use crate::run::{Options, Shared, Verdict, run_many};
 use crate::target::Target;
 use crate::target::model::Model;

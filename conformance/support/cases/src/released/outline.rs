@@ -59,8 +59,7 @@ fn cause(finding: &Finding) -> String {
     }
     let (operation, member) = (finding.step.operation(), wording::wildcard_place(finding));
     let (expected, got) = (wording::expected(finding), wording::outcome(finding));
-    let path = finding.recovery_path();
-    let path = path.map_or("live table", |it| it.display_name());
+    let path = finding.blamed.culprit();
     let is_data = finding.tier() == Some(Tier::Data);
     match &finding.wanted {
         _ if is_data && (finding.blamed != Blamed::Step || operation == "items") => {

@@ -88,7 +88,11 @@ pub fn finding_of(main_step: &str, difference: &Difference) -> Finding {
 /// The name of a step without its suffix, and whom that blames.
 pub fn origin_of(step: &str) -> (&str, Blamed) {
     let origins = RecoveryPath::ALL.map(Blamed::Path).into_iter();
-    let mut origins = origins.chain([Blamed::LiveTable]);
+    let mut origins = origins.chain([
+        Blamed::LiveTable,
+        Blamed::MisansweredWrite,
+        Blamed::Unjudged,
+    ]);
     let found = origins.find_map(|it| Some((step.strip_suffix(&origin(it))?, it)));
     found.unwrap_or((step, Blamed::Step))
 }

@@ -51,6 +51,8 @@ pub(super) fn origin(blamed: Blamed) -> String {
     match blamed {
         Blamed::Path(path) => format!(" ({})", path.display_name()),
         Blamed::LiveTable => SAME_ON_LIVE_TABLE.to_owned(),
+        Blamed::MisansweredWrite => " (its write got a wrong response)".to_owned(),
+        Blamed::Unjudged => " (path or live table)".to_owned(),
         Blamed::Step => String::new(),
     }
 }
@@ -185,6 +187,7 @@ pub(super) fn got(finding: &Finding) -> String {
         (Got::NoResponse { .. }, _) => "none: the connection was closed".to_owned(),
         (Got::NoDataFile, _) => "no data file".to_owned(),
         (Got::OtherFormat, _) => "DynamoDB JSON, although ExportFormat was ION".to_owned(),
+        (Got::UnreadableManifest, _) => "a file manifest that cannot be read".to_owned(),
         (Got::UnreadableFile, _) => "a data file that is missing or cannot be parsed".to_owned(),
         (Got::Words(why), _) if finding.kind == Kind::NotReturned => format!("{NO_ITEMS}{why}"),
         (Got::Status(text) | Got::Words(text) | Got::Phrase(text), _) => text.clone(),

@@ -7,9 +7,9 @@ use lookback_command::{CommandError, counted};
 
 use crate::case::Case;
 use crate::corpus::Corpus;
-use crate::journal::resume::file::StateFile;
-use crate::journal::resume::state::{Stage, State};
 use crate::released::converted;
+use crate::resume::file::StateFile;
+use crate::resume::state::{Stage, State};
 use crate::resume::{ResumeStore, Waiting};
 use crate::run::{CaseResult, CaseRun, Options, format_timestamp, is_gone};
 use crate::target::Target;

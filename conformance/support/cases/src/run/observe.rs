@@ -1,13 +1,11 @@
 //! Sends the requests of a running case, and observes the service.
 //!
 //! [`session`] is the state of the case. [`send`] and [`poll`] make its requests, and allow for [`propagation`], [`real_time`],
-//! [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] reads what a live table shows, for the [`acquittal`] of
-//! a path. [`detour`], [`lacks`] and [`omitted_indexes`] get past what the service does not offer.
+//! [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] and [`twins`] gather the evidence that blame
+//! needs. [`detour`], [`lacks`] and [`omitted_indexes`] get past what the service does not offer.
 
-pub(super) mod acquittal;
 pub(super) mod control;
 pub(super) mod detour;
-mod earlier_read;
 pub(super) mod identity;
 pub(super) mod lacks;
 pub(super) mod omitted_indexes;
@@ -22,3 +20,4 @@ pub(super) mod session;
 pub(super) mod short_page;
 pub(super) mod throttling;
 pub(super) mod transient;
+mod twins;

@@ -5,8 +5,10 @@
 
 pub(super) mod call;
 pub(super) mod catch_up;
+mod continuation;
 pub(super) mod each;
 pub(super) mod export;
+mod export_files;
 mod failed_import;
 pub(super) mod files;
 pub(super) mod generated;

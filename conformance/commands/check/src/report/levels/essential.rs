@@ -5,12 +5,12 @@
 use serde_json::Value;
 
 use super::Level;
+use crate::case::paths::is_data_case_id;
 use crate::case::{Case, Need};
 use crate::finding::Finding;
 use crate::report::JudgedCase;
 use crate::run::Verdict;
 use crate::tier::Tier;
-use crate::tier::path::is_data_case_id;
 use crate::verdict::counting_only;
 use crate::verdict::reason::ReasonKind;
 

@@ -2,9 +2,9 @@
 //!
 //! Without that, a service that copies the live table whenever it is asked for the past would pass.
 
+use crate::case::paths::flattened;
 use crate::case::{CallStep, Case, Step};
 use crate::finding::RecoveryPath;
-use crate::tier::path::flattened;
 
 /// What none of the cases that found right data has done, if anything.
 pub fn missing<'c>(

@@ -5,11 +5,11 @@ use crate::case::Case;
 use crate::corpus::Corpus;
 use crate::expectations::KnownDifferences;
 use crate::expectations::known::Entry;
-use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepKind, Tier, Verdict};
+use crate::finding::{Blamed, Findings, Kind, RecoveryPath, StepId, StepKind, Tier, Verdict};
 use crate::verdict::reason::ReasonKind;
 
 /// What one case shows about the data of the live table, or of its recovery path.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Shows {
     RightData,
     WrongData,
@@ -18,6 +18,8 @@ pub(super) enum Shows {
     /// The live table has rejected a valid write or read, or accepted a write that has to fail.
     WrongResponse,
     NotOffered,
+    /// Items were wrong, and no control says whose fault that is.
+    Unjudged,
     /// The items were not compared, or their differences rest on weak evidence or belong to another path.
     NotCompared,
     /// The case was skipped, needed something that the test setup lacks (such as a movable clock or S3), never reached the
@@ -30,8 +32,6 @@ pub(super) struct Ending<'a> {
     pub verdict: Verdict,
     pub reason: &'a str,
     pub differences: Option<KnownDifferences>,
-    /// Whether every read that went wrong is known to have been rejected. A file of expectations does not say.
-    pub has_only_rejections: bool,
 }
 
 impl<'a> Ending<'a> {
@@ -40,7 +40,6 @@ impl<'a> Ending<'a> {
             verdict,
             reason,
             differences: failure.map(KnownDifferences::of),
-            has_only_rejections: !failure.is_some_and(Findings::has_wrong_items),
         }
     }
 }
@@ -56,7 +55,7 @@ fn without_differences(ending: &Ending<'_>) -> Shows {
     }
 }
 
-fn entries<'e>(ending: &'e Ending<'_>) -> Option<Vec<Entry<'e>>> {
+fn entries<'e>(ending: &'e Ending<'_>) -> Option<Vec<&'e Entry>> {
     let differences = ending
         .differences
         .as_ref()
@@ -64,12 +63,54 @@ fn entries<'e>(ending: &'e Ending<'_>) -> Option<Vec<Entry<'e>>> {
     differences.map(|it| it.entries().collect())
 }
 
-pub(super) fn is_item_call(finding: &Finding) -> bool {
-    match &finding.step.kind {
+/// Whether a step writes or reads items, or sets up a table.
+fn is_of_table(step: &StepId) -> bool {
+    match &step.kind {
         StepKind::Call(operation) => ["Item", "Execute", "Scan", "Query"]
             .iter()
             .any(|it| operation.contains(it)),
-        kind => *kind == StepKind::GeneratedWrites,
+        kind => matches!(kind, StepKind::GeneratedWrites | StepKind::Preparation),
+    }
+}
+
+/// What one of the `entries` of a case shows to be wrong with the live table, if anything.
+pub(super) fn live_defect(
+    corpus: &Corpus,
+    case: &Case,
+    entries: &[&Entry],
+    entry: &Entry,
+) -> Option<Shows> {
+    let losses = entries
+        .iter()
+        .filter(|it| it.tier == Some(Tier::Data) && it.recovery_path().is_some());
+    let first_loss = losses.filter_map(|it| it.step.index).min();
+    // A write may rightly get another response once a path has lost or changed its item.
+    let follows_a_loss = first_loss.is_some() && entry.step.index > first_loss;
+    // The same holds for a copy that lacks an index. Its source has had each kind of generated write before.
+    let writes_to_a_copy = entry.step.kind == StepKind::GeneratedWrites
+        && (entry.step.index).is_some_and(|it| RecoveryPath::last_started(case, it).is_some());
+    let is_own =
+        entry.blamed == Blamed::Step && !follows_a_loss && !corpus.strength(case).is_weak();
+    if writes_to_a_copy || !(is_own || entry.blamed.is_live_table()) {
+        return None;
+    }
+    let has_stopped_case = matches!(
+        entry.step.operation(),
+        "CreateTable" | "UpdateTable" | "UpdateTimeToLive"
+    ) && (entries.iter())
+        .any(|it| it.tier.is_none() && it.blamed.is_live_table());
+    let is_rejection = entry.blamed.is_live_table()
+        || entry.step.kind == StepKind::Preparation
+        || (!RecoveryPath::all_of(case).is_empty()
+            && (is_of_table(&entry.step) || has_stopped_case)
+            && entry.is_wrong_status_or_error());
+    match entry.tier? {
+        Tier::Data if entry.is_failed_read || entry.blamed == Blamed::MisansweredWrite => {
+            Some(Shows::WrongResponse)
+        }
+        Tier::Data => Some(Shows::WrongData),
+        Tier::Behaviour if is_rejection => Some(Shows::WrongResponse),
+        _ => None,
     }
 }
 
@@ -77,58 +118,15 @@ pub(super) fn of_live_table(corpus: &Corpus, case: &Case, ending: &Ending<'_>) -
     let Some(entries) = entries(ending) else {
         return without_differences(ending);
     };
-    let is_strong = !corpus.strength(case).is_weak();
-    let takes_a_path = !RecoveryPath::all_of(case).is_empty();
-    let losses = entries
+    let defects = entries
         .iter()
-        .filter(|it| it.tier == Some(Tier::Data) && it.recovery_path().is_some());
-    let first_loss = losses.filter_map(|it| it.outline().step.index).min();
-    // A table that lacks a write which it has rejected has lost nothing.
-    let is_rejected_write = |it: Finding| {
-        it.step.kind == StepKind::Preparation
-            || (is_item_call(&it) && it.is_wrong_status_or_error())
-    };
-    let is_explained = ending.has_only_rejections
-        || (takes_a_path && entries.iter().map(Entry::outline).any(is_rejected_write));
-    let has_stopped_case = entries
-        .iter()
-        .any(|it| it.tier.is_none() && it.outline().blamed == Blamed::LiveTable);
-    let mut shows = Shows::RightData;
-    for entry in entries {
-        let finding = entry.outline();
-        // A write may rightly get another response once a path has lost or changed its item.
-        if finding.blamed == Blamed::Step && first_loss.is_some() && finding.step.index > first_loss
-        {
-            continue;
-        }
-        // The same holds for a copy that lacks an index. Its source has had each kind of generated write before.
-        let follows_a_path = finding
-            .step
-            .index
-            .and_then(|it| RecoveryPath::last_started(case, it))
-            .is_some();
-        if finding.step.kind == StepKind::GeneratedWrites && follows_a_path {
-            continue;
-        }
-        let is_own =
-            finding.blamed == Blamed::LiveTable || (finding.blamed == Blamed::Step && is_strong);
-        let is_rejection = finding.blamed == Blamed::LiveTable
-            || finding.step.kind == StepKind::Preparation
-            || (takes_a_path
-                && (is_item_call(&finding) || has_stopped_case)
-                && finding.is_wrong_status_or_error());
-        match entry.tier {
-            Some(Tier::Data) if is_own && !entry.is_failed_read() && !is_explained => {
-                return Shows::WrongData;
-            }
-            Some(Tier::Data) if is_own => shows = Shows::WrongResponse,
-            Some(Tier::Behaviour) if is_own && is_rejection => shows = Shows::WrongResponse,
-            // What a path has lost, or nobody has compared, says nothing about the live table.
-            None | Some(Tier::Data) if shows == Shows::RightData => shows = Shows::NotCompared,
-            _ => {}
-        }
-    }
-    shows
+        .filter_map(|it| live_defect(corpus, case, &entries, it));
+    // What a path has lost, or nobody has compared, says nothing about the live table.
+    let is_compared = entries.iter().all(|it| it.tier > Some(Tier::Data));
+    defects.min().unwrap_or(match is_compared {
+        true => Shows::RightData,
+        false => Shows::NotCompared,
+    })
 }
 
 pub(super) fn of_path(
@@ -141,52 +139,34 @@ pub(super) fn of_path(
         return without_differences(ending);
     };
     let data = entries.iter().filter(|it| it.tier == Some(Tier::Data));
-    let of_paths = Vec::from_iter(
-        data.map(Entry::outline)
-            .filter(|it| it.recovery_path().is_some()),
-    );
+    let mut of_paths = data.filter(|it| it.recovery_path().is_some());
     // A case of one path may use another one to fill its table, or to read it.
     let own = of_paths
-        .iter()
+        .clone()
         .filter(|it| column.is_none() || it.recovery_path() == column);
+    let own = Vec::from_iter(own);
     let evidence = CaseEvidence::of(corpus, case);
-    let is_strong = |it: &Finding| {
-        // A path guarantees the items of a table. Which indexes its copy has is for the case's own evidence to say.
-        let is_about_table =
-            it.kind != Kind::NotReturned && it.step.kind != StepKind::Items { reads_index: true };
-        !evidence.case_strength.is_weak()
-            || evidence
-                .stronger_clause_for_wrong_data(it.recovery_path(), is_about_table)
-                .is_some()
-    };
-    let gaps = entries
-        .iter()
-        .filter(|it| it.tier.is_none())
-        .map(Entry::outline);
-    let gaps = Vec::from_iter(gaps);
-    let mut uncompared = gaps
-        .iter()
-        .filter(|it| it.kind == Kind::NotCompared)
-        .peekable();
-    if own.clone().any(is_strong) {
-        match own.clone().all(|it| it.kind == Kind::NotReturned) {
+    let is_strong =
+        |it: &Entry| !evidence.case_strength.is_weak() || evidence.stronger_clause(it).is_some();
+    let uncompared = Vec::from_iter(entries.iter().filter(|it| it.kind == Kind::NotCompared));
+    if own.iter().any(|it| is_strong(it)) {
+        match own.iter().all(|it| it.kind == Kind::NotReturned) {
             true => Shows::NoData,
             false => Shows::WrongData,
         }
-    } else if !of_paths.is_empty() {
+    } else if entries.iter().any(|it| it.blamed == Blamed::Unjudged) {
+        Shows::Unjudged
+    } else if of_paths.next().is_some() {
         // Where everything was compared and only another path has lost items, the case speaks neither for nor against this one.
-        match own.count() == 0 && uncompared.peek().is_none() {
+        match own.is_empty() && uncompared.is_empty() {
             true => Shows::NotRun,
             false => Shows::NotCompared,
         }
-    } else if uncompared.peek().is_none() {
+    } else if uncompared.is_empty() {
         Shows::RightData
-    } else if gaps
-        .iter()
-        .any(|it| it.kind == Kind::EarlyEnd(Verdict::Unsupported))
-    {
+    } else if (entries.iter()).any(|it| it.kind == Kind::EarlyEnd(Verdict::Unsupported)) {
         Shows::NotOffered
-    } else if uncompared.all(|it| it.blamed == Blamed::LiveTable) {
+    } else if uncompared.iter().all(|it| it.blamed.is_live_table()) {
         Shows::NotRun
     } else {
         Shows::NotCompared

@@ -6,11 +6,11 @@ use lookback_command::counted;
 
 use super::case;
 use super::lines::wrapped;
+use crate::case::paths::is_data_case_id;
 use crate::report::JudgedCase;
 use crate::report::causes::{self, Cause};
 use crate::run::Verdict;
 use crate::tier::Tier;
-use crate::tier::path::is_data_case_id;
 
 /// How many of the causes without an example get a line.
 const NAMED_CAUSES_MAX: usize = 5;

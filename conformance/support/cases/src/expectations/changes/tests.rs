@@ -21,12 +21,24 @@ fn failure(step: &str, differences: &[&str]) -> Findings {
 }
 
 #[test]
-fn a_known_failure_matches_whatever_origin_its_step_names() {
+fn the_same_wrong_items_are_new_only_if_a_path_is_newly_blamed() {
+    let (live, open) = (
+        " (a live table shows the same difference)",
+        " (path or live table)",
+    );
     let with_origin = |origin| failure(&format!("steps/1 items of c{origin}"), &["=x"]);
-    let known = KnownDifferences::of(&with_origin(" (backup)"));
-    for origin in ["", " (import)", " (a live table shows the same difference)"] {
-        let compared = known.compare(&with_origin(origin), Tier::Wording);
-        assert_eq!(compared, (Standing::Expected, Vec::new()), "{origin}");
+    for (known, now, standing) in [
+        (" (backup)", " (backup)", Standing::Expected),
+        (" (backup)", live, Standing::Expected),
+        (live, open, Standing::Expected),
+        (open, " (backup)", Standing::Expected),
+        ("", " (backup)", Standing::Expected),
+        (live, " (backup)", Standing::Unexpected),
+        (" (import)", " (backup)", Standing::Unexpected),
+    ] {
+        let known = KnownDifferences::of(&with_origin(known));
+        let compared = known.compare(&with_origin(now), Tier::Wording);
+        assert_eq!(compared.0, standing, "{known:?}, now {now}");
     }
 }
 

@@ -1,84 +1,184 @@
-//! Reads the controls that [`crate::blame`] needs, and no others.
+//! Keeps the [transcript](crate::transcript) of a case, and reads its tables when that says so.
 //!
-//! A service that agrees with its cases is asked for none. After wrong items, the live table is read if it is still in the state
-//! that the path was asked for, and otherwise a twin. From then on, every case of the run reads each such state before it ends.
-
-use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::atomic::Ordering;
+//! These requests are no part of the case, and nothing that happens to them changes its verdict. A case with bulk data reads its
+//! tables only after wrong items, and is [run once more](crate::run::schedule::attempt) if that was too late.
 
 use futures::future::BoxFuture;
 use serde_json::{Value, json};
 
-use super::scratch_model::ScratchModel;
 use super::session::{Session, Stop};
-use crate::blame::control::Control;
-use crate::blame::timeline::{Items, State, Table, Timeline};
-use crate::blame::twin::{Recipe, definition_of};
-use crate::case::Case;
-use crate::finding::RecoveryPath;
-use crate::journal::Tape;
-use crate::run::{Answer, TABLE_WITHIN_S};
-use crate::target::Request;
+use crate::blame;
+use crate::blame::trace::Subject;
+use crate::case::generated::WRITE;
+use crate::case::paths::flattened;
+use crate::case::{CallStep, Case, Step};
+use crate::finding::{Blamed, RecoveryPath, Tier};
+use crate::judge::wrong::Compared;
+use crate::run::Answer;
+use crate::run::schedule::attempt::{AmbiguousWrite, Attempt};
+use crate::target::{Caller, Request};
+use crate::transcript::control::Control;
+use crate::transcript::readings::Lack;
+use crate::transcript::requests::{is_read, may_start_expiry, starts_job};
+use crate::transcript::writes::writes_items;
+use crate::transcript::{Items, State, Transcript};
 
-/// The maximum number of requests in a BatchWriteItem (ITEM-016).
-pub(super) const BATCH_ITEMS_MAX: usize = 25;
+/// The maximum number of keys in a BatchGetItem (ITEM-017).
+pub(in crate::run) const BATCH_KEYS_MAX: usize = 100;
+/// How many keys of one table are looked up one by one, if the service rejects batches.
+const SINGLE_LOOKUPS_MAX: usize = 1000;
 
 #[derive(Default)]
 pub(in crate::run) struct Controls {
     /// `None` if the case takes no recovery path.
-    pub timeline: Option<Timeline>,
-    /// Set while requests are sent that are no part of the case.
-    pub is_reading: bool,
-    /// Whether the findings of the current step have been compared with a control.
-    pub has_judged_step: bool,
-    /// Whether a twin could not be given the items that it had to start with.
-    pub has_unlike_twin: bool,
-    /// The twins, by their table and the number of its writes.
-    twins: BTreeMap<(usize, usize), String>,
-    twin_count: usize,
+    pub transcript: Option<Transcript>,
+    /// While requests are sent that are no part of the case, in whose name.
+    pub aside: Option<Caller>,
+    /// False in the replay of a release whose controls were others.
+    pub can_read: bool,
+    /// Whether the current step follows the start of a job at once.
+    pub is_beside_job: bool,
+    pub twins: super::twins::Twins,
 }
 
 impl Controls {
-    pub fn of(case: &Case, other_region: &str, tape: &Tape) -> Self {
-        // Recordings of earlier releases lack these requests.
-        let has_controls = tape.flag("has_controls", !RecoveryPath::all_of(case).is_empty());
+    pub fn of(case: &Case, other_region: &str, attempt: &Attempt<'_>) -> Self {
+        let takes_a_path = !RecoveryPath::all_of(case).is_empty();
+        let has_transcript = attempt.tape.flag("has_controls", takes_a_path);
+        let can_read = attempt.tape.flag("reads_controls", takes_a_path);
+        let reads_first = can_read
+            && case.unspecified.is_none()
+            && Tier::of_case(case) == Tier::Data
+            && (attempt.plan.reads_bulk_controls || !case.has_bulk_data());
         Self {
-            timeline: has_controls.then(|| Timeline::new(other_region)),
+            transcript: has_transcript.then(|| Transcript::new(other_region, reads_first)),
+            can_read,
             ..Self::default()
         }
     }
 
-    /// The timeline, unless the current request is no part of the case.
-    pub fn of_case(&mut self) -> Option<&mut Timeline> {
-        self.timeline.as_mut().filter(|_| !self.is_reading)
+    /// The transcript, unless the current request is no part of the case.
+    pub fn of_case(&mut self) -> Option<&mut Transcript> {
+        self.transcript.as_mut().filter(|_| self.aside.is_none())
+    }
+
+    /// The transcript, if it follows this request.
+    fn following(&mut self, request: &Request) -> Option<&mut Transcript> {
+        let follows = request.caller == Caller::Own || self.can_read;
+        self.of_case().filter(|_| follows)
     }
 }
 
+fn as_call(step: &Step) -> Option<&CallStep> {
+    match step {
+        Step::Call(it) => Some(it),
+        _ => None,
+    }
+}
+
+/// What a case had before it sent requests that are no part of it.
+pub(in crate::run) struct Aside {
+    last_exchange: Option<(Request, Option<Answer>)>,
+    ambiguous_write: Option<AmbiguousWrite>,
+    transient_status: Option<super::transient::TransientStatus>,
+    aside: Option<Caller>,
+    was_reading_bulk: bool,
+}
+
 impl Session<'_> {
-    /// Makes every case of the run read its controls from now on.
-    pub(in crate::run) fn distrust_live_tables(&self) {
-        let reads_controls = &self.options.shared.reads_controls;
-        reads_controls.store(true, Ordering::Relaxed);
+    /// Begins requests that are no part of the case.
+    pub(in crate::run) fn step_aside(&mut self, caller: Caller) -> Aside {
+        Aside {
+            last_exchange: self.last_exchange.take(),
+            ambiguous_write: self.attempt.ambiguous_write.take(),
+            transient_status: self.attempt.transient_status.take(),
+            aside: self.controls.aside.replace(caller),
+            was_reading_bulk: std::mem::replace(&mut self.is_reading_bulk, true),
+        }
     }
 
-    /// Ends the states that a request is about to change. Returns the time, if the timeline needs it for this request.
-    pub(in crate::run) async fn prepare_timeline(
-        &mut self,
-        request: &Request,
-    ) -> Result<Option<f64>, Stop> {
-        let Some(timeline) = self.controls.of_case() else {
+    pub(in crate::run) fn step_back(&mut self, was: Aside) {
+        self.last_exchange = was.last_exchange;
+        self.attempt.ambiguous_write = was.ambiguous_write;
+        self.attempt.transient_status = was.transient_status;
+        self.controls.aside = was.aside;
+        self.is_reading_bulk = was.was_reading_bulk;
+    }
+
+    /// If the first of these steps starts a job, reads what the calls that follow at once will need.
+    pub(in crate::run) async fn before_step(&mut self, steps: &[Step]) {
+        let calls = steps
+            .iter()
+            .filter(|it| !matches!(it, Step::Let(_)))
+            .map_while(as_call);
+        if self.controls.is_beside_job
+            || !steps
+                .first()
+                .and_then(as_call)
+                .is_some_and(|it| starts_job(&it.call))
+        {
+            return;
+        }
+        let mut states = Vec::new();
+        for call in calls.skip(1) {
+            let operation = if call.call == WRITE {
+                "PutItem"
+            } else {
+                &call.call
+            };
+            let input = self.bindings.value(&call.input).unwrap_or_default();
+            let request = Request::of(operation, &input);
+            if let Some(transcript) = self.controls.of_case() {
+                states.extend(transcript.states_ended_by(&request));
+                states.extend(transcript.states_to_read_before(&request));
+            }
+            if writes_items(operation) || call.until.is_some() {
+                break;
+            }
+        }
+        for state in states {
+            self.read_in_time(state).await;
+        }
+    }
+
+    pub(in crate::run) fn after_step(&mut self, step: &Step) {
+        let is_beside_job = &mut self.controls.is_beside_job;
+        *is_beside_job = match step {
+            Step::Call(it) if starts_job(&it.call) => true,
+            Step::Call(it) => *is_beside_job && is_read(&it.call) && it.until.is_none(),
+            step => *is_beside_job && matches!(step, Step::Let(_)),
+        };
+    }
+
+    /// Reads and ends the states that a request is about to change or hand to a path. Returns the time, if the transcript needs
+    /// it for this request.
+    pub(super) async fn before_request(&mut self, request: &Request) -> Result<Option<f64>, Stop> {
+        let Some(transcript) = self.controls.following(request) else {
             return Ok(None);
         };
         let (ended, needs_time) = (
-            timeline.states_ended_by(request),
-            timeline.needs_time_of(request),
+            transcript.states_ended_by(request),
+            transcript.needs_time_of(request),
         );
-        self.end_states(ended, Timeline::may_start_expiry(request))
-            .await?;
+        let mut others = transcript.states_to_read_before(request);
+        others.retain(|it| !ended.contains(it));
+        self.end_states(ended, may_start_expiry(request)).await?;
+        for state in others {
+            self.read_in_time(state).await;
+        }
         match needs_time {
             true => self.service_clock_s().await.map(Some),
             false => Ok(None),
+        }
+    }
+
+    pub(super) fn after_request(&mut self, request: &Request, answer: &Answer, now_s: Option<f64>) {
+        let step = self.step_id();
+        if let Some(transcript) = self.controls.following(request) {
+            if answer.is_ok() || answer.is_server_error() {
+                transcript.note_handover(request, &step);
+            }
+            transcript.note(request, answer, now_s);
         }
     }
 
@@ -89,263 +189,159 @@ impl Session<'_> {
         expire: bool,
     ) -> Result<(), Stop> {
         for state in states {
-            let timeline = self.controls.timeline.as_ref();
-            let is_timed = timeline.is_some_and(|it| it.is_timed(state));
-            let table = timeline.and_then(|it| it.table(state));
-            let has_no_twin = table.is_some_and(Table::has_no_twin);
-            let is_distrusted = self.options.shared.reads_controls.load(Ordering::Relaxed);
-            let ended_s = match is_timed {
+            let ended_s = match self.transcript_says(|it| it.is_timed(state)) {
                 true => Some(self.service_clock_s().await?),
                 false => None,
             };
-            if self
-                .attempt
-                .tape
-                .flag("reads_control", is_distrusted || has_no_twin)
-            {
-                let was = self.step_aside();
-                self.read_control(state).await;
-                self.step_back(was);
-            }
-            if let Some(timeline) = &mut self.controls.timeline {
-                timeline.end(state, ended_s, expire);
+            self.read_in_time(state).await;
+            if let Some(transcript) = &mut self.controls.transcript {
+                transcript.end(state, ended_s, expire);
             }
         }
         Ok(())
     }
 
-    /// Begins requests that are no part of the case. Nothing that happens to them changes its verdict.
-    pub(in crate::run) fn step_aside(&mut self) -> Aside {
-        Aside {
-            last_exchange: self.last_exchange.take(),
-            ambiguous_write: self.attempt.ambiguous_write.take(),
-            transient_status: self.attempt.transient_status.take(),
-            was_reading: std::mem::replace(&mut self.controls.is_reading, true),
-            was_reading_bulk: std::mem::replace(&mut self.is_reading_bulk, true),
+    /// Reads every table that a path has had since its last reading, and records what the paths have changed.
+    pub(in crate::run) async fn check_sources(&mut self) {
+        let tables = self.controls.transcript.iter().flat_map(Transcript::tables);
+        for state in Vec::from_iter(tables.map(|(state, _)| state)) {
+            self.settle(state).await;
+        }
+        let changes = self
+            .controls
+            .transcript
+            .as_ref()
+            .map(blame::source::changes);
+        for findings in changes.unwrap_or_default() {
+            self.record_mismatch(findings);
         }
     }
 
-    pub(in crate::run) fn step_back(&mut self, was: Aside) {
-        self.last_exchange = was.last_exchange;
-        self.attempt.ambiguous_write = was.ambiguous_write;
-        self.attempt.transient_status = was.transient_status;
-        self.controls.is_reading = was.was_reading;
-        self.is_reading_bulk = was.was_reading_bulk;
-    }
-
-    pub(super) fn is_prepared(&self, table: &str) -> bool {
-        let name = table.strip_prefix(&format!("{}-", self.prefix));
-        name.is_some_and(|it| self.case.tables.contains_key(it))
-    }
-
-    /// Where the service has chosen the instant, the case means the state that is nearest to what it expects.
-    pub(super) async fn nearest_control(
+    /// Whose fault each wrong item of a table or an export is, once the transcript has all that can be had.
+    pub(in crate::run) async fn blames(
         &mut self,
-        states: &[State],
+        subject: Subject<'_>,
+        compared: &Compared,
         expected: Option<&Items>,
-    ) -> Option<(State, Arc<Control>)> {
-        let mut controls = Vec::new();
-        for state in states {
-            controls.push((*state, self.control_of(*state).await?));
-        }
-        let expected = expected.filter(|_| states.len() > 1).map(Items::to_vec);
-        let distance = |control: &Control| expected.as_ref().map(|it| control.distance(it));
-        controls.into_iter().min_by_key(|(_, it)| distance(it))
-    }
-
-    pub(super) async fn control_of(&mut self, state: State) -> Option<Arc<Control>> {
-        match self.read_control(state).await {
-            Some(control) => Some(control),
-            None => self.control_of_twin(state).await,
-        }
-    }
-
-    /// Whether a live table of the case has shown other items than the model does after the same writes.
-    pub(super) async fn has_wrong_live_table(&mut self) -> bool {
-        let states = self.controls.timeline.as_ref().map(Timeline::live_states);
-        for state in states.unwrap_or_default() {
-            if self.differs_from_model(state).await == Some(true) {
-                return true;
+    ) -> Vec<Blamed> {
+        while let Some(transcript) = self.controls.of_case() {
+            match blame::trace::blames(transcript, subject, compared, expected) {
+                Ok(blames) => return blames,
+                Err(Lack::Reading(state)) => self.read_table(state).await,
+                Err(Lack::Twin(twin)) => self.read_twin(twin).await,
             }
         }
-        false
+        vec![Blamed::Unjudged; compared.wrongs.len()]
     }
 
-    async fn differs_from_model(&mut self, state: State) -> Option<bool> {
-        const NAME: &str = "twin";
-        let timeline = self.controls.timeline.as_ref()?;
-        let model = ScratchModel::new()?;
-        model
-            .create_table(NAME, timeline.table(state)?.definition.as_ref()?)
-            .await?;
-        for write in timeline.recipe(state, NAME)?.writes {
-            model
-                .call(&write.operation, &serde_json::from_slice(&write.body).ok()?)
-                .await?;
+    fn transcript_says(&self, question: impl FnOnce(&Transcript) -> bool) -> bool {
+        self.controls.transcript.as_ref().is_some_and(question)
+    }
+
+    async fn read_in_time(&mut self, state: State) {
+        let is_put_off =
+            |it: &Transcript| self.controls.is_beside_job && !it.readings(state).is_empty();
+        if self.transcript_says(|it| it.reads_first && !it.is_read(state) && !is_put_off(it)) {
+            self.read_table(state).await;
+            self.settle(state).await;
         }
-        let page = model
-            .call(
-                "Scan",
-                &json!({ "TableName": NAME, "ConsistentRead": true }),
-            )
-            .await;
-        let page = page.filter(|it| it.at("/LastEvaluatedKey").is_none())?;
-        let control = self.control_of(state).await?;
-        Some(control.distance(page.at("/Items")?.as_array()?) > 0)
     }
 
-    /// What the table showed in this state, if it was read then or is still in it.
-    fn read_control(&mut self, state: State) -> BoxFuture<'_, Option<Arc<Control>>> {
+    async fn settle(&mut self, state: State) {
+        while self.transcript_says(|it| it.is_unsettled(state)) {
+            self.read_table(state).await;
+        }
+    }
+
+    fn read_table(&mut self, state: State) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let timeline = self.controls.timeline.as_ref()?;
-            if let Some(control) = timeline.control(state) {
-                return Some(control);
+            let table = self
+                .controls
+                .transcript
+                .as_ref()
+                .and_then(|it| it.readable(state));
+            let control = match table.map(|it| (it.caller, it.name.clone())) {
+                Some((caller, name)) => self.read_control(caller, &name, state, true).await,
+                None => None,
+            };
+            if let Some(transcript) = &mut self.controls.transcript {
+                transcript.note_reading(state, control);
             }
-            let name = timeline.readable_name(state).map(str::to_owned);
-            let control = self.scan_control(name).await?;
-            self.controls
-                .timeline
-                .as_mut()?
-                .set_control(state, Arc::clone(&control));
-            Some(control)
         })
     }
 
-    pub(super) async fn control_of_twin(&mut self, state: State) -> Option<Arc<Control>> {
-        let twin = self.twin(state).await;
-        self.scan_control(twin).await
-    }
-
-    pub(super) async fn scan_control(&mut self, table: Option<String>) -> Option<Arc<Control>> {
-        let items = match self.scan(&table?, None).await {
-            Ok(items) => Ok(items),
-            Err(Stop::Fail(findings)) => Err(findings.first()?.got.clone()),
-            Err(_) => return None,
-        };
-        Some(Arc::new(Control(items)))
-    }
-
-    /// The name of a twin of this state.
-    async fn twin(&mut self, state: State) -> Option<String> {
-        let key = (
-            state.table,
-            self.controls.timeline.as_ref()?.write_count(state),
-        );
-        if let Some(name) = self.controls.twins.get(&key) {
-            return Some(name.clone());
-        }
-        let name = self.next_twin_name();
-        let timeline = self.controls.timeline.as_ref()?;
-        let definition = timeline.table(state)?.definition.clone()?;
-        let recipe = timeline.recipe(state, &name)?;
-        self.fill(&name, &definition, recipe).await.ok()?;
-        self.controls.twins.insert(key, name.clone());
-        Some(name)
-    }
-
-    pub(super) fn next_twin_name(&mut self) -> String {
-        self.controls.twin_count += 1;
-        format!("{}-live-{}", self.prefix, self.controls.twin_count)
-    }
-
-    /// Creates and fills a twin. What the service rejects is then missing there, which is what the twin has to show.
-    pub(super) async fn fill(
+    /// Scans a table, and `looks_up` the keys that the Scan lacks of those that `state` may hold.
+    pub(super) async fn read_control(
         &mut self,
-        name: &str,
-        definition: &Value,
-        recipe: Recipe,
-    ) -> Result<(), Stop> {
-        let mut definition = definition.clone();
-        if let Value::Object(members) = &mut definition {
-            members.insert("TableName".to_owned(), json!(name));
-        }
-        self.create_table(&definition).await?;
-        self.wait_for_table_status(name, "ACTIVE", TABLE_WITHIN_S)
-            .await?;
-        for items in recipe.items.chunks(BATCH_ITEMS_MAX) {
-            let puts = Value::from_iter(
-                items
-                    .iter()
-                    .map(|it| json!({ "PutRequest": { "Item": it } })),
-            );
-            let batch = Request::of("BatchWriteItem", &json!({ "RequestItems": { name: puts } }));
-            self.try_write(batch).await?;
-        }
-        // A defect of batches must not change the state that the twin starts in.
-        let absent = self.absent_from(name, &recipe.items).await;
-        for item in &absent {
-            let input = json!({ "TableName": name, "Item": item });
-            self.try_write(Request::of("PutItem", &input)).await?;
-        }
-        if !recipe.writes.is_empty() && !self.absent_from(name, &absent).await.is_empty() {
-            self.controls.has_unlike_twin = true;
-        }
-        for write in recipe.writes {
-            self.try_write(write).await?;
-        }
-        Ok(())
-    }
-
-    async fn absent_from(&mut self, table: &str, items: &[Value]) -> Vec<Value> {
-        let table = (!items.is_empty()).then(|| table.to_owned());
-        let control = self.scan_control(table).await;
-        control.map(|it| it.absent(items)).unwrap_or_default()
-    }
-
-    /// Sends a write. `None` if the service does not offer it.
-    pub(in crate::run) async fn try_write(
-        &mut self,
-        write: Request,
-    ) -> Result<Option<Answer>, Stop> {
-        match self.send_batch(write, "/UnprocessedItems", |_| {}).await {
-            Err(Stop::Unsupported(_)) => Ok(None),
-            answer => answer.map(Some),
-        }
-    }
-
-    /// A live table on which to repeat a read of a copy: its source if that has not changed, or else a twin. `None` if `table`
-    /// is no copy. The caller has stepped aside.
-    pub(in crate::run) async fn stand_in(&mut self, table: &str) -> Option<String> {
-        let timeline = self.controls.timeline.as_ref()?;
-        let state = timeline.state_of(table)?;
-        let copy = timeline.table(state)?;
-        if let [source] = copy.source.as_ref()?.states.as_slice()
-            && let Some(original) = timeline.table(*source)
-            && let Some(name) = timeline.readable_name(*source)
-            && original.source.is_none()
-            && original.definition == copy.definition
-            && timeline.write_count(state) == 0
-        {
-            return Some(name.to_owned());
-        }
-        self.twin(state).await
-    }
-
-    /// A new live table with the definition of the copy `table`, into which these items are put.
-    pub(in crate::run) async fn table_like(
-        &mut self,
+        caller: Caller,
         table: &str,
-        items: impl FnOnce() -> Vec<Value>,
-    ) -> Option<String> {
-        let timeline = self.controls.timeline.as_ref()?;
-        let definition = match timeline.state_of(table).and_then(|it| timeline.table(it)) {
-            Some(copy) => copy.source.as_ref().and(copy.definition.clone())?,
-            None if self.is_prepared(table) => return None,
-            None => definition_of(self.case.table_definitions().first()?, None)?,
+        state: State,
+        looks_up: bool,
+    ) -> Option<Control> {
+        let transcript = self.controls.transcript.as_ref();
+        let transcript = transcript.filter(|_| self.controls.can_read)?;
+        let key_names = transcript.table(state)?.key_names();
+        let keys = transcript.keys(state, &|| self.listed_items());
+        let was = self.step_aside(caller);
+        let scan = match self.scan(table, None).await {
+            Ok(items) => Some(Ok(items)),
+            Err(Stop::Fail(findings)) => findings.first().map(|it| Err(it.got.clone())),
+            Err(_) => None,
         };
-        let name = self.next_twin_name();
-        self.fill(&name, &definition, Recipe::of(items()))
-            .await
-            .ok()?;
-        Some(name)
+        let mut control = scan.map(|it| Control::of_scan(key_names, it));
+        if let Some(control) = control.as_mut().filter(|_| looks_up) {
+            let keys = Vec::from_iter(keys.into_values().filter(|it| control.entry(it).is_none()));
+            control.has_gaps = self.look_up(table, &keys, control).await.is_none();
+        }
+        self.step_back(was);
+        control
     }
-}
 
-/// What a case had before it sent requests that are no part of it.
-pub(in crate::run) struct Aside {
-    last_exchange: Option<(Request, Option<Answer>)>,
-    ambiguous_write: Option<crate::run::schedule::attempt::AmbiguousWrite>,
-    transient_status: Option<super::transient::TransientStatus>,
-    was_reading: bool,
-    was_reading_bulk: bool,
+    /// Adds the items with these keys to a control. `None` unless every key has got an answer.
+    async fn look_up(&mut self, table: &str, keys: &[Value], control: &mut Control) -> Option<()> {
+        let mut single_keys = Vec::new();
+        for keys in keys.chunks(BATCH_KEYS_MAX) {
+            let input =
+                json!({ "RequestItems": { table: { "Keys": keys, "ConsistentRead": true } } });
+            let mut items = Vec::new();
+            let on_page = |answer: &Answer| {
+                let page = answer
+                    .at("/Responses")
+                    .and_then(|it| it.get(table)?.as_array());
+                items.extend(page.into_iter().flatten().cloned());
+            };
+            let request = Request::of("BatchGetItem", &input);
+            match self.send_batch(request, "/UnprocessedKeys", on_page).await {
+                Ok(answer) if answer.is_ok() => control.add(items, false),
+                _ => single_keys.extend(keys),
+            }
+        }
+        let mut is_answered = single_keys.len() <= SINGLE_LOOKUPS_MAX;
+        for key in single_keys.into_iter().take(SINGLE_LOOKUPS_MAX) {
+            let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
+            let answer = self
+                .send(Request::of("GetItem", &input), |_| false)
+                .await
+                .ok()?;
+            control.add(Vec::from_iter(answer.at("/Item").cloned()), false);
+            is_answered &= answer.is_ok();
+        }
+        is_answered.then_some(())
+    }
+
+    /// The items that the steps of the case expect.
+    fn listed_items(&self) -> Vec<Value> {
+        let lists = flattened(&self.case.steps)
+            .into_iter()
+            .map(|step| match step {
+                Step::Items(step) => json!([step.are, step.contain]),
+                Step::Export(step) => json!([step.are, step.contain]),
+                _ => Value::Null,
+            });
+        let lists = lists.flat_map(|it| it.as_array().cloned().unwrap_or_default());
+        let items = lists.flat_map(|it| it.as_array().cloned().unwrap_or_default());
+        items
+            .filter_map(|it| self.bindings.value(&it).ok())
+            .collect()
+    }
 }

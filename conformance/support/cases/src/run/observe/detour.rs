@@ -8,12 +8,14 @@ use serde_json::{Value, json};
 
 use super::scratch_model::ScratchModel;
 use super::session::{Session, Stop};
-use crate::blame::timeline::writes_items;
+use crate::case::paths::is_data_case_id;
 use crate::case::{CallStep, Step};
 use crate::finding::{Finding, Place, StepId, Wanted};
+use crate::judge::response::statement_errors;
 use crate::run::Answer;
 use crate::target::Request;
-use crate::tier::path::is_data_case_id;
+use crate::transcript::key_of;
+use crate::transcript::writes::{actions, writes_items};
 
 /// The errors of a write that has no effect because of what it says, and not because of its table's status.
 const ERRORS_OF_THE_WRITE: [&str; 4] = [
@@ -67,7 +69,7 @@ impl Session<'_> {
                     .iter()
                     .any(|it| is_defect_of_the_write(it, names_arn)) =>
             {
-                self.distrust_live_tables();
+                self.note_misanswered();
                 let error = findings.error().and_then(|it| it.error.clone());
                 if self.detours.reported.insert((call.call.clone(), error)) {
                     self.record_mismatch(findings);
@@ -81,20 +83,34 @@ impl Session<'_> {
         Ok(())
     }
 
+    /// Notes that the last request was a write that got the wrong response.
+    pub(in crate::run) fn note_misanswered(&mut self) {
+        if let Some((transcript, (request, _))) =
+            self.controls.of_case().zip(self.last_exchange.as_ref())
+        {
+            transcript.note_misanswered(request);
+        }
+    }
+
     /// Gives the items of a write the values that the model gives them. Returns whether the model knows those.
     async fn write_plainly(&mut self, call: &CallStep) -> Result<bool, Stop> {
-        let input = self.value(&call.input).await?;
+        let mut input = self.value(&call.input).await?;
+        let answer = self.last_exchange.as_ref().and_then(|it| it.1.as_ref());
+        let mut errors = answer.map(statement_errors).unwrap_or_default().into_iter();
+        if let Some(Value::Array(statements)) = input.get_mut("Statements") {
+            statements.retain(|_| errors.next() != Some(None));
+        }
         let (operation, input) = match lookback_traffic::story::without_statements(&input) {
             Some(transaction) => ("TransactWriteItems", transaction),
             None => (call.call.as_str(), input),
         };
-        let timeline = self.controls.timeline.as_ref();
-        let keys = actions(&input).into_iter().map(|(table, item)| {
-            let table = timeline?.table(timeline?.state_of(table)?)?;
-            let definition = table.definition.clone()?;
-            let names = definition.get("KeySchema")?.as_array()?.iter();
-            let names = names.filter_map(|it| it.get("AttributeName")?.as_str());
-            let key = Value::from_iter(names.filter_map(|it| Some((it, item.get(it)?.clone()))));
+        let transcript = self.controls.transcript.as_ref();
+        let keys = actions(operation, &input).into_iter().map(|action| {
+            let table = transcript?.table(transcript?.state_of(action.table)?)?;
+            let (definition, key) = (
+                table.definition.clone()?,
+                key_of(&table.key_names(), action.item)?,
+            );
             Some(Keyed {
                 table: table.name.clone(),
                 definition,
@@ -141,7 +157,7 @@ impl Session<'_> {
             false => Request::of(operation, input),
         };
         let may_omit =
-            is_consistent && self.controls.timeline.is_some() && request.body != plain.body;
+            is_consistent && self.controls.transcript.is_some() && request.body != plain.body;
         let answer = match self.send(request.clone(), |_| false).await {
             Err(Stop::Unsupported(_)) if may_omit => return self.send(plain, |_| false).await,
             answer => answer?,
@@ -158,9 +174,10 @@ impl Session<'_> {
             self.last_exchange = last_exchange;
             return Ok(answer);
         }
-        self.detours.omits_consistent_read = true;
-        // Whether a control or a step reads first depends on other cases.
-        self.record_mismatch(rejection.in_step(&StepId::of_any_call("steps/any", operation)));
+        if self.controls.aside.is_none() {
+            self.detours.omits_consistent_read = true;
+            self.record_mismatch(rejection.in_step(&StepId::of_any_call("steps/any", operation)));
+        }
         Ok(second)
     }
 }
@@ -189,32 +206,6 @@ struct Keyed {
     definition: Value,
     key: Value,
     item: Option<Value>,
-}
-
-/// The table, and the item or key, of each action of a write. A statement of PartiQL has none.
-fn actions(input: &Value) -> Vec<(&str, &Value)> {
-    fn item(action: &Value) -> Option<&Value> {
-        action.get("Item").or(action.get("Key"))
-    }
-    fn unwrapped(list: &Value) -> impl Iterator<Item = &Value> {
-        let wrappers = list.as_array().into_iter().flatten();
-        wrappers.filter_map(|it| it.as_object()?.values().next())
-    }
-    let batches = input
-        .get("RequestItems")
-        .and_then(Value::as_object)
-        .into_iter()
-        .flatten();
-    let batched = batches.flat_map(|(table, list)| {
-        unwrapped(list).filter_map(move |it| Some((&**table, item(it)?)))
-    });
-    let named = input
-        .get("TransactItems")
-        .into_iter()
-        .flat_map(unwrapped)
-        .chain([input]);
-    let named = named.filter_map(|it| Some((it.get("TableName")?.as_str()?, item(it)?)));
-    batched.chain(named).collect()
 }
 
 /// The items after a write on a model that holds only them.

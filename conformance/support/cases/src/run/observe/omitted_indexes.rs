@@ -6,9 +6,9 @@
 use lookback_traffic::dataset::{Expected, Index, Scalar, Schema, Write};
 use serde_json::{Value, json};
 
+use crate::case::paths::{flattened, is_data_case_id};
 use crate::case::{Case, Step};
 use crate::run::UnsupportedCapabilities;
-use crate::tier::path::{flattened, is_data_case_id};
 
 /// How one kind of index is named in `--lacks` and in requests.
 #[derive(PartialEq)]

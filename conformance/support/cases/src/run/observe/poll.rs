@@ -11,12 +11,12 @@ use std::time::{Duration, Instant};
 
 use super::real_time::RealTime;
 use super::session::{Session, Stop};
+use crate::case::paths::flattened;
 use crate::case::{Case, Step, generated};
 use crate::run::Answer;
 use crate::run::schedule::slots::LEND_SLOT_AFTER;
 use crate::run::steps::items::INDEX_WITHIN_S;
 use crate::run::steps::suspend::Suspension;
-use crate::tier::path::flattened;
 use crate::verdict::reason::CUT_SHORT;
 
 /// The default first pause, in seconds.

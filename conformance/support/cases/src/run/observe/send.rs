@@ -5,12 +5,13 @@ use serde_json::Value;
 
 use super::propagation;
 use super::session::{Session, Stop};
-use crate::blame::timeline::is_read;
 use crate::finding::{Finding, Place, Wanted};
-use crate::journal::Event;
+use crate::recording::Event;
+use crate::recording::tape::CONTROL_STEP;
 use crate::run::Answer;
 use crate::run::schedule::attempt::AmbiguousWrite;
 use crate::target::{Request, Unreachable};
+use crate::transcript::requests::is_read;
 use crate::verdict::reason::{FAULTY_CASE, Prerequisite};
 use lookback_account::shared_bucket::needs_own_bucket;
 
@@ -33,9 +34,10 @@ impl Session<'_> {
     /// sure that a request which writes items is idempotent.
     pub async fn send(
         &mut self,
-        request: Request,
+        mut request: Request,
         expected: impl Fn(&str) -> bool,
     ) -> Result<Answer, Stop> {
+        request.caller = self.controls.aside.unwrap_or(request.caller);
         let is_idempotent = request.operation.contains("Item");
         let expected = move |answer: &Answer| answer.error().is_some_and(&expected);
         self.exchange(&request, is_idempotent, expected).await
@@ -56,9 +58,14 @@ impl Session<'_> {
         if self.target.buckets().is_some_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
             return Err(Stop::Unsupported(Prerequisite::DedicatedBucket.reason()));
         }
-        let now_s = self.prepare_timeline(request).await?;
+        let now_s = self.before_request(request).await?;
         self.save_before_sending(request)?;
-        self.attempt.tape.record_event(|| Event::Step(self.step()));
+        self.attempt
+            .tape
+            .record_event(|| match self.controls.aside {
+                Some(_) => Event::Step(CONTROL_STEP.to_owned()),
+                None => Event::Step(self.step()),
+            });
         let mut quota_waited_s = 0.0;
         let mut backoff = self.options.backoff();
         // The failure and HTTP status of the last 5xx response to a non-idempotent write, which may have taken effect.
@@ -110,9 +117,7 @@ impl Session<'_> {
                 server_error = Some((self.findings(vec![difference]), answer.raw.status));
             }
         };
-        if let Some(timeline) = self.controls.of_case() {
-            timeline.note(request, &answer, now_s);
-        }
+        self.after_request(request, &answer, now_s);
         if let Some((failure, status)) = server_error {
             self.delete_duplicate_backups(request, &answer).await;
             if answer.raw.status < 500 {
@@ -154,7 +159,7 @@ impl Session<'_> {
             json: json.cloned(),
         };
         self.last_exchange = Some((request.clone(), Some(last_answer)));
-        if !self.controls.is_reading {
+        if self.controls.aside.is_none() {
             self.judge_relations(request, &answer);
         }
         if answer.is_ok() {

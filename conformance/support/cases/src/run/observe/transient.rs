@@ -10,11 +10,11 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::session::{Session, Stop};
+use crate::case::paths::flattened;
 use crate::case::{CallStep, Expectation, Step};
 use crate::finding::Finding;
 use crate::run::Answer;
 use crate::target::Request;
-use crate::tier::path::flattened;
 use crate::verdict::reason::{NOT_SHOWN, STATUS_MISSED};
 
 /// In a control attempt, the status has to last this many times the interval from its start to the response of the omitted request.

@@ -6,16 +6,18 @@
 //!   request may itself end that status, nothing shows afterwards that it arrived in time. A control attempt then leaves the
 //!   request out and measures whether the status lasts long enough.
 //! - Exports under one prefix have overlapped, and no manifest says which files are whose. The next attempt runs them in turn.
+//! - Bulk data was wrong, and no control says whose fault that is. The next attempt reads the controls in time.
 //!
-//! Wrong items that were returned before such an event are reliable, and end the attempts: a later pass must not hide them.
+//! Wrong items that were returned before such an event are reliable: a later pass must not hide them.
 
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use super::case::run_attempt;
 use super::slots::Slot;
 use crate::case::Case;
-use crate::finding::{Finding, Findings, Kind};
-use crate::journal::{Event, Tape};
+use crate::finding::{Blamed, Finding, Findings, Kind};
+use crate::recording::{Event, Tape};
 use crate::run::observe::session::Session;
 use crate::run::observe::transient::{DurationCheck, TransientStatus};
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
@@ -53,6 +55,11 @@ pub(in crate::run) struct AttemptPlan {
     /// Whether an export starts only after the others under its prefix have ended.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub separates_exports: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reads_bulk_controls: bool,
+    /// The wrong items of the attempt that has asked for controls.
+    #[serde(skip)]
+    wrong_items: Vec<Finding>,
 }
 
 /// One attempt at a case, with the events that make its result unreliable.
@@ -131,7 +138,46 @@ pub(in crate::run) async fn run(
     }
 }
 
+/// Whether wrong items are not judged, and no path is blamed anyway.
+fn lacks_controls(run: &CaseResult) -> bool {
+    let data = run.failure.iter().flat_map(Findings::counted);
+    let blames = Vec::from_iter(data.filter(|it| it.shows_wrong_items()).map(|it| it.blamed));
+    blames.contains(&Blamed::Unjudged) && !blames.iter().any(|it| matches!(it, Blamed::Path(_)))
+}
+
+/// What a recording keeps of an earlier attempt.
+#[derive(serde::Serialize, serde::Deserialize)]
+struct Unrepeated {
+    findings: Vec<Finding>,
+}
+
 impl Session<'_> {
+    /// Adds the wrong items of the attempt without controls that this one has not found again.
+    pub(in crate::run) fn with_unrepeated(&self, run: CaseResult) -> CaseResult {
+        let (tape, mut all) = (self.attempt.tape, run.failure.clone().unwrap_or_default());
+        let mut findings = self.attempt.plan.wrong_items.clone();
+        findings.retain(|earlier| {
+            let alike = all
+                .0
+                .iter()
+                .filter(|it| (&it.step, &it.place) == (&earlier.step, &earlier.place));
+            let items =
+                BTreeSet::from_iter(alike.clone().flat_map(|it| &it.items).map(|it| it.checksum));
+            alike.count() == 0 || earlier.items.iter().any(|it| !items.contains(&it.checksum))
+        });
+        if !tape.flag("has_unrepeated", !findings.is_empty()) {
+            return run;
+        }
+        all.0
+            .extend(tape.input("unrepeated", Unrepeated { findings }).findings);
+        CaseResult {
+            verdict: Verdict::Fail,
+            reason: None,
+            failure: Some(all),
+            ..run
+        }
+    }
+
     /// Finalises the result of this attempt, and requests another attempt if that could give a reliable verdict.
     pub(in crate::run) fn conclude(&mut self, run: CaseResult) -> CaseResult {
         if matches!(run.verdict, Verdict::Pass | Verdict::Unspecified)
@@ -151,7 +197,21 @@ impl Session<'_> {
                 attempt.next_plan.get_or_init(|| AttemptPlan {
                     server_error_streak: None,
                     duration_check,
-                    ..attempt.plan
+                    ..attempt.plan.clone()
+                });
+            } else if !attempt.plan.reads_bulk_controls
+                && self.controls.can_read
+                && self.case.has_bulk_data()
+                && lacks_controls(&run)
+            {
+                let findings = run.failure.iter().flat_map(Findings::counted);
+                attempt.next_plan.get_or_init(|| AttemptPlan {
+                    reads_bulk_controls: true,
+                    wrong_items: findings
+                        .filter(|it| it.shows_wrong_items())
+                        .cloned()
+                        .collect(),
+                    ..attempt.plan.clone()
                 });
             }
             return run;
@@ -191,7 +251,7 @@ impl Session<'_> {
             self.attempt.next_plan.get_or_init(|| AttemptPlan {
                 server_error_streak: Some((path, consecutive_500s)),
                 duration_check,
-                ..self.attempt.plan
+                ..self.attempt.plan.clone()
             });
         }
         CaseResult {

@@ -9,10 +9,11 @@ use lookback_client::ledger::Ledger;
 use super::attempt::{self, Attempt};
 use super::slots::Slot;
 use crate::bind::Bindings;
+use crate::case::paths::flattened;
 use crate::case::typed::untyped;
 use crate::case::{Case, Need, Step};
 use crate::finding::Findings;
-use crate::journal::{Event, Tape};
+use crate::recording::{Event, Tape};
 use crate::released::CaseRun;
 use crate::run::CreatedResources;
 use crate::run::observe::control::Controls;
@@ -22,7 +23,6 @@ use crate::run::steps::suspend;
 use crate::run::steps::teardown::clean_up;
 use crate::run::{Options, TargetLost};
 use crate::target::Target;
-use crate::tier::path::flattened;
 use crate::verdict::reason::{CONTINUED_LATE, FAULTY_CASE, Prerequisite};
 use crate::verdict::{CaseResult, Verdict};
 use crate::words::summary;
@@ -108,8 +108,9 @@ pub(in crate::run) async fn run_attempt(
         observed: std::mem::take(&mut session.observed),
         ..case_result(case, verdict, reason, failure, started)
     };
-    session.attempt.tape.record_event(|| Event::CleanUp);
     let run = session.conclude(run);
+    let run = session.with_unrepeated(run);
+    session.attempt.tape.record_event(|| Event::CleanUp);
     if session.attempt.tape.is_replay() {
         return Ok(run);
     }
@@ -156,7 +157,7 @@ fn new_session<'a>(
 ) -> Session<'a> {
     let description = target.describe();
     let prefix = attempt.tape.input("prefix", options.case_prefix(number));
-    let controls = Controls::of(case, &description.identities.other_region, attempt.tape);
+    let controls = Controls::of(case, &description.identities.other_region, &attempt);
     let mut bindings = Bindings::new();
     bindings.set("case", prefix.as_str());
     bindings.set(
@@ -207,7 +208,11 @@ async fn prepare_and_run_steps(session: &mut Session<'_>) -> Result<(), Stop> {
 async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.step_location.push("steps".to_owned());
     let case = session.case;
-    session.run_steps(&case.steps).await?;
+    let outcome = session.run_steps(&case.steps).await;
+    if matches!(outcome, Ok(()) | Err(Stop::Blocked)) {
+        session.check_sources().await;
+    }
+    outcome?;
     // A case that is about a write has not passed without it.
     match session.detours.unsupported.take() {
         Some(why)

@@ -11,7 +11,7 @@ use super::moved_clock::run_in_slot;
 use super::slots::{Slot, Slots};
 use super::{attempt, rerun};
 use crate::case::Case;
-use crate::journal::Tape;
+use crate::recording::Tape;
 use crate::released::{CaseRun, converted};
 use crate::run::observe::poll::estimated_idle_s;
 use crate::run::{CaseResult, Options};

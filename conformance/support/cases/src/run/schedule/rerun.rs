@@ -12,7 +12,7 @@ use std::time::Instant;
 use super::health::Health;
 use super::many::run_concurrently;
 use crate::case::Case;
-use crate::finding::{Blamed, Findings};
+use crate::finding::Findings;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::target::Target;
 use crate::words;
@@ -37,7 +37,7 @@ impl Options {
     pub(in crate::run) fn needs_rerun(&self, run: &CaseResult) -> bool {
         // An error that the control has got too has had its second try.
         let first = run.failure.as_ref().and_then(Findings::first);
-        let is_repeated = first.is_some_and(|it| it.blamed == Blamed::LiveTable);
+        let is_repeated = first.is_some_and(|it| it.blamed.is_live_table());
         let was_disturbed = (run.is_server_error() && !is_repeated) || run.lost_its_connection();
         // A case that was resumed from the state file of `--resume` (`keeper`) would take days to repeat.
         let store = self.keeper.as_ref();

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::mismatch::requested_backups;
+use super::continuation::requested_backups;
 use crate::case::step::OtherCaller;
 use crate::case::{CallStep, Expectation, Raw};
 use crate::finding::Finding;

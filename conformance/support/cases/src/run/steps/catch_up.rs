@@ -6,11 +6,10 @@
 //! Neither is a check. Once the service has had its time the case continues, and its next steps judge the service.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
-use crate::blame::control::Control;
 use crate::case::{EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S};
 use crate::run::observe::session::{Session, Stop};
 use crate::target::{Caller, Request, retry};
@@ -85,11 +84,11 @@ impl Session<'_> {
     /// Lets the part of a long wait pass after which items should have expired, and waits for that. Returns the seconds left.
     pub(in crate::run) async fn pass_expiry(&mut self, seconds: f64) -> Result<f64, Stop> {
         let tape = self.attempt.tape;
-        let timeline = self
+        let transcript = self
             .controls
             .of_case()
             .filter(|_| seconds >= EXPIRY_WAIT_S_MIN);
-        let ended = timeline.map(|it| it.states_ended_by_expiry());
+        let ended = transcript.map(|it| it.states_ended_by_expiry());
         self.end_states(ended.unwrap_or_default(), true).await?;
         if !tape.flag(
             "awaits_expiry",
@@ -135,13 +134,7 @@ impl Session<'_> {
             let Ok(items) = self.scan(&table, None).await else {
                 continue;
             };
-            let has_overdue_item = items.iter().any(is_overdue);
-            if let Some(timeline) = self.controls.of_case()
-                && let Some(state) = timeline.state_of(&table)
-            {
-                timeline.set_control(state, Arc::new(Control(Ok(items))));
-            }
-            if has_overdue_item {
+            if items.iter().any(is_overdue) {
                 return Ok(true);
             }
         }

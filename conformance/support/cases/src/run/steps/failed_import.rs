@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::case::Step;
 use crate::finding::{Findings, Insight};
 use crate::run::observe::session::Session;
-use crate::target::Request;
+use crate::target::{Caller, Request};
 
 const REASON_CHARS_MAX: usize = 400;
 
@@ -20,7 +20,7 @@ impl Session<'_> {
         if let Some(first) = findings.0.first_mut()
             && self.missing_variable.is_none()
         {
-            let was = self.step_aside();
+            let was = self.step_aside(Caller::Own);
             let why = self.failure_of_import(table).await;
             self.step_back(was);
             if let Some([code, message]) = why {
@@ -37,8 +37,8 @@ impl Session<'_> {
     /// The code and the message.
     async fn failure_of_import(&mut self, table: &str) -> Option<[String; 2]> {
         let table = self.text(table).await.ok()?;
-        let timeline = self.controls.timeline.as_ref()?;
-        let arn = &timeline.table(timeline.state_of(&table)?)?.import_arn;
+        let transcript = self.controls.transcript.as_ref()?;
+        let arn = &transcript.table(transcript.state_of(&table)?)?.import_arn;
         let request = Request::of("DescribeImport", &json!({ "ImportArn": arn.as_ref()? }));
         let answer = self.send(request, |_| false).await.ok()?;
         let description = answer.at("/ImportTableDescription")?;

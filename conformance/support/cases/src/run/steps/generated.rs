@@ -3,6 +3,7 @@
 mod export;
 pub(in crate::run) mod source;
 mod table;
+mod view;
 mod write;
 
 use lookback_traffic::dataset::Dataset;

@@ -2,15 +2,16 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::blame::timeline::Items;
+use crate::blame::{self, reads::Repeated, trace::Subject};
 use crate::case::{ItemsStep, generated};
-use crate::finding::{Finding, Wanted};
+use crate::finding::{Finding, Mismatch, Wanted};
 use crate::judge::insight;
 use crate::judge::listed::{self, ListedItems};
 use crate::judge::wrong::Compared;
-use crate::run::observe::acquittal::blames_beside;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::{Session, Stop};
+use crate::target::Caller;
+use crate::transcript::Items;
 use lookback_client::pagination::Cursors;
 
 /// The default time for an index to catch up with its table (`within_s`), in seconds.
@@ -48,10 +49,9 @@ impl Session<'_> {
         // A consistent Scan must be correct immediately; an index is eventually consistent.
         let default_s = if index.is_some() { INDEX_WITHIN_S } else { 0.0 };
         let within_s = self.quantity(step.within_s.as_ref(), default_s).await?;
-        if let Some((timeline, are)) = self.controls.of_case().zip(expected.are.as_array())
-            && index.is_none()
-        {
-            timeline.note_expected(&table, || Items::Listed(are.clone()));
+        let items = Items::Listed(expected.expected().cloned().unwrap_or_default());
+        if let Some(transcript) = self.controls.of_case().filter(|_| index.is_none()) {
+            transcript.note_expected(&table, || items.clone());
         }
         let index = index.as_deref();
         let compared = self
@@ -61,30 +61,25 @@ impl Session<'_> {
             return Ok(());
         }
         let blames = if index.is_none() {
-            let items = expected.expected().cloned().map(Items::Listed);
-            self.blame_scan(&table, &compared, items.as_ref()).await
+            self.blames(Subject::Table(&table), &compared, Some(&items))
+                .await
         } else {
-            let was = self.step_aside();
-            let mut stand_in = self.stand_in(&table).await;
-            // A case need not list the items of an imported table. Those of its index must not be lost with them.
-            if let (None, Some(indexed)) = (&stand_in, expected.expected())
-                && self.controls.timeline.is_some()
-            {
-                let scanned = self.scan(&table, None).await.unwrap_or_default();
-                stand_in = self
-                    .table_like(&table, || [scanned, indexed.clone()].concat())
-                    .await;
+            let state = self
+                .controls
+                .transcript
+                .as_ref()
+                .and_then(|it| it.state_of(&table));
+            // With the expected entries beside its items, a copy passes on nothing but further ones.
+            let found = std::slice::from_ref(&compared);
+            let mut repeated = Repeated::new(state, found, |it| it.mismatch != Mismatch::Extra);
+            let (was, indexed) = (self.step_aside(Caller::Own), items.to_vec());
+            while let Some((stand_in, live)) = self.next_stand_in(&mut repeated, &indexed).await {
+                if let Ok(live) = self.compare_listed(&live, index, &expected, within_s).await {
+                    repeated.note(stand_in, &[live]);
+                }
             }
-            self.controls.has_judged_step = stand_in.is_some();
-            let live = match stand_in {
-                Some(live) => self
-                    .compare_listed(&live, index, &expected, within_s)
-                    .await
-                    .ok(),
-                None => None,
-            };
             self.step_back(was);
-            blames_beside(&compared, live.as_slice())
+            repeated.blames(self.controls.transcript.as_ref()).concat()
         };
         let insight = insight::of_story(
             step.note.as_deref(),
@@ -92,7 +87,7 @@ impl Session<'_> {
             &compared,
             &blames,
         );
-        Err(self.fail(self.findings_of(&compared, &blames, insight)))
+        Err(self.fail(blame::findings(self.step_id(), &compared, &blames, insight)))
     }
 
     /// Scans until the items are right, or the time is over.

@@ -8,30 +8,20 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::files::into_answer;
+use super::continuation::{
+    bound_variables, can_continue_after, is_poll, is_read, operation, requested_backups,
+};
 use super::step::{kind_of, writes};
 use crate::case::Step;
-use crate::finding::{
-    Blamed, Finding, Findings, Kind, RecoveryPath, StepId, Tier, Verdict, reads_items,
-};
+use crate::case::paths::compares_data;
+use crate::case::paths::flattened;
+use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepId, Verdict, Wanted};
 use crate::pattern::Difference;
 use crate::released::{Failure, finding_of};
 use crate::run::Answer;
 use crate::run::observe::session::{Session, Stop};
-use crate::target::Request;
-use crate::tier::compares_data;
-use crate::tier::path::flattened;
 use crate::words;
 
-/// Statuses that end without any further request.
-const TRANSIENT_STATUSES: [&str; 6] = [
-    "CREATING",
-    "UPDATING",
-    "DELETING",
-    "ENABLING",
-    "DISABLING",
-    "IN_PROGRESS",
-];
 /// The operations that set up a table, and are no part of any path.
 const TABLE_CHANGES: [&str; 3] = ["CreateTable", "UpdateTable", "UpdateTimeToLive"];
 /// The name of the case variable that stores the mismatches while the case is suspended. No `${name}` can refer to it.
@@ -66,11 +56,6 @@ impl Mismatches {
 
     pub fn has_wrong_items(&self) -> bool {
         self.failures.iter().any(Findings::has_wrong_items)
-    }
-
-    pub fn blames(&self, path: RecoveryPath) -> bool {
-        let mut findings = self.failures.iter().flat_map(|it| &it.0);
-        findings.any(|it| it.recovery_path() == Some(path))
     }
 
     /// Reads what a suspended case has saved, also under an earlier release.
@@ -219,10 +204,11 @@ impl Session<'_> {
         }
     }
 
-    /// Whether a read has failed on a live table: the step's own, or its control.
+    /// Whether a read may have failed on a live table: the step's own, or its control.
     fn is_of_live_table(&self, step: &Step, finding: &Finding) -> bool {
         let index = self.step_path.first().copied().unwrap_or(0);
-        finding.blamed == Blamed::LiveTable
+        finding.blamed.is_live_table()
+            || finding.blamed == Blamed::Unjudged
             || RecoveryPath::of_compared_items(self.case, index, step).is_none()
     }
 
@@ -272,7 +258,7 @@ impl Session<'_> {
         let is_stopped_by_write = stopping.is_some_and(|it| writes(it) || changes_live_table(it));
         let last = self.mismatches.failures.last().and_then(Findings::first);
         let is_unreadable =
-            last.is_some_and(|it| it.blamed == Blamed::LiveTable && it.step.index == Some(index));
+            last.is_some_and(|it| it.blamed.is_live_table() && it.step.index == Some(index));
         skipped_check.blamed = match recovery_path {
             // The path that has failed may be an earlier one than that of the comparison.
             Some(path) if skipped_check.kind == Kind::NotReturned => {
@@ -352,9 +338,33 @@ impl Session<'_> {
                 .zip(path.first())
                 .is_some_and(|(index, end)| index < *end)
         };
-        failure.0.extend(all.filter(is_earlier).cloned());
+        let steps = self
+            .case
+            .steps
+            .get(path.first().copied().unwrap_or(usize::MAX));
+        let earlier = Vec::from_iter(all.filter(is_earlier).cloned());
         self.step_path = path;
-        self.record_skipped_comparison(None, false);
+        // A server error in every attempt is a rejection like any other.
+        let cause = failure
+            .0
+            .first_mut()
+            .filter(|it| it.is_wrong_status_or_error())
+            .and_then(|error| {
+                let mut steps = flattened(std::slice::from_ref(steps?)).into_iter();
+                let step = steps.find(|it| operation(it) == Some(error.operation()))?;
+                let rejection = Finding {
+                    wanted: Wanted::HttpStatus(200),
+                    ..error.clone()
+                };
+                let is_valid =
+                    matches!(step, Step::Call(it) if !it.expect.iter().any(|it| it.wants_error()));
+                (is_valid && self.blocks_recovery(step, &rejection)).then(|| {
+                    *error = rejection;
+                    words::cause(error)
+                })
+            });
+        failure.0.extend(earlier);
+        self.record_skipped_comparison(cause, false);
         failure.0.append(&mut self.mismatches.skipped_checks);
         failure
     }
@@ -380,122 +390,6 @@ impl Session<'_> {
     }
 }
 
-/// Whether later steps can still be checked despite these findings.
-fn can_continue_after(step: &Step, findings: &[&Finding], answer: Option<&Answer>) -> bool {
-    let mut findings = findings
-        .iter()
-        .filter(|it| it.tier() != Some(Tier::Wording));
-    let has_failed = |it: &Finding| it.got.string().is_some_and(|it| it == "FAILED");
-    match step {
-        Step::Call(call) if is_read(step) && is_poll(step) => {
-            let json = answer.and_then(|answer| answer.json.as_ref());
-            let describe_operations = [
-                "DescribeImport",
-                "DescribeExport",
-                "DescribeBackup",
-                "DescribeTable",
-            ];
-            let reports_status =
-                describe_operations.contains(&call.call.as_str()) || call.call.starts_with("List");
-            let has_final_status = reports_status && !json.is_some_and(has_transient_status);
-            findings.all(|it| has_final_status && !it.is_wrong_status_or_error() && !has_failed(it))
-        }
-        Step::Call(_) | Step::Pages(_) if is_read(step) => !findings.any(|it| {
-            it.got
-                .string()
-                .is_some_and(|it| TRANSIENT_STATUSES.contains(&&*it))
-                || has_failed(it)
-        }),
-        // The `$write` pseudo-operation sends many generated writes. It records a few wrong responses itself, and fails only if
-        // the data cannot be used: for example, too many writes had an unexpected result, or the table does not exist.
-        Step::Call(call) if call.call.starts_with('$') => false,
-        Step::Call(_) => {
-            // After a server error it is unknown whether the write took effect.
-            let is_unknown = answer.is_none_or(|answer| answer.raw.status >= 500);
-            !findings.any(|it| {
-                is_unknown
-                    || it.is_wrong_rejection()
-                    || it.is_wrong_acceptance()
-                    || it.pointer().is_some_and(|it| it.contains("/Unprocessed"))
-            })
-        }
-        Step::Export(_) => {
-            !findings.any(|it| it.pointer() == Some("/ExportDescription/ExportStatus"))
-        }
-        Step::Items(_) | Step::Objects(_) | Step::Object(_) => true,
-        _ => false,
-    }
-}
-
-/// The backups of a listing that are what it asked for, if there are any. A case that went on with another one would blame the
-/// path for returning its items.
-pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
-    let listing = answer
-        .as_ref()
-        .filter(|_| request.operation == "ListBackups");
-    let mut body = listing?.json.clone()?;
-    let summaries = body.get_mut("BackupSummaries")?.as_array_mut()?;
-    let input: Value = serde_json::from_slice(&request.body).ok()?;
-    let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
-    let created_s = |it: &Value| it.get("BackupCreationDateTime")?.as_f64();
-    summaries.retain(|it| {
-        let matches = |member| {
-            input
-                .get(member)
-                .is_none_or(|asked| it.get(member) == Some(asked))
-        };
-        let is_recent = created_s(it)
-            .zip(since_s)
-            .is_none_or(|(it, since_s)| it >= since_s.floor());
-        is_recent && matches("BackupType") && matches("TableName")
-    });
-    (!summaries.is_empty()).then(|| into_answer(body))
-}
-
 fn blames_path(findings: &Findings) -> bool {
     findings.0.iter().any(|it| it.recovery_path().is_some())
-}
-
-fn has_transient_status(value: &Value) -> bool {
-    match value {
-        Value::String(text) => TRANSIENT_STATUSES.contains(&text.as_str()),
-        Value::Array(values) => values.iter().any(has_transient_status),
-        Value::Object(members) => members.values().any(has_transient_status),
-        _ => false,
-    }
-}
-
-fn operation(step: &Step) -> Option<&str> {
-    match step {
-        Step::Call(step) => Some(&step.call),
-        Step::Pages(step) => Some(&step.pages),
-        _ => None,
-    }
-}
-
-/// Whether a step is read-only.
-fn is_read(step: &Step) -> bool {
-    match operation(step) {
-        Some(name) => reads_items(name) || name.starts_with("Describe") || name.starts_with("List"),
-        None => matches!(
-            step,
-            Step::Items(_) | Step::Objects(_) | Step::Object(_) | Step::Let(_)
-        ),
-    }
-}
-
-fn is_poll(step: &Step) -> bool {
-    matches!(step, Step::Call(call) if call.until.is_some())
-}
-
-/// The variables that a step sets, each with its JSON pointer into the response.
-pub(in crate::run) fn bound_variables(step: &Step) -> Option<&BTreeMap<String, String>> {
-    match step {
-        Step::Call(step) => Some(&step.bind),
-        Step::Pages(step) => Some(&step.bind),
-        Step::Objects(step) => Some(&step.bind),
-        Step::Object(step) => Some(&step.bind),
-        Step::Export(step) => Some(&step.bind),
-        _ => None,
-    }
 }

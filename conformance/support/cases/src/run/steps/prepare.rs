@@ -65,8 +65,10 @@ impl Session<'_> {
                 match self.send_for_preparation(request).await {
                     // The control will show that the live table lacks this item.
                     Err(Stop::Fail(rejection))
-                        if self.controls.timeline.is_some() && self.case.unspecified.is_none() =>
+                        if self.controls.transcript.is_some()
+                            && self.case.unspecified.is_none() =>
                     {
+                        self.note_misanswered();
                         self.record_mismatch(rejection)
                     }
                     outcome => outcome?,
@@ -120,7 +122,7 @@ impl Session<'_> {
     /// Creates a table of `tables`. If the service rejects it, a case that can do without indexes reports that and tries so.
     async fn prepare_table(&mut self, definition: &Value) -> Result<(), Stop> {
         let rejection = match self.create_table(definition).await {
-            Err(Stop::Fail(rejection)) if self.controls.timeline.is_some() => rejection,
+            Err(Stop::Fail(rejection)) if self.controls.transcript.is_some() => rejection,
             outcome => return outcome,
         };
         for omitted in OmittedIndexes::to_try(self.case, definition) {

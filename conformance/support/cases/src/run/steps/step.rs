@@ -4,12 +4,12 @@ use std::time::Instant;
 
 use futures::future::BoxFuture;
 
-use crate::blame::timeline::writes_items;
 use crate::case::generated::WRITE;
 use crate::case::{CallStep, Step, WaitStep};
 use crate::finding::StepKind;
 use crate::judge::response;
 use crate::run::observe::session::{Session, Stop};
+use crate::transcript::writes::writes_items;
 
 impl Session<'_> {
     /// Runs the steps. If one ends the case, `step_location` and `step_path` still point to it.
@@ -25,9 +25,9 @@ impl Session<'_> {
                 self.step_path.push(index);
                 (self.step_label, self.step_kind) = (step.label(), kind_of(step));
                 if !writes(step)
-                    && let Some(timeline) = self.controls.of_case()
+                    && let Some(transcript) = self.controls.of_case()
                 {
-                    timeline.hold();
+                    transcript.hold();
                 }
                 let description = match step {
                     Step::Wait(WaitStep { why: Some(why), .. }) => {
@@ -42,20 +42,24 @@ impl Session<'_> {
                 shared
                     .current_steps()
                     .insert(id.clone(), (Instant::now(), description));
-                self.controls.has_judged_step = false;
+                self.before_step(steps.get(index..).unwrap_or_default())
+                    .await;
                 let outcome = self.run_step(step).await;
+                self.after_step(step);
                 shared.current_steps().remove(id);
                 let outcome = match outcome {
                     Err(stop) => self.past_write(step, stop).await,
                     done => done,
                 };
                 match outcome {
-                    // A case whose right response is unknown (`unspecified`) does not continue after a mismatch.
-                    Err(Stop::Fail(mut findings)) if self.case.unspecified.is_none() => {
-                        self.blame_read(step, &mut findings).await;
-                        self.blame_earlier_read(step, &mut findings).await;
-                        self.blame_without_control(step, &mut findings).await;
-                        self.blame_path(step, &mut findings);
+                    Err(Stop::Fail(mut findings)) => {
+                        self.repeat_read(step, &mut findings).await;
+                        let index = self.step_path.first().copied().unwrap_or(0);
+                        crate::blame::name_path(self.case, index, step, &mut findings);
+                        // A case whose right response is unknown does not continue after a mismatch.
+                        if self.case.unspecified.is_some() {
+                            return Err(Stop::Fail(findings));
+                        }
                         self.explain_by_import(step, &mut findings).await;
                         self.handle_step_failure(step, findings)?
                     }

@@ -7,8 +7,8 @@ use jiff::Timestamp;
 use lookback_client::ledger::Ledger;
 use serde_json::{Value, json};
 
-use crate::journal::resume::state::ExistingTable;
-use crate::journal::resume::{ResumeStore, Waiting};
+use crate::resume::state::ExistingTable;
+use crate::resume::{ResumeStore, Waiting};
 use crate::run::CreatedResources;
 use crate::run::observe::service_clock::service_now_s;
 use crate::run::observe::session::{Session, Stop};

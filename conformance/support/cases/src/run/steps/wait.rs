@@ -19,9 +19,9 @@ const INTERRUPT_CHECK_S: f64 = 0.5;
 impl Session<'_> {
     pub(in crate::run) async fn run_wait(&mut self, step: &WaitStep) -> Result<(), Stop> {
         if step.is_for_lag()
-            && let Some(timeline) = self.controls.of_case()
+            && let Some(transcript) = self.controls.of_case()
         {
-            timeline.note_lag_passed();
+            transcript.note_lag_passed();
         }
         // After a wait, later steps no longer rely on a temporary status such as CREATING.
         self.attempt.transient_status = None;

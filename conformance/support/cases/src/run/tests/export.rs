@@ -38,7 +38,7 @@ async fn an_unreadable_export_does_not_prove_that_an_item_is_absent() {
         (overwrite("${data_key}", "not gzip"), "cannot be parsed"),
         (
             overwrite("${folder}manifest-files.json", "not JSON"),
-            "no data file",
+            "a file manifest that cannot be read",
         ),
     ] {
         let failure = check_absence_after(&[damage]).await.failure.unwrap();

@@ -169,9 +169,10 @@ async fn latency_fails_no_case() {
 
 #[tokio::test]
 async fn occasional_500s_fail_no_case_and_leave_nothing_behind() {
-    let (mut problems, calls) = (Vec::new(), Arc::new(AtomicU32::new(0)));
+    let mut problems = Vec::new();
     for case in selected_cases(&["backup-", "rate/", "import/", "lifecycle/"]) {
-        let calls = calls.clone();
+        // A case's faults do not depend on how many calls the others make.
+        let calls = AtomicU32::new(crc32fast::hash(case.id.as_bytes()) >> 8);
         let network = faulty_network(move |_| {
             let call = calls.fetch_add(1, Ordering::Relaxed);
             // Pseudo-random but repeatable: about one call in 49 gets each kind of fault.

@@ -2,12 +2,12 @@
 
 use serde_json::Value;
 
-use crate::blame::timeline::Items;
 use crate::case::ExportStep;
 use crate::case::generated::{ChangeData, ExportData, data_reference};
 use crate::judge::allowed_versions::AllowedVersions;
 use crate::judge::export::{ExportCheck, ExportPeriod};
 use crate::run::observe::session::{Session, Stop};
+use crate::transcript::Items;
 
 impl Session<'_> {
     /// Builds the check for an `export` step, and says what the table held; `None` unless the step refers to generated data.

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use lookback_traffic::dataset::{Activity, Expected, Key, Kind, Schema, Write};
 use serde_json::{Value, json};
 
-use crate::blame::timeline::Items;
 use crate::case::CallStep;
 use crate::case::generated::WriteInput;
 use crate::finding::{Finding, Place, Wanted};
@@ -15,6 +14,7 @@ use crate::run::observe::poll::Poll;
 use crate::run::observe::session::{Session, Stop};
 use crate::run::steps::files::into_answer;
 use crate::target::Request;
+use crate::transcript::Items;
 
 /// How long a batch may go without progress, in seconds.
 const UNPROCESSED_S_MAX: f64 = 60.0;
@@ -28,8 +28,8 @@ impl Session<'_> {
             Some(Some(at_s)) => Activity::PutExpiring(at_s as u64),
             Some(None) => return Err(self.invalid_case("`expiring_at` is not a number")),
         };
-        if let Some(timeline) = self.controls.of_case() {
-            timeline.note_expected(&input.table, || Items::Generated(dataset.clone()));
+        if let Some(transcript) = self.controls.of_case() {
+            transcript.note_expected(&input.table, || Items::Generated(dataset.clone()));
         }
         let mut round = Round {
             schema: dataset.schema(),
@@ -79,13 +79,12 @@ impl Session<'_> {
         // After a wrong response, a case about the live table continues only if at most a quarter of the item writes had an
         // unexpected result. A recovery path is judged by whatever the table holds.
         let unexpected_count = round.unexpected_effects.len() - round.omitted_count;
-        let goes_on = match self.controls.timeline {
+        let goes_on = match self.controls.transcript {
             Some(_) => unexpected_count < round.effect_count.max(1),
             None => unexpected_count * 4 <= round.effect_count,
         };
         match round.failure {
             Some(Stop::Fail(failure)) if goes_on && self.case.unspecified.is_none() => {
-                self.distrust_live_tables();
                 self.record_mismatch(failure)
             }
             Some(stop) => return Err(stop),
@@ -191,7 +190,7 @@ struct Round {
 impl Round {
     async fn send(&mut self, session: &mut Session<'_>, write: &Write) -> Result<(), Stop> {
         let is_valid = write.expected.is_accepted();
-        let takes_detours = session.controls.timeline.is_some();
+        let takes_detours = session.controls.transcript.is_some();
         let sent = self.send_and_check(session, write).await;
         let is_plain = |write: &Write| {
             let single = write.effects.first().cloned().map(Write::single);
@@ -270,7 +269,7 @@ impl Round {
         };
         let failure = session.fail(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
         // Other operations may mean the item by this error, which must not keep a path from being judged.
-        let table_is_gone = write.operation == "PutItem" || session.controls.timeline.is_none();
+        let table_is_gone = write.operation == "PutItem" || session.controls.transcript.is_none();
         if table_is_gone && answer.error() == Some("ResourceNotFoundException") {
             return Err(failure);
         }

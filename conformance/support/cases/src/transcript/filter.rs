@@ -12,16 +12,16 @@ use serde_json::{Value, json};
 pub struct Filter(pub Option<Value>);
 
 impl Filter {
-    /// Whether the item is exported. One that cannot be parsed counts as exported whole.
-    pub fn selects(&self, item: &Value) -> bool {
-        self.apply(item).is_none_or(|(is_selected, _)| is_selected)
+    /// What is exported of an item at the start and at the end of a period. The filter sees the latest image (EXPORT-INCR-027).
+    /// An item that cannot be parsed counts as exported whole.
+    pub fn images(&self, items: [Option<&Value>; 2]) -> [Option<Value>; 2] {
+        let images =
+            items.map(|it| it.map(|it| self.apply(it).unwrap_or_else(|| (true, it.clone()))));
+        let is_selected = images.iter().flatten().next_back().is_some_and(|it| it.0);
+        images.map(|it| it.filter(|_| is_selected).map(|it| it.1))
     }
 
-    /// The attributes of the item that are exported.
-    pub fn project(&self, item: &Value) -> Value {
-        self.apply(item).map_or_else(|| item.clone(), |(_, it)| it)
-    }
-
+    /// Whether the item is selected, and the attributes of it that are exported.
     fn apply(&self, item: &Value) -> Option<(bool, Value)> {
         let specification = self.0.as_ref()?;
         let text = |member| specification.get(member).and_then(Value::as_str);

@@ -1,4 +1,6 @@
-//! Which recovery paths the steps of a case take.
+//! What a case can find, as its steps show: its tier, and the recovery paths that it takes.
+//!
+//! A case declares neither, so both also apply to users' own cases.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +9,9 @@ use serde_json::Value;
 
 use crate::bind::mentions;
 pub use crate::case::step::flattened;
-use crate::case::{Case, Step};
+use crate::case::{Case, Expectation, Step};
 pub use crate::finding::RecoveryPath;
+use crate::finding::{EXPORT_MEMBERS, ITEM_MEMBERS, Tier, json_mentions_any, reads_items};
 
 /// Whether a case belongs to a `data-*` group of cases, which send edge-case data through a recovery path.
 pub fn is_data_case_id(id: &str) -> bool {
@@ -115,5 +118,42 @@ impl RecoveryPath {
             None if prepared.is_some() => None,
             None => Self::last_started(case, index),
         }
+    }
+}
+
+impl Tier {
+    /// The most severe kind of difference that a case can find.
+    pub fn of_case(case: &Case) -> Self {
+        match case.steps.iter().any(compares_data) {
+            true => Self::Data,
+            false => Self::Behaviour,
+        }
+    }
+}
+
+/// Whether a step checks which items a table or an export holds.
+pub(crate) fn compares_data(step: &Step) -> bool {
+    let mentions_any = |expectation: &Expectation, members: &[&str]| {
+        let json = serde_json::to_string(expectation).unwrap_or_default();
+        !expectation.wants_error() && json_mentions_any(&json, members)
+    };
+    match step {
+        Step::Items(_) => true,
+        Step::Export(step) => {
+            step.lists().next().is_some()
+                || step
+                    .expect
+                    .iter()
+                    .any(|it| mentions_any(it, &EXPORT_MEMBERS))
+        }
+        Step::Call(step) => {
+            let mut expectations = step.expect.iter().chain(&step.until);
+            reads_items(&step.call) && expectations.any(|it| mentions_any(it, &ITEM_MEMBERS))
+        }
+        Step::Pages(step) => {
+            reads_items(&step.pages) && step.expect.iter().any(|it| it.body.is_some())
+        }
+        Step::Each(step) => step.steps.iter().any(compares_data),
+        _ => false,
     }
 }

@@ -1,22 +1,33 @@
 //! A *twin* is a new live table that gets the writes of another, up to one of its states.
 //!
-//! It is the control where no live table has shown that state: for an import, for a copy that was written to, for a way of
-//! reading that was not tried in time, and for a state that had ended before the service first differed from a case.
-
-use std::sync::Arc;
+//! It is the control where no live table has been in that state: for an import, for a copy that was written to, and for other
+//! reads than a Scan. It does not depend on when it is made, so it is made only after wrong items.
 
 use lookback_client::Request;
 use lookback_protocol::wire::AnswerItem;
 use serde_json::{Value, json};
 
 use super::control::Control;
-use super::timeline::{Items, State, Timeline};
+use super::readings::Lack;
+use super::{Items, State, Transcript, elements};
+
+/// How many items a sample has: one batch (ITEM-016).
+pub const BATCH_ITEMS_MAX: usize = 25;
 
 /// The lists of indexes in a table's definition, and the members of a restore that replace them.
 const INDEX_LISTS: [(&str, &str); 2] = [
     ("GlobalSecondaryIndexes", "GlobalSecondaryIndexOverride"),
     ("LocalSecondaryIndexes", "LocalSecondaryIndexOverride"),
 ];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Twin {
+    pub state: State,
+    /// Whether it gets only the first items of an import.
+    pub is_sample: bool,
+    /// [`Table::revision`](super::Table) when it was asked for.
+    revision: usize,
+}
 
 /// How to fill a twin.
 #[derive(Debug, Default)]
@@ -42,33 +53,56 @@ impl Items {
     }
 }
 
-impl Timeline {
-    /// How to give the table `twin` this state. `None` if the items that an imported table began with are not known.
-    pub fn recipe(&self, state: State, twin: &str) -> Option<Recipe> {
-        let table = self.table(state)?;
+impl Transcript {
+    pub fn twin_of(&self, state: State) -> Twin {
+        Twin {
+            state,
+            is_sample: false,
+            revision: self.table(state).map_or(0, |it| it.revision),
+        }
+    }
+
+    /// What a twin, or its sample, has shown; `None` if that will never be known.
+    pub fn twin(&self, state: State, is_sample: bool) -> Result<Option<&Control>, Lack> {
+        let twin = Twin {
+            is_sample,
+            ..self.twin_of(state)
+        };
+        let shown = self.twins.get(&twin).ok_or(Lack::Twin(twin))?;
+        Ok(shown.as_ref())
+    }
+
+    pub fn note_twin(&mut self, twin: Twin, control: Option<Control>) {
+        self.twins.insert(twin, control);
+    }
+
+    /// How to make the table `name` this twin. `None` if the items that its table began with are not known.
+    pub fn recipe(&self, twin: Twin, name: &str) -> Option<Recipe> {
+        let (state, table) = (twin.state, self.table(twin.state)?);
         // No write repeats the deletion of expired items, so the twin starts from the last state that was read.
-        let earlier = Self::back_from(state).filter(|_| table.expires_items);
-        let mut read = earlier.filter_map(|it| Some((it, self.control(it)?)));
-        let is_read = |(_, it): &(State, Arc<Control>)| it.0.is_ok();
-        let (mut recipe, written_count) = match (read.find(is_read), &table.source) {
+        let mut earlier = state.and_earlier().filter(|_| table.expires_items);
+        let read = earlier.find_map(|it| Some((it, self.control(it).ok()??)));
+        let (mut recipe, written_count) = match (read, &table.source) {
             (Some((read, control)), _) => {
-                (Recipe::of(control.items().to_vec()), self.write_count(read))
+                let items = control.items().cloned().collect();
+                (Recipe::of(items), self.write_count(read))
             }
             (None, None) => (Recipe::default(), 0),
             (None, Some(source)) => match source.states.last() {
-                Some(state) => (self.recipe(*state, twin)?, 0),
-                None => (Recipe::of(table.imported.as_ref()?.to_vec()), 0),
+                Some(state) => (self.recipe(self.twin_of(*state), name)?, 0),
+                None => (Recipe::of(table.writes.imported.as_ref()?.to_vec()), 0),
             },
         };
-        let writes = table.writes.get(written_count..self.write_count(state))?;
-        for (write, was_accepted) in writes {
+        if twin.is_sample {
+            recipe.items.truncate(BATCH_ITEMS_MAX);
+        }
+        for write in (table.writes.list).get(written_count..self.write_count(state))? {
             let mut others = self.tables.iter().filter(|it| it.name != table.name);
-            let is_shared = others.any(|it| names_table(write, &it.name));
+            let is_shared = others.any(|it| names_table(&write.request, &it.name));
             // Another table may be the reason for a rejection.
-            if *was_accepted || !is_shared {
-                recipe
-                    .writes
-                    .extend(addressed_to(write, &table.name, twin, is_shared));
+            if write.is_accepted || !is_shared {
+                let addressed = addressed_to(&write.request, &table.name, name, is_shared);
+                recipe.writes.extend(addressed);
             }
         }
         Some(recipe)
@@ -172,8 +206,4 @@ pub(super) fn with_index_updates(mut definition: Value, update: &Value) -> Optio
     );
     members.insert("GlobalSecondaryIndexes".to_owned(), indexes.into());
     definition_of(&definition, None)
-}
-
-fn elements(list: &Value) -> &[Value] {
-    list.as_array().map_or(&[], Vec::as_slice)
 }

@@ -13,11 +13,11 @@ use super::CreatedResources;
 use super::error::ResumeError;
 use super::file::StateFile;
 use super::state::{Entry, Stage, State, TargetIdentity, Waiting, hash, is_unchanged};
-use crate::blame::timeline::is_read;
 use crate::case::Case;
 use crate::finding::Verdict;
 use crate::released::CaseRun;
 use crate::target::Request;
+use crate::transcript::requests::is_read;
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]

@@ -10,9 +10,14 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
+use super::earlier_controls::without_earlier_controls;
 use super::redact::without_accounts;
+use crate::finding::reads_items;
 use crate::target::buckets::S3Error;
 use crate::target::{Caller, Unreachable};
+
+/// The name of the step whose requests are no part of the case.
+pub(crate) const CONTROL_STEP: &str = "control";
 
 /// A body: text where it is UTF-8, so that a recording can be searched before it is shared.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -175,36 +180,6 @@ pub(crate) fn last_attempt_events(events: &[Event]) -> impl Iterator<Item = &Eve
         .take_while(|it| !matches!(it, Event::CleanUp))
 }
 
-/// Leaves out the requests with which releases up to 0.2.0 repeated a comparison on a live table. They followed a flag, and
-/// belonged to the step that had just sent a request, or to the generated writes that came next.
-fn without_repetitions(mut events: Vec<Event>) -> VecDeque<Event> {
-    let is_flag = |it: &Event| matches!(it, Event::Input(name, _) if name.starts_with("reads_live_table") || name.starts_with("reads_source_"));
-    while let Some(start) = events.iter().position(is_flag) {
-        let (before, after) = events.split_at(start);
-        let is_before_writes = matches!(after.first(), Some(Event::Input(name, _)) if name == "reads_source_before_write");
-        let is_step = |it: &&Event| matches!(it, Event::Step(_));
-        let name_of = |it: &Event| {
-            if let Event::Step(name) = it {
-                Some(name.clone())
-            } else {
-                None
-            }
-        };
-        let step = before.iter().rfind(is_step).and_then(name_of);
-        let is_later = |it: &Event| match it {
-            Event::Exchange { request, .. } => is_before_writes && request.operation != "Scan",
-            Event::Step(name) => !is_before_writes && Some(name) != step.as_ref(),
-            _ => false,
-        };
-        let repeated = after.iter().take_while(|it| !is_later(it)).enumerate();
-        let last = repeated
-            .filter(|(_, it)| matches!(it, Event::Exchange { .. }))
-            .last();
-        events.drain(start..=start + last.map_or(0, |(offset, _)| offset));
-    }
-    events.into()
-}
-
 impl Tape {
     pub fn recording() -> Self {
         Self {
@@ -217,7 +192,7 @@ impl Tape {
         Self {
             mode: Mode::Replay,
             state: Mutex::new(State {
-                events: without_repetitions(last_attempt_events(events).cloned().collect()),
+                events: without_earlier_controls(last_attempt_events(events).cloned().collect()),
                 ..State::default()
             }),
         }
@@ -230,6 +205,15 @@ impl Tape {
     /// The first request or input of the replay that the recording does not contain.
     pub(crate) fn divergence(&self) -> Option<String> {
         self.state().divergence.clone()
+    }
+
+    /// Whether the next recorded request is a further read of items in this step. Always false outside a replay.
+    pub fn reads_on_in(&self, step: &str) -> bool {
+        let state = self.state();
+        let events = state.events.iter().filter(|_| self.is_replay());
+        let mut next = events.filter(|it| !matches!(it, Event::Input(..)));
+        matches!((next.next(), next.next()), (Some(Event::Step(name)), Some(Event::Exchange { request, .. }))
+            if name == step && reads_items(&request.operation))
     }
 
     pub(crate) fn into_events(self) -> Vec<Event> {

@@ -3,7 +3,7 @@ use serde_json::Value;
 use super::*;
 
 /// A file of the first release, with a case at each stage.
-const FIRST_RELEASE_FILE: &str = include_str!("../../../../../../tests/compatibility/resume.json");
+const FIRST_RELEASE_FILE: &str = include_str!("../../../../../tests/compatibility/resume.json");
 
 fn state() -> State {
     parse(Path::new("run.json"), FIRST_RELEASE_FILE.as_bytes()).unwrap()

@@ -1,0 +1,147 @@
+//! Blames an export that is compared with a pattern, or with what earlier steps have read.
+//!
+//! Such a step does not say what the live table had to hold, so no control can acquit the path. A path is blamed only if the
+//! live table was what the writes had asked for.
+
+use serde_json::Value;
+
+use crate::bind::Bindings;
+use crate::case::{Case, Step};
+use crate::finding::{Blamed, Findings, Insight};
+use crate::judge::wrong::{Compared, Found};
+use crate::pattern::item::{are_equal, has};
+use crate::transcript::writes::Effect;
+use crate::transcript::{Source, State, Transcript};
+
+/// The items or records that an earlier step has read from a copy or an export.
+pub struct EarlierRead<'t> {
+    label: String,
+    source: &'t Source,
+    list: Vec<Value>,
+}
+
+/// What the top-level steps before `index` have bound.
+pub fn earlier_reads<'t>(
+    transcript: &'t Transcript,
+    case: &Case,
+    index: usize,
+    bindings: &Bindings,
+) -> Vec<EarlierRead<'t>> {
+    let reads = case.steps.iter().take(index).filter_map(|step| {
+        let (source, bind) = match step {
+            Step::Export(it) => (
+                transcript.source_of_export(&bindings.string(&it.export).ok()?),
+                &it.bind,
+            ),
+            Step::Call(it) => {
+                let table = bindings.string(it.input.get("TableName")?.as_str()?).ok()?;
+                (transcript.source_of(transcript.state_of(&table)?), &it.bind)
+            }
+            _ => return None,
+        };
+        let pointers = ["/items", "/records", "/Items"];
+        let (name, _) = bind
+            .iter()
+            .find(|(_, it)| pointers.contains(&it.as_str()))?;
+        Some(EarlierRead {
+            label: step.label(),
+            source: source?,
+            list: bindings.get(name)?.as_array()?.clone(),
+        })
+    });
+    reads.collect()
+}
+
+/// What a key held in a state; `None` if that is not known.
+fn item<'t>(transcript: &'t Transcript, state: State, key: &Value) -> Option<Option<&'t Value>> {
+    transcript.control(state).ok()??.item(key)
+}
+
+/// Whether a key held what its last write had asked for, in every state that an export may be of.
+fn is_right(transcript: &Transcript, source: &Source, key: &Value) -> bool {
+    let mut states = source.states.iter().chain(&source.since);
+    !source.states.is_empty()
+        && states.all(|state| {
+            match (
+                transcript.effect(*state, key),
+                item(transcript, *state, key),
+            ) {
+                (Effect::Item(written), Some(shown)) => are_equal(Some(written), shown),
+                (effect, shown) => *effect == Effect::Absent && shown == Some(None),
+            }
+        })
+}
+
+/// Leaves the items or records that do not match a pattern unjudged, unless the live table was right.
+pub fn of_pattern(transcript: Option<&Transcript>, arn: &str, findings: &mut Findings) {
+    let source = transcript.and_then(|it| Some((it, it.source_of_export(arn)?)));
+    let is_right = source.is_some_and(|(transcript, source)| {
+        let mut states = source.states.iter().chain(&source.since).peekable();
+        states.peek().is_some()
+            && states.all(|state| {
+                let control = transcript.control(*state).ok().flatten();
+                control.is_some_and(|control| {
+                    let written = transcript.keys(*state, &Vec::new).into_values();
+                    (written.chain(control.keys())).all(|key| is_right(transcript, source, &key))
+                })
+            })
+    });
+    for finding in findings.0.iter_mut().filter(|_| !is_right) {
+        if finding.shows_wrong_items() && finding.pointer() != Some("") {
+            finding.blamed = Blamed::Unjudged;
+        }
+    }
+}
+
+/// Corrects the `blames` of an export whose expected items come from earlier reads. If it agrees with a right live table, the
+/// first read that does not is wrong.
+pub fn beside_earlier_reads(
+    transcript: &Transcript,
+    arn: &str,
+    reads: &[EarlierRead<'_>],
+    compared: &Compared,
+    blames: &mut [Blamed],
+) -> Option<Insight> {
+    let (source, mut insight) = (transcript.source_of_export(arn)?, None);
+    let wrongs = compared.wrongs.iter().zip(blames);
+    for (wrong, blamed) in wrongs.filter(|(it, _)| it.found != Found::Failure) {
+        let is_known = is_right(transcript, source, &wrong.key);
+        let mut reads = reads.iter();
+        *blamed = match reads.find(|it| it.differs(transcript, &wrong.key) == Some(true)) {
+            Some(read) if is_known && blamed.is_live_table() => {
+                insight.get_or_insert(Insight::EarlierRead(read.label.clone()));
+                Blamed::Path(read.source.path)
+            }
+            _ if is_known && !blamed.is_live_table() => *blamed,
+            _ => Blamed::Unjudged,
+        };
+    }
+    insight
+}
+
+impl EarlierRead<'_> {
+    /// Whether it has a key in another way than its source had it in any of its states; `None` if that is not known.
+    fn differs(&self, transcript: &Transcript, key: &Value) -> Option<bool> {
+        let source = self.source;
+        let mut list = self.list.iter();
+        let found = list.find(|it| has(key, source.since.and(it.get("keys")).unwrap_or(it)));
+        let before = source
+            .since
+            .map_or(Some(None), |it| item(transcript, it, key))?;
+        let mut agrees = false;
+        for state in &source.states {
+            let [old, new] = source
+                .filter
+                .images([before, item(transcript, *state, key)?]);
+            let (old, new) = (old.as_ref(), new.as_ref());
+            agrees |= match found.filter(|_| source.since.is_some()) {
+                Some(record) => {
+                    are_equal(record.get("new"), new)
+                        && are_equal(record.get("old"), old.filter(|_| source.has_old_images))
+                }
+                None => are_equal(found.or(old), new),
+            };
+        }
+        Some(!agrees && !source.states.is_empty())
+    }
+}

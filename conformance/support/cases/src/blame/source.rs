@@ -1,0 +1,112 @@
+//! A path must not change the table that it is given.
+//!
+//! It has done so if two readings in a row differ from the one before it got the table, with no write in between.
+
+use std::collections::BTreeMap;
+
+use lookback_protocol::wire::AnswerItem;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::finding::{Blamed, Findings, Insight, Place, Read, StepId, StepKind, Wanted};
+use crate::judge::generated::{format_brief, mismatch};
+use crate::judge::wrong::{Compared, Wrong};
+use crate::pattern::item::{are_equal, canonical_item};
+use crate::transcript::control::Control;
+use crate::transcript::readings::Lack;
+use crate::transcript::writes::Effect;
+use crate::transcript::{State, Transcript};
+
+/// One time that a path has had a state: the reading before, and the two after.
+struct Handover<'t> {
+    state: State,
+    blamed: Blamed,
+    step: &'t StepId,
+    controls: [&'t Control; 3],
+}
+
+/// The handovers of a table up to a state, after which it was read twice.
+fn handovers(transcript: &Transcript, latest: State) -> impl Iterator<Item = Handover<'_>> {
+    let is_steady = transcript.table(latest).is_some_and(|it| !it.is_unsteady);
+    let states = latest.and_earlier().filter(move |_| is_steady);
+    states.flat_map(|state| {
+        let windows = transcript.readings(state).array_windows();
+        windows.filter_map(move |[before, after, again]| {
+            let (_, step) = before.handed_to.as_ref().filter(|_| !after.is_handed())?;
+            let blamed = before.holder().map_or(Blamed::Unjudged, Blamed::Path);
+            let [before, after, again] = [before, after, again].map(|it| it.control.as_deref());
+            Some(Handover {
+                state,
+                blamed,
+                step,
+                controls: [before?, after?, again?],
+            })
+        })
+    })
+}
+
+impl<'t> Handover<'t> {
+    /// What a key held before and after, if the path has changed it.
+    fn change(&self, transcript: &Transcript, key: &Value) -> Option<[Option<&'t Value>; 2]> {
+        let [before, after, again] = self.controls.map(|it| it.item(key));
+        let (before, after) = (before?, after?);
+        if are_equal(before, after) || !are_equal(after, again?) {
+            return None;
+        }
+        // A write that takes effect late is a defect of the live table.
+        let may_be_of_write = match transcript.effect(self.state, key) {
+            Effect::Item(item) => are_equal(Some(item), after),
+            Effect::Absent => after.is_none(),
+            Effect::SomeItem | Effect::Misanswered | Effect::Unknown => after.is_some(),
+        };
+        (!may_be_of_write).then_some([before, after])
+    }
+}
+
+/// Who is blamed if a path has changed a key of a table, in this state or in an earlier one.
+pub fn changer(transcript: &Transcript, state: State, key: &Value) -> Result<Option<Blamed>, Lack> {
+    if transcript.is_unsettled(state) {
+        return Err(Lack::Reading(state));
+    }
+    let changer = handovers(transcript, state).find(|it| it.change(transcript, key).is_some());
+    Ok(changer.map(|it| it.blamed))
+}
+
+/// The findings of each handover that has changed its table.
+pub fn changes(transcript: &Transcript) -> Vec<Findings> {
+    let tables = transcript.tables();
+    let handovers = tables.flat_map(|(state, _)| handovers(transcript, state));
+    let changes = handovers.map(|handover| {
+        let keys = handover.controls.iter().flat_map(|it| it.keys());
+        let keys = BTreeMap::from_iter(keys.map(|it| (canonical_item(&it), it)));
+        let wrongs = keys.into_values().filter_map(|key| {
+            let items = handover.change(transcript, &key)?;
+            let [before, after] = items.map(|it| AnswerItem::deserialize(it?).ok());
+            let label = || format!("the item {}", format_brief(&key));
+            let (mismatch, (wanted, got)) = mismatch(before.as_deref(), after.as_deref(), label)?;
+            let wrong = Wrong::of_read(mismatch, Wanted::Words(wanted), got);
+            Some(Wrong { key, ..wrong })
+        });
+        let (place, count) = (
+            Place::Read(Read::default()),
+            handover.controls[0].items().count(),
+        );
+        let compared = Compared::new(place, wrongs.collect(), count, 0);
+        let operation = handover.step.operation();
+        let step = StepId {
+            label: format!("items of the source after {operation}"),
+            kind: StepKind::Items { reads_index: false },
+            ..handover.step.clone()
+        };
+        let blames = vec![handover.blamed; compared.wrongs.len()];
+        let insight = Insight::ChangedSource(operation.to_owned());
+        Findings(super::findings(
+            step.clone(),
+            &compared,
+            &blames,
+            Some(insight),
+        ))
+        .in_step(&step)
+    });
+    changes.filter(|it| !it.0.is_empty()).collect()
+}

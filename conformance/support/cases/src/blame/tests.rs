@@ -1,0 +1,291 @@
+//! A few literal operations, what the tables showed, and whose fault the wrong items are.
+//!
+//! An item is written as its key, the value of `v`, and any further attributes: `a1x` is `{pk: a, v: 1, x: x}`.
+
+use lookback_client::{Answer, RawAnswer, Request};
+use serde_json::json;
+
+use super::reads::{Repeated, StandIn};
+use super::trace::{Subject, blames};
+use super::*;
+use crate::finding::Blamed::{LiveTable, MisansweredWrite, Path, Step as Own, Unjudged};
+use crate::judge::listed::{ListedItems, compare_records};
+use crate::transcript::Items;
+use crate::transcript::control::Control;
+use crate::transcript::readings::Lack;
+
+fn items(text: &str) -> Vec<Value> {
+    let items = text.split_whitespace().map(|it| {
+        let names = ["pk", "v"].into_iter().map(Some).chain([None; 3]);
+        let attributes = names.zip(it.chars().map(String::from));
+        Value::from_iter(
+            attributes
+                .map(|(name, it)| (name.map_or(it.clone(), String::from), json!({ "S": it }))),
+        )
+    });
+    items.collect()
+}
+
+fn compared(expected: &str, found: &str) -> Compared {
+    let text = r#"{"title": "t", "clauses": ["X-1"], "tables": {"t": {}}, "steps": [{"call": "ListTables"}]}"#;
+    let case = crate::case::load::parse("own/a", "a.json", text).unwrap();
+    let (are, contain, lack) = (items(expected).into(), Value::Null, Value::Null);
+    ListedItems { are, contain, lack }.compare(&case, &items(found))
+}
+
+/// `SCANNED | FOUND BY KEY`, where `?` says that keys could not be looked up.
+fn control(text: &str) -> Option<Control> {
+    let (scanned, by_key) = text.split_once('|').unwrap_or((text, ""));
+    let mut control = Control::of_scan(vec!["pk".to_owned()], Ok(items(scanned)));
+    control.has_gaps = by_key.contains('?');
+    control.add(items(&by_key.replace('?', "")), false);
+    Some(control)
+}
+
+struct Run(Transcript);
+
+impl Run {
+    /// The table `t`, into which these items were put.
+    fn with(written: &str) -> Self {
+        Self(Transcript::new("far", true))
+            .call("CreateTable", table("t"))
+            .put("t", written)
+    }
+
+    fn call(mut self, operation: &str, input: Value) -> Self {
+        let body = json!({
+            "BackupDetails": { "BackupArn": input["TableName"] },
+            "ExportDescription": { "ExportArn": "export" },
+        });
+        let answer = Answer::new(RawAnswer {
+            status: 200,
+            body: body.to_string().into_bytes(),
+            ..RawAnswer::default()
+        });
+        let request = Request::of(operation, &input);
+        self.0.hold();
+        for state in self.0.states_ended_by(&request) {
+            self.0.end(state, Some(10.0), false);
+        }
+        self.0
+            .note_handover(&request, &StepId::of_any_call("steps/0", operation));
+        self.0.note(&request, &answer, None);
+        self
+    }
+
+    fn put(self, name: &str, written: &str) -> Self {
+        let puts = items(written)
+            .into_iter()
+            .map(|it| json!({ "TableName": name, "Item": it }));
+        puts.fold(self, |run, it| run.call("PutItem", it))
+    }
+
+    fn shows(mut self, name: &str, text: &str) -> Self {
+        self.0
+            .note_reading(self.0.state_of(name).unwrap(), control(text));
+        self
+    }
+
+    fn twin_shows(mut self, name: &str, text: &str) -> Self {
+        let twin = self.0.twin_of(self.0.state_of(name).unwrap());
+        self.0.note_twin(twin, control(text));
+        self
+    }
+
+    /// Backs a table up between these readings, and restores it.
+    fn copy(self, [from, to]: [&str; 2], [before, after]: [&str; 2]) -> Self {
+        let run = self
+            .shows(from, before)
+            .call("CreateBackup", json!({ "TableName": from }));
+        let run = run.call(
+            "RestoreTableFromBackup",
+            json!({ "BackupArn": from, "TargetTableName": to }),
+        );
+        run.shows(from, after).shows(from, after)
+    }
+
+    fn import(mut self, expected: &str) -> Self {
+        self = self.call(
+            "ImportTable",
+            json!({ "TableCreationParameters": table("i") }),
+        );
+        self.0.note_expected("i", || Items::Listed(items(expected)));
+        self
+    }
+
+    fn blames(&self, name: &str, expected: &str, found: &str) -> Result<Vec<Blamed>, Lack> {
+        let subject = if name == "export" {
+            Subject::Export(name)
+        } else {
+            Subject::Table(name)
+        };
+        blames(&self.0, subject, &compared(expected, found), None)
+    }
+}
+
+fn table(name: &str) -> Value {
+    let schema = json!([{ "AttributeName": "pk", "KeyType": "HASH" }]);
+    json!({ "TableName": name, "KeySchema": schema, "AttributeDefinitions": [] })
+}
+
+#[test]
+fn only_the_same_defect_in_the_same_item_acquits_a_path() {
+    // What the source showed, what its copy shows, and the blame. The case expects `a1 b1`.
+    let rows: [(&str, &str, &[Blamed]); 13] = [
+        ("a1 b1", "a1", &[Own]),
+        ("a1", "a1", &[LiveTable]),
+        ("a1", "", &[Own, LiveTable]),
+        ("a1 b0", "a1 b0", &[LiveTable]),
+        ("a1 b0", "a1 b2", &[Own]),
+        ("a1 b1 c1", "a1 b1 c1 d1", &[Own, LiveTable]),
+        ("a1x b1x", "a1x b2x", &[LiveTable, Own]),
+        ("a1 b1", "a1 b1 b1", &[Own]),
+        ("a1 b1 b1", "a1 b1 b1", &[LiveTable]),
+        ("a1 | ?", "a1", &[Unjudged]),
+        ("a1 | b1", "a1", &[Own]),
+        ("a1 | b1", "a1 | b1", &[LiveTable]),
+        ("a1 | b1", "a1 | ?", &[Unjudged]),
+    ];
+    for (source, copy, expected) in rows {
+        let run = Run::with("a1 b1")
+            .copy(["t", "c"], [source; 2])
+            .shows("c", copy);
+        let found = copy.split('|').next().unwrap();
+        assert_eq!(
+            run.blames("c", "a1 b1", found).unwrap(),
+            expected,
+            "{source}; {copy}"
+        );
+    }
+}
+
+#[test]
+fn a_path_that_damages_its_source_is_not_acquitted_by_it() {
+    let run = Run::with("a1 b1").copy(["t", "c"], ["a1 b1", "a1"]);
+    assert_eq!(run.blames("c", "a1 b1", "a1").unwrap(), [Own]);
+    let of_backup = [Path(RecoveryPath::Backup)];
+    assert_eq!(run.blames("t", "a1 b1", "a1").unwrap(), of_backup);
+    assert_eq!(source::changes(&run.0)[0].0[0].blamed, of_backup[0]);
+    let run = run
+        .call("ExportTableToPointInTime", json!({ "TableArn": "t" }))
+        .shows("t", "a1");
+    assert_eq!(run.blames("export", "a1 b1", "a1").unwrap(), of_backup);
+}
+
+#[test]
+fn a_change_beside_another_job_is_not_judged() {
+    let run = Run::with("a1 b1")
+        .shows("t", "a1 b1")
+        .call("UpdateTable", json!({ "TableName": "t" }));
+    let run = run.copy(["t", "c"], ["a1"; 2]);
+    assert_eq!(run.blames("c", "a1 b1", "a1").unwrap(), [Unjudged]);
+}
+
+#[test]
+fn a_late_write_and_a_single_wrong_read_are_no_change_by_a_path() {
+    let late = Run::with("a1 b1").copy(["t", "c"], ["a1", "a1 b1"]);
+    let handed = Run::with("a1 b1")
+        .shows("t", "a1 b1")
+        .call("CreateBackup", json!({ "TableName": "t" }));
+    for run in [late, handed.shows("t", "a1").shows("t", "a1 b1")] {
+        assert_eq!(source::changes(&run.0), []);
+    }
+}
+
+#[test]
+fn a_late_control_can_blame_a_path_but_not_acquit_it() {
+    let mut run = Run::with("a1 b1");
+    run.0.reads_first = false;
+    let run = run.copy(["t", "c"], ["a1"; 2]);
+    assert_eq!(run.blames("c", "a1 b1", "").unwrap(), [Own, Unjudged]);
+    assert_eq!(run.blames("unknown", "a1", "").unwrap(), [Unjudged]);
+}
+
+#[test]
+fn a_loss_is_the_fault_of_the_first_path_that_has_it() {
+    let run = Run::with("")
+        .import("a1 b1 c1")
+        .copy(["i", "c"], ["a1 b1"; 2]);
+    assert!(matches!(
+        run.blames("c", "a1 b1 c1", "a1"),
+        Err(Lack::Twin(_))
+    ));
+    let blames = run
+        .twin_shows("i", "a1 b1 c1")
+        .blames("c", "a1 b1 c1", "a1");
+    assert_eq!(blames.unwrap(), [Own, Path(RecoveryPath::Import)]);
+}
+
+#[test]
+fn a_twin_whose_writes_are_wrong_explains_no_lost_import() {
+    let run = Run::with("")
+        .import("a1")
+        .put("i", "b1")
+        .twin_shows("i", "a1x b1x");
+    assert_eq!(run.blames("i", "a1 b1", "b1x").unwrap(), [Own, LiveTable]);
+}
+
+#[test]
+fn a_rejected_write_explains_only_its_own_item() {
+    let mut run = Run::with("a1 b1 c1");
+    let last = json!({ "TableName": "t", "Item": items("c1")[0] });
+    run.0.note_misanswered(&Request::of("PutItem", &last));
+    let blames = run
+        .copy(["t", "c"], ["a1"; 2])
+        .blames("c", "a1 b1 c1", "a1");
+    assert_eq!(blames.unwrap(), [LiveTable, MisansweredWrite]);
+}
+
+#[test]
+fn a_record_has_to_tell_how_the_live_table_changed() {
+    let record =
+        |key: Value, old, new| json!([{ "keys": key, "old": items(old)[0], "new": items(new)[0] }]);
+    let of_a = |old, new| record(items("a").remove(0), old, new);
+    // What the table showed at the end, the records, and the blame. The case expects a change from `a1` to `a2`.
+    let rows: [(&str, Value, &[Blamed]); 6] = [
+        ("a2", json!([]), &[Own]),
+        ("a1", json!([]), &[LiveTable]),
+        ("a3", of_a("a1", "a3"), &[LiveTable]),
+        ("a3", of_a("a0", "a3"), &[Own]),
+        ("a2x", of_a("a1", "a3"), &[Own]),
+        ("a2", record(json!({}), "a1", "a2"), &[Own, Own]),
+    ];
+    for (end, found, expected) in rows {
+        let recovery = json!({ "TableName": "t", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+        let run = Run::with("a1").call("UpdateContinuousBackups", recovery);
+        let run = run.shows("t", "a1").put("t", "a2");
+        let run = run
+            .shows("t", end)
+            .call("CreateBackup", json!({ "TableName": "t" }))
+            .shows("t", end);
+        let period = json!({ "TableArn": "t", "IncrementalExportSpecification": { "ExportFromTime": 5, "ExportToTime": 20 } });
+        let run = run.call("ExportTableToPointInTime", period).shows("t", end);
+        let compared = compare_records(&of_a("a1", "a2"), Some(&found));
+        let blames = blames(&run.0, Subject::Export("export"), &compared, None);
+        assert_eq!(blames.unwrap(), expected, "{end}; {found}");
+    }
+}
+
+#[test]
+fn only_a_twin_acquits_a_path_of_a_wrong_index() {
+    let run = Run::with("a1 b1").copy(["t", "c"], ["a1 b1"; 2]);
+    let (wrong, right) = ([compared("a1 b1", "a1")], [compared("a1 b1", "a1 b1")]);
+    for (shown, expected) in [
+        (vec![], Unjudged),
+        (vec![(StandIn::Twin, &wrong)], LiveTable),
+        (
+            vec![(StandIn::Twin, &right), (StandIn::Refilled, &wrong)],
+            Own,
+        ),
+        (
+            vec![(StandIn::Source, &wrong), (StandIn::Twin, &right)],
+            Unjudged,
+        ),
+    ] {
+        let mut repeated = Repeated::new(run.0.state_of("c"), &wrong, |_| false);
+        shown
+            .iter()
+            .for_each(|(stand_in, it)| repeated.note(*stand_in, *it));
+        assert_eq!(repeated.blames(Some(&run.0)), [[expected]]);
+    }
+}

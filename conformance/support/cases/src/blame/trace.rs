@@ -1,0 +1,318 @@
+//! Follows a wrong item back from table to table, for as long as the one before had it wrong too.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::{of_live_table, source};
+use crate::finding::{Blamed, Got, Mismatch, RecoveryPath};
+use crate::judge::wrong::{Compared, Found, Wrong, fails_alike};
+use crate::pattern::item::{are_equal, equal};
+use crate::transcript::control::Control;
+use crate::transcript::readings::Lack;
+use crate::transcript::{Items, Source, State, Transcript};
+
+/// What a step has read.
+#[derive(Clone, Copy, Debug)]
+pub enum Subject<'a> {
+    /// A table, by Scan.
+    Table(&'a str),
+    /// An export, by its ARN.
+    Export(&'a str),
+}
+
+/// Whose fault each wrong item is. [`Blamed::Step`] is the subject's own: that of its path, or of the live table that it is.
+pub fn blames(
+    transcript: &Transcript,
+    subject: Subject<'_>,
+    compared: &Compared,
+    expected: Option<&Items>,
+) -> Result<Vec<Blamed>, Lack> {
+    let (state, source) = match subject {
+        Subject::Table(name) => {
+            let state = transcript.state_of(name);
+            (state, state.and_then(|it| transcript.source_of(it)))
+        }
+        Subject::Export(arn) => (None, transcript.source_of_export(arn)),
+    };
+    // Where an import has brought nothing at all, a few items in a live table settle the matter.
+    if let Some((state, source)) = state.zip(source)
+        && is_upload(source)
+        && transcript.write_count(state) == 0
+        && compared.is_all_missing()
+        && (transcript.twin(state, true)?).is_some_and(|it| it.items().next().is_some())
+    {
+        return Ok(vec![Blamed::Step; compared.wrongs.len()]);
+    }
+    let mut tracer = Tracer {
+        transcript,
+        expected,
+        nearest: BTreeMap::new(),
+    };
+    let own = source.map_or(Blamed::LiveTable, |it| Blamed::Path(it.path));
+    let blames = compared.wrongs.iter().map(|wrong| {
+        let blamed = match (subject, state, source) {
+            (_, Some(state), _) => tracer.table(state, Symptom::of(wrong))?,
+            // No live table explains a file that cannot be read.
+            (Subject::Export(_), ..) if wrong.found == Found::Failure => own,
+            (_, _, Some(source)) if source.path == RecoveryPath::Incremental => {
+                tracer.record(source, wrong)?
+            }
+            (_, _, Some(source)) => tracer.source(source, None, Symptom::of(wrong))?,
+            _ => Blamed::Unjudged,
+        };
+        Ok(if blamed == own { Blamed::Step } else { blamed })
+    });
+    blames.collect()
+}
+
+fn is_upload(source: &Source) -> bool {
+    source.path == RecoveryPath::Import && source.states.is_empty()
+}
+
+/// One item as a table or an export has it wrong.
+#[derive(Clone, Copy)]
+struct Symptom<'a> {
+    key: &'a Value,
+    expected: Option<&'a Value>,
+    /// Empty if it is missing.
+    found: &'a [Value],
+    is_repeated: bool,
+    /// How the whole read has failed.
+    failure: Option<&'a Got>,
+}
+
+impl<'a> Symptom<'a> {
+    fn of(wrong: &'a Wrong) -> Self {
+        Self {
+            is_repeated: wrong.mismatch == Mismatch::Repeated,
+            failure: (wrong.found == Found::Failure).then_some(&wrong.got),
+            ..Self::new(
+                &wrong.key,
+                wrong.expected.items().first(),
+                wrong.found.items(),
+            )
+        }
+    }
+
+    fn new(key: &'a Value, expected: Option<&'a Value>, found: &'a [Value]) -> Self {
+        Self {
+            key,
+            expected,
+            found,
+            is_repeated: false,
+            failure: None,
+        }
+    }
+}
+
+struct Tracer<'t> {
+    transcript: &'t Transcript,
+    expected: Option<&'t Items>,
+    /// The result of [`Self::nearest`] for each list of states.
+    nearest: BTreeMap<&'t [State], Option<(State, &'t Control)>>,
+}
+
+impl<'t> Tracer<'t> {
+    /// Whose fault it is that a table shows a symptom in a state.
+    fn table(&mut self, state: State, it: Symptom<'_>) -> Result<Blamed, Lack> {
+        let transcript = self.transcript;
+        if let Some(blamed) = source::changer(transcript, state, it.key)? {
+            return Ok(blamed);
+        }
+        let Some(source) = transcript.source_of(state) else {
+            return Ok(of_live_table(transcript, state, it.key));
+        };
+        let own = Blamed::Path(source.path);
+        let blamed = match is_upload(source) || transcript.is_written(state, it.key) {
+            true => own,
+            false => self.source(source, Some(state), it)?,
+        };
+        // A write to one key may damage another.
+        if blamed != own || !(is_upload(source) || transcript.write_count(state) > 0) {
+            return Ok(blamed);
+        }
+        let twin = transcript.twin(state, false)?;
+        Ok(match self.shows(twin, Some(state), it)? {
+            Some(true) => of_live_table(transcript, state, it.key),
+            Some(false) => own,
+            None if transcript.is_misanswered(state, it.key) && !it.found.is_empty() => {
+                Blamed::MisansweredWrite
+            }
+            None => Blamed::Unjudged,
+        })
+    }
+
+    /// Whose fault it is that a full export, or the table `copy`, has brought a symptom from its source.
+    fn source(
+        &mut self,
+        source: &'t Source,
+        copy: Option<State>,
+        it: Symptom<'_>,
+    ) -> Result<Blamed, Lack> {
+        let Some((state, control)) = self.nearest(&source.states)? else {
+            return Ok(Blamed::Unjudged);
+        };
+        if source.filter.0.is_none() || it.is_repeated || it.failure.is_some() {
+            let is_shown = self.shows(Some(control), copy, it)?;
+            let later = match is_shown {
+                Some(false) => self.later(state, it)?,
+                _ => None,
+            };
+            return later.map_or_else(|| self.passed_on(source, is_shown, state, it), Ok);
+        }
+        let Some(live) = control.item(it.key) else {
+            return Ok(Blamed::Unjudged);
+        };
+        let [_, image] = source.filter.images([None, live]);
+        let is_shown = explains(it.expected, it.found.first(), image.as_ref());
+        let it = Symptom::new(it.key, it.expected, as_list(live));
+        self.passed_on(source, Some(is_shown), state, it)
+    }
+
+    /// Whose fault a wrong record of an incremental export is.
+    fn record(&mut self, source: &'t Source, wrong: &Wrong) -> Result<Blamed, Lack> {
+        let (start, end) = (
+            self.nearest(source.since.as_slice())?,
+            self.nearest(&source.states)?,
+        );
+        let live = |side: Option<(State, &'t Control)>| Some((side?.0, side?.1.item(&wrong.key)?));
+        let (Some((start, before)), Some((end, after))) = (live(start), live(end)) else {
+            return Ok(Blamed::Unjudged);
+        };
+        let images = source.filter.images([before, after]);
+        let [old, new] = images.each_ref().map(Option::as_ref);
+        let is_unchanged = are_equal(old, new);
+        let old = old.filter(|_| source.has_old_images);
+        let ([expected_old, expected_new], found) = (wrong.expected.images(), wrong.found.images());
+        let sides = [(expected_old, found[0], old), (expected_new, found[1], new)];
+        let is_shown = match wrong.mismatch {
+            Mismatch::Missing => is_unchanged,
+            Mismatch::Extra => !is_unchanged && sides.iter().all(|it| explains(None, it.1, it.2)),
+            Mismatch::Changed => {
+                let mut wrong = sides.iter().filter(|it| !are_equal(it.0, it.1)).peekable();
+                wrong.peek().is_some() && wrong.all(|it| explains(it.0, it.1, it.2))
+            }
+            _ => false,
+        };
+        // The table was wrong at the end of the period, or else at its start.
+        let (state, expected, live) = match wrong.mismatch {
+            Mismatch::Extra => (end, before, after),
+            _ if are_equal(expected_new, new) => (start, expected_old, before),
+            _ => (end, expected_new, after),
+        };
+        let it = Symptom::new(&wrong.key, expected, as_list(live));
+        self.passed_on(source, Some(is_shown), state, it)
+    }
+
+    /// The blame for a symptom of a path, given whether the control of its source `state` shows it too.
+    fn passed_on(
+        &mut self,
+        source: &Source,
+        is_shown: Option<bool>,
+        state: State,
+        it: Symptom<'_>,
+    ) -> Result<Blamed, Lack> {
+        Ok(match is_shown {
+            Some(true) if self.transcript.reads_first => self.table(state, it)?,
+            // A late reading may show what the path has done to its source.
+            Some(true) | None => Blamed::Unjudged,
+            Some(false) => Blamed::Path(source.path),
+        })
+    }
+
+    /// Who is blamed if the source has come to show a symptom after its control was read, and perhaps before the path got it.
+    fn later(&self, state: State, it: Symptom<'_>) -> Result<Option<Blamed>, Lack> {
+        if self.transcript.is_unsettled(state) {
+            return Err(Lack::Reading(state));
+        }
+        let is_steady = self
+            .transcript
+            .table(state)
+            .is_some_and(|it| !it.is_unsteady);
+        for [before, after] in self.transcript.readings(state).array_windows() {
+            if is_steady && self.shows(after.control.as_deref(), None, it)? == Some(true) {
+                return Ok(Some(before.holder().map_or(Blamed::Unjudged, Blamed::Path)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether a control shows a symptom of the table `copy` or of an export; `None` if that is not known.
+    fn shows(
+        &self,
+        control: Option<&Control>,
+        copy: Option<State>,
+        it: Symptom<'_>,
+    ) -> Result<Option<bool>, Lack> {
+        let Some(control) = control else {
+            return Ok(None);
+        };
+        if let Some(got) = it.failure {
+            let failure = control.failure.as_ref();
+            return Ok(Some(failure.is_some_and(|own| fails_alike(own, got))));
+        }
+        if !it.found.is_empty() {
+            let is_shown = it.found.iter().map(|found| match control.entry(found) {
+                Some(entry) if it.is_repeated && entry.items.len() == 1 => Some(false),
+                Some(entry) => {
+                    let mut items = entry.items.iter();
+                    Some(items.any(|live| explains(it.expected, Some(found), Some(live))))
+                }
+                None => (!control.has_gaps).then_some(false),
+            });
+            let is_shown: Option<Vec<_>> = is_shown.collect();
+            return Ok(is_shown.map(|each| !each.contains(&false)));
+        }
+        Ok(match (control.find(it.key), copy) {
+            (None, _) => (!control.has_gaps).then_some(true),
+            // A Scan that lacks an item of both tables hides whether the copy has it.
+            (Some(live), Some(copy)) if !live.is_scanned => {
+                let own = self.transcript.control(copy)?;
+                let own = own.and_then(|own| own.item(it.key));
+                own.map(|own| are_equal(own, live.items.last()))
+            }
+            (Some(_), _) => Some(false),
+        })
+    }
+
+    /// Where the service has chosen the instant, the case means the state that is nearest to what it expects.
+    fn nearest(&mut self, states: &'t [State]) -> Result<Option<(State, &'t Control)>, Lack> {
+        if let Some(known) = self.nearest.get(states) {
+            return Ok(*known);
+        }
+        let mut controls = Vec::new();
+        for state in states {
+            controls.push(self.transcript.control(*state)?.map(|it| (*state, it)));
+        }
+        let expected = self
+            .expected
+            .filter(|_| states.len() > 1)
+            .map(Items::to_vec);
+        let distance = |control: &Control| expected.as_ref().map(|it| control.distance(it));
+        let controls: Option<Vec<_>> = controls.into_iter().collect();
+        let nearest = controls.and_then(|it| it.into_iter().min_by_key(|(_, it)| distance(it)));
+        Ok(*self.nearest.entry(states).or_insert(nearest))
+    }
+}
+
+/// Whether every attribute in which `found` differs from `expected` is as `live` has it.
+fn explains(expected: Option<&Value>, found: Option<&Value>, live: Option<&Value>) -> bool {
+    let (Some(Value::Object(found)), Some(live)) = (found, live) else {
+        return are_equal(found, live);
+    };
+    let is_as_in = |other: Option<&Value>, name: &String| match (
+        found.get(name),
+        other.and_then(|it| it.get(name)),
+    ) {
+        (Some(own), Some(other)) => equal(own, other),
+        (own, other) => own == other,
+    };
+    let expected_names = expected.and_then(Value::as_object).into_iter().flatten();
+    let mut names = found.keys().chain(expected_names.map(|it| it.0));
+    names.all(|name| is_as_in(expected, name) || is_as_in(Some(live), name))
+}
+
+fn as_list(item: Option<&Value>) -> &[Value] {
+    item.map_or(&[], std::slice::from_ref)
+}

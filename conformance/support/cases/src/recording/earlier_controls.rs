@@ -1,0 +1,118 @@
+//! Releases up to 0.3.0 read other controls, and too late to acquit a path. A replay leaves their requests out.
+
+use std::collections::VecDeque;
+
+use serde_json::Value;
+
+use super::tape::{Event, Sent};
+use crate::finding::reads_items;
+
+pub(super) fn without_earlier_controls(events: Vec<Event>) -> VecDeque<Event> {
+    let has_flag = |flag| {
+        events
+            .iter()
+            .any(|it| matches!(it, Event::Input(name, _) if name == flag))
+    };
+    match has_flag("has_controls") && !has_flag("reads_controls") {
+        true => without_late_controls(events),
+        false => without_repetitions(events),
+    }
+}
+
+/// In release 0.3.0, a control was a Scan that followed a flag, or followed the requests of the step whose items were wrong.
+fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
+    let (mut kept, mut pending) = (VecDeque::new(), Vec::new());
+    let (mut step, mut first) = (String::new(), None::<Sent>);
+    let (mut is_flagged, mut follows_control) = (false, false);
+    for event in events {
+        let Event::Exchange { request, answer } = &event else {
+            match &event {
+                Event::Step(name) if *name != step => {
+                    (step, first, follows_control) = (name.clone(), None, false)
+                }
+                Event::Input(name, _) if name == "reads_control" => {
+                    (is_flagged, follows_control) = (true, false)
+                }
+                _ => {}
+            }
+            pending.push(event);
+            continue;
+        };
+        let is_flagged_scan = is_flagged && request.operation == "Scan";
+        let is_control = is_flagged_scan
+            || (!step.contains(" wait")
+                && first
+                    .as_ref()
+                    .is_some_and(|it| is_of_other_table(request, it)));
+        let has_next_page = |it: &[u8]| !member(it, "LastEvaluatedKey").is_null();
+        is_flagged = is_flagged_scan
+            && answer
+                .as_ref()
+                .is_ok_and(|it| it.status != 200 || has_next_page(it.body.bytes()));
+        match is_control {
+            // What lies between two requests of a control is of its polls.
+            true if follows_control => pending.clear(),
+            true => pending.retain(|it| !matches!(it, Event::Step(_))),
+            false => {
+                first.get_or_insert_with(|| request.clone());
+                pending.push(event);
+            }
+        }
+        kept.extend(pending.drain(..));
+        follows_control = is_control;
+    }
+    kept.extend(pending);
+    kept
+}
+
+/// Whether a request is about a twin, or reads another table or index than the `first` request of its step does.
+fn is_of_other_table(request: &Sent, first: &Sent) -> bool {
+    let table = |it: &Sent| match member(it.body.bytes(), "RequestItems") {
+        Value::Object(tables) => Value::from(tables.keys().next().cloned()),
+        _ => member(it.body.bytes(), "TableName"),
+    };
+    let has_index = |it: &Sent| !member(it.body.bytes(), "IndexName").is_null();
+    let is_other = || table(request) != table(first) || (has_index(first) && !has_index(request));
+    let compares = reads_items(&first.operation) || first.operation == "DescribeExport";
+    let body = String::from_utf8_lossy(request.body.bytes());
+    let names_twin = body
+        .split("-live-")
+        .skip(1)
+        .any(|it| it.starts_with(|c: char| c.is_ascii_digit()));
+    compares && (names_twin || (reads_items(&request.operation) && is_other()))
+}
+
+fn member(body: &[u8], name: &str) -> Value {
+    let mut body = serde_json::from_slice::<Value>(body).unwrap_or_default();
+    body.get_mut(name).map(Value::take).unwrap_or_default()
+}
+
+/// Leaves out the requests with which releases up to 0.2.0 repeated a comparison on a live table. They followed a flag, and
+/// belonged to the step that had just sent a request, or to the generated writes that came next.
+fn without_repetitions(mut events: Vec<Event>) -> VecDeque<Event> {
+    let is_flag = |it: &Event| matches!(it, Event::Input(name, _) if name.starts_with("reads_live_table") || name.starts_with("reads_source_"));
+    while let Some(start) = events.iter().position(is_flag) {
+        let (before, after) = events.split_at(start);
+        let is_before_writes = matches!(after.first(), Some(Event::Input(name, _)) if name == "reads_source_before_write");
+        let is_step = |it: &&Event| matches!(it, Event::Step(_));
+        let name_of = |it: &Event| {
+            if let Event::Step(name) = it {
+                Some(name.clone())
+            } else {
+                None
+            }
+        };
+        let step = before.iter().rfind(is_step).and_then(name_of);
+        let is_later = |it: &Event| match it {
+            Event::Exchange { request, .. } => is_before_writes && request.operation != "Scan",
+            Event::Step(name) => !is_before_writes && Some(name) != step.as_ref(),
+            _ => false,
+        };
+        let repeated = after.iter().take_while(|it| !is_later(it)).enumerate();
+        let last = repeated
+            .filter(|(_, it)| matches!(it, Event::Exchange { .. }))
+            .last();
+        events.drain(start..=start + last.map_or(0, |(offset, _)| offset));
+    }
+    events.into()
+}

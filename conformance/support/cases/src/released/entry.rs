@@ -1,0 +1,156 @@
+//! A known difference as expectations hold it: `TIER | STEP | LOCATION`.
+//!
+//! The step ends with who is blamed. For a wrong HTTP status, the location ends with the returned error type. For wrong items, it
+//! ends with a checksum of the difference, so that a new loss of data in the same step makes a new entry, or with `all`. Any other
+//! member that is missing is marked as `absent`.
+
+use super::reading::{finding_of, origin_of};
+use super::wording;
+use crate::finding::{Blamed, Finding, Got, Kind, Mismatch, Place, RecoveryPath, StepId};
+use crate::finding::{Tier, mask_volatile};
+use crate::pattern::Difference;
+
+/// Replaces the tier in the entry of a check that could not be made.
+const SKIPPED_CHECK: &str = "unjudged";
+const ABSENT: &str = "absent";
+const ALL: &str = "all";
+
+/// What is the same of a finding in every run.
+#[derive(Clone, Debug)]
+pub struct Entry {
+    /// `None` for a check that could not be made.
+    pub tier: Option<Tier>,
+    pub blamed: Blamed,
+    pub step: StepId,
+    pub place: Place,
+    /// The counts of generated items are not part of it.
+    pub kind: Kind,
+    /// Whether items are wrong because their read was rejected, never ended, or returned something that is no item.
+    pub is_failed_read: bool,
+    pub(crate) step_name: String,
+    /// The place with `*` for array indices, or with the status and error type.
+    pub(crate) pointer: String,
+    /// A checksum, [`ALL`], [`ABSENT`] or nothing.
+    detail: String,
+}
+
+impl Entry {
+    /// A listed item that is changed has two: one for the missing, and one for the extra item.
+    pub fn all_of(finding: &Finding) -> Vec<Self> {
+        let is_data = finding.tier() == Some(Tier::Data);
+        let is_in_member = finding.pointer().is_some_and(|it| !it.is_empty());
+        let mut pointer = wording::wildcard_place(finding);
+        let details = match &finding.kind {
+            Kind::Listed { checksums, .. } => checksums.clone(),
+            _ if finding.is_wrong_status_or_error() => {
+                pointer = format!("{pointer} {}", wording::outcome(finding));
+                vec![String::new()]
+            }
+            // Only the counts are stable: the item that a finding names is just an example.
+            Kind::Generated {
+                count,
+                count_blamed_elsewhere,
+                expected_count,
+                ..
+            } if is_data && count.saturating_add(*count_blamed_elsewhere) == *expected_count => {
+                vec![ALL.to_owned()]
+            }
+            Kind::Differs if is_data => vec![wording::checksum(finding)],
+            Kind::Differs if is_in_member && finding.got == Got::Nothing => vec![ABSENT.to_owned()],
+            _ => vec![String::new()],
+        };
+        let is_unreadable = mismatch_of(&finding.kind) == Some(Mismatch::Unreadable);
+        let entries = details.into_iter().map(|detail| Self {
+            tier: finding.tier(),
+            blamed: finding.blamed,
+            step: finding.step.clone(),
+            place: finding.place.clone(),
+            kind: finding.kind.clone(),
+            is_failed_read: is_unreadable || finding.got.is_error(),
+            step_name: mask_volatile(finding.step.name().trim()),
+            pointer: mask_volatile(&pointer.replace('|', "!")),
+            detail,
+        });
+        entries.collect()
+    }
+
+    pub(crate) fn read(text: &str) -> Self {
+        let (tier, rest) = text.split_once(" | ").unwrap_or_default();
+        let (step, location) = rest.rsplit_once(" | ").unwrap_or_default();
+        let (pointer, word) = location.rsplit_once(' ').unwrap_or(("", location));
+        let is_checksum = word.len() == 8 && word.bytes().all(|it| it.is_ascii_hexdigit());
+        let (pointer, detail) = match is_checksum || word == ALL || word == ABSENT {
+            true => (pointer, word),
+            false => (location, ""),
+        };
+        let placeholder = location.split_inclusive(')').next();
+        let at = placeholder.filter(|it| it.starts_with('('));
+        let no_counts = " (0 items, 0 expected in all)";
+        let finding = finding_of(
+            step,
+            &Difference::words(at.unwrap_or(pointer), "", no_counts),
+        );
+        Self {
+            tier: tier.parse().ok(),
+            is_failed_read: mismatch_of(&finding.kind) == Some(Mismatch::Unreadable),
+            blamed: finding.blamed,
+            step: finding.step,
+            place: finding.place,
+            kind: finding.kind,
+            step_name: origin_of(step).0.to_owned(),
+            pointer: pointer.to_owned(),
+            detail: detail.to_owned(),
+        }
+    }
+
+    pub(crate) fn text(&self) -> String {
+        let tier = self.tier.map_or(SKIPPED_CHECK, Tier::word);
+        format!("{tier} | {} | {}", self.blamed_step(), self.location())
+    }
+
+    pub(crate) fn blamed_step(&self) -> String {
+        self.step_name.clone() + &wording::origin(self.blamed)
+    }
+
+    fn location(&self) -> String {
+        format!("{} {}", self.pointer, self.detail)
+            .trim()
+            .to_owned()
+    }
+
+    /// The path that is blamed.
+    pub fn recovery_path(&self) -> Option<RecoveryPath> {
+        self.blamed.path()
+    }
+
+    /// How generated items are wrong.
+    pub(crate) fn mismatch(&self) -> Option<Mismatch> {
+        mismatch_of(&self.kind)
+    }
+
+    pub(crate) fn is_absent(&self) -> bool {
+        self.detail == ABSENT
+    }
+
+    pub fn is_wrong_status_or_error(&self) -> bool {
+        matches!(self.place, Place::Status | Place::Error)
+    }
+
+    pub(crate) fn has_place_of(&self, other: &Self) -> bool {
+        (self.tier, &self.step_name, &self.pointer)
+            == (other.tier, &other.step_name, &other.pointer)
+    }
+
+    /// Whether it is the same difference, whoever is blamed.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        (self.tier, &self.step_name) == (other.tier, &other.step_name)
+            && self.location() == other.location()
+    }
+}
+
+fn mismatch_of(kind: &Kind) -> Option<Mismatch> {
+    match kind {
+        Kind::Generated { mismatch, .. } => Some(*mismatch),
+        _ => None,
+    }
+}

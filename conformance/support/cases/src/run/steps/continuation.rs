@@ -1,0 +1,141 @@
+//! Whether a case can go on after a step has failed, and with which values.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::files::into_answer;
+use crate::case::Step;
+use crate::finding::{Finding, Tier, reads_items};
+use crate::run::Answer;
+use crate::target::Request;
+
+/// Statuses that end without any further request.
+const TRANSIENT_STATUSES: [&str; 6] = [
+    "CREATING",
+    "UPDATING",
+    "DELETING",
+    "ENABLING",
+    "DISABLING",
+    "IN_PROGRESS",
+];
+
+/// Whether later steps can still be checked despite these findings.
+pub(super) fn can_continue_after(
+    step: &Step,
+    findings: &[&Finding],
+    answer: Option<&Answer>,
+) -> bool {
+    let mut findings = findings
+        .iter()
+        .filter(|it| it.tier() != Some(Tier::Wording));
+    let has_failed = |it: &Finding| it.got.string().is_some_and(|it| it == "FAILED");
+    match step {
+        Step::Call(call) if is_read(step) && is_poll(step) => {
+            let json = answer.and_then(|answer| answer.json.as_ref());
+            let describe_operations = [
+                "DescribeImport",
+                "DescribeExport",
+                "DescribeBackup",
+                "DescribeTable",
+            ];
+            let reports_status =
+                describe_operations.contains(&call.call.as_str()) || call.call.starts_with("List");
+            let has_final_status = reports_status && !json.is_some_and(has_transient_status);
+            findings.all(|it| has_final_status && !it.is_wrong_status_or_error() && !has_failed(it))
+        }
+        Step::Call(_) | Step::Pages(_) if is_read(step) => !findings.any(|it| {
+            it.got
+                .string()
+                .is_some_and(|it| TRANSIENT_STATUSES.contains(&&*it))
+                || has_failed(it)
+        }),
+        // The `$write` pseudo-operation sends many generated writes. It records a few wrong responses itself, and fails only if
+        // the data cannot be used: for example, too many writes had an unexpected result, or the table does not exist.
+        Step::Call(call) if call.call.starts_with('$') => false,
+        Step::Call(_) => {
+            // After a server error it is unknown whether the write took effect.
+            let is_unknown = answer.is_none_or(|answer| answer.raw.status >= 500);
+            !findings.any(|it| {
+                is_unknown
+                    || it.is_wrong_rejection()
+                    || it.is_wrong_acceptance()
+                    || it.pointer().is_some_and(|it| it.contains("/Unprocessed"))
+            })
+        }
+        Step::Export(_) => {
+            !findings.any(|it| it.pointer() == Some("/ExportDescription/ExportStatus"))
+        }
+        Step::Items(_) | Step::Objects(_) | Step::Object(_) => true,
+        _ => false,
+    }
+}
+
+/// The backups of a listing that are what it asked for, if there are any. A case that went on with another one would blame the
+/// path for returning its items.
+pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
+    let listing = answer
+        .as_ref()
+        .filter(|_| request.operation == "ListBackups");
+    let mut body = listing?.json.clone()?;
+    let summaries = body.get_mut("BackupSummaries")?.as_array_mut()?;
+    let input: Value = serde_json::from_slice(&request.body).ok()?;
+    let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
+    let created_s = |it: &Value| it.get("BackupCreationDateTime")?.as_f64();
+    summaries.retain(|it| {
+        let matches = |member| {
+            input
+                .get(member)
+                .is_none_or(|asked| it.get(member) == Some(asked))
+        };
+        let is_recent = created_s(it)
+            .zip(since_s)
+            .is_none_or(|(it, since_s)| it >= since_s.floor());
+        is_recent && matches("BackupType") && matches("TableName")
+    });
+    (!summaries.is_empty()).then(|| into_answer(body))
+}
+
+fn has_transient_status(value: &Value) -> bool {
+    match value {
+        Value::String(text) => TRANSIENT_STATUSES.contains(&text.as_str()),
+        Value::Array(values) => values.iter().any(has_transient_status),
+        Value::Object(members) => members.values().any(has_transient_status),
+        _ => false,
+    }
+}
+
+pub(super) fn operation(step: &Step) -> Option<&str> {
+    match step {
+        Step::Call(step) => Some(&step.call),
+        Step::Pages(step) => Some(&step.pages),
+        _ => None,
+    }
+}
+
+/// Whether a step is read-only.
+pub(super) fn is_read(step: &Step) -> bool {
+    match operation(step) {
+        Some(name) => reads_items(name) || name.starts_with("Describe") || name.starts_with("List"),
+        None => matches!(
+            step,
+            Step::Items(_) | Step::Objects(_) | Step::Object(_) | Step::Let(_)
+        ),
+    }
+}
+
+pub(super) fn is_poll(step: &Step) -> bool {
+    matches!(step, Step::Call(call) if call.until.is_some())
+}
+
+/// The variables that a step sets, each with its JSON pointer into the response.
+pub(super) fn bound_variables(step: &Step) -> Option<&BTreeMap<String, String>> {
+    match step {
+        Step::Call(step) => Some(&step.bind),
+        Step::Pages(step) => Some(&step.bind),
+        Step::Objects(step) => Some(&step.bind),
+        Step::Object(step) => Some(&step.bind),
+        Step::Export(step) => Some(&step.bind),
+        _ => None,
+    }
+}

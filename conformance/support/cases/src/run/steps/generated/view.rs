@@ -1,0 +1,361 @@
+//! Reads generated items by Scan, parallel Scan, Query, GetItem and BatchGetItem, and through indexes.
+
+use std::collections::BTreeMap;
+
+use lookback_client::pagination::Cursors;
+use lookback_protocol::value::Item;
+use lookback_traffic::dataset::{Contents, Index, Key, Scalar, Schema};
+use serde_json::{Value, json};
+
+use crate::finding::{Got, Mismatch, Read, ReadBy, Wanted};
+use crate::judge::generated::{Comparison, format_brief, key_json};
+use crate::judge::wrong::{Compared, Wrong};
+use crate::run::Answer;
+use crate::run::observe::control::BATCH_KEYS_MAX;
+use crate::run::observe::poll::Poll;
+use crate::run::observe::session::{Session, Stop};
+use crate::target::Request;
+
+/// Limits the additional reads: the number of keys that are looked up, and of items that are read again in small pages.
+const SAMPLE_MAX: usize = 700;
+/// The number of keys that are looked up by GetItem.
+const SINGLE_KEYS: usize = 4;
+/// A small page size, so that many unusual keys occur as cursors.
+const SMALL_PAGE_ITEMS: usize = 97;
+
+/// The comparisons that have found wrong items.
+type Differences = Result<Vec<Compared>, Stop>;
+
+/// The reads that follow a Scan.
+#[derive(Clone, Copy)]
+pub(super) enum Look<'a> {
+    Keys,
+    Segments,
+    Query,
+    Index(&'a Index),
+}
+
+/// A table or one of its indexes, with the items that it must hold.
+pub(super) struct View<'a> {
+    table: &'a str,
+    schema: &'a Schema,
+    index: Option<&'a Index>,
+    /// Whether reads ask for all attributes instead of the projected ones.
+    selects_all: bool,
+    items: Vec<(&'a Key, &'a Item)>,
+}
+
+fn if_wrong(compared: Compared) -> Vec<Compared> {
+    Vec::from_iter(Some(compared).filter(|it| !it.wrongs.is_empty()))
+}
+
+impl<'a> View<'a> {
+    pub fn of(table: &'a str, schema: &'a Schema, contents: &'a Contents) -> Self {
+        Self {
+            table,
+            schema,
+            index: None,
+            selects_all: false,
+            items: contents.items().collect(),
+        }
+    }
+
+    fn read(&self, by: ReadBy) -> Read {
+        let index = self.index.map(|it| it.name.to_owned());
+        Read { by, index }
+    }
+
+    pub async fn look(
+        &self,
+        session: &mut Session<'_>,
+        contents: &Contents,
+        look: Look<'_>,
+        index_within_s: f64,
+    ) -> Differences {
+        match look {
+            Look::Keys => self.look_up(session, contents).await,
+            Look::Segments => self.scan_in_segments(session).await,
+            Look::Query => self.query(session).await,
+            Look::Index(index) => self.read_index(session, index, index_within_s).await,
+        }
+    }
+
+    pub async fn scan(&self, session: &mut Session<'_>) -> Differences {
+        let mut comparison = Comparison::new(self.schema, self.items.iter().copied());
+        self.read_pages(session, "Scan", json!({}), &mut comparison)
+            .await?;
+        Ok(if_wrong(comparison.finish(self.read(ReadBy::Scan))))
+    }
+
+    /// Runs a parallel Scan with small pages. Checks nothing if more than [`SAMPLE_MAX`] items are expected.
+    async fn scan_in_segments(&self, session: &mut Session<'_>) -> Differences {
+        if self.items.len() > SAMPLE_MAX {
+            return Ok(Vec::new());
+        }
+        let mut comparison = Comparison::new(self.schema, self.items.iter().copied());
+        for segment in 0..2 {
+            let input =
+                json!({ "Segment": segment, "TotalSegments": 2, "Limit": SMALL_PAGE_ITEMS });
+            self.read_pages(session, "Scan", input, &mut comparison)
+                .await?;
+        }
+        Ok(if_wrong(comparison.finish(self.read(ReadBy::ParallelScan))))
+    }
+
+    /// Reads the largest partition forwards, and then the items with its lower sort keys backwards.
+    async fn query(&self, session: &mut Session<'_>) -> Differences {
+        let (hash, range) = self.key_names();
+        let mut partitions: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (key, item) in self.items.iter().copied() {
+            partitions
+                .entry(Scalar::of(item, hash))
+                .or_default()
+                .push((key, item));
+        }
+        let Some((Some(partition), mut items)) =
+            partitions.into_iter().max_by_key(|(_, items)| items.len())
+        else {
+            return Ok(Vec::new());
+        };
+        let input = json!({
+            "KeyConditionExpression": "#h = :h",
+            "ExpressionAttributeNames": { "#h": hash },
+            "ExpressionAttributeValues": { ":h": partition.value() },
+        });
+        let mut comparison = Comparison::new(self.schema, items.iter().copied());
+        self.read_pages(session, "Query", input, &mut comparison)
+            .await?;
+        let differences = if_wrong(comparison.finish(self.read(ReadBy::Query)));
+
+        let sort_key = |item: &Item| Scalar::of(item, range?);
+        items.sort_by_cached_key(|(_, item)| sort_key(item));
+        let middle_sort_key = items
+            .get(items.len().min(SAMPLE_MAX) / 2)
+            .and_then(|(_, item)| sort_key(item));
+        let Some(middle_sort_key) = middle_sort_key.filter(|_| differences.is_empty()) else {
+            return Ok(differences);
+        };
+        items.retain(|(_, item)| sort_key(item).as_ref() <= Some(&middle_sort_key));
+        let input = json!({
+            "KeyConditionExpression": "#h = :h AND #r <= :r",
+            "ExpressionAttributeNames": { "#h": hash, "#r": range },
+            "ExpressionAttributeValues": { ":h": partition.value(), ":r": middle_sort_key.value() },
+            "ScanIndexForward": false,
+            "Limit": items.len() / 2 + 1,
+        });
+        let mut comparison = Comparison::new(self.schema, items);
+        self.read_pages(session, "Query", input, &mut comparison)
+            .await?;
+        Ok(if_wrong(comparison.finish(self.read(ReadBy::Query))))
+    }
+
+    /// Looks up present and deleted keys: a restored table may store an item under a key that differs from its key attributes.
+    async fn look_up(&self, session: &mut Session<'_>, contents: &Contents) -> Differences {
+        let stride = contents.written_since(0).count() / SAMPLE_MAX + 1;
+        let sample: Vec<_> = contents.written_since(0).step_by(stride).collect();
+        let present = |(key, item): &(_, Option<_>)| Some((*key, (*item)?));
+        let mut batched = Comparison::new(self.schema, sample.iter().filter_map(present));
+        for chunk in sample.chunks(BATCH_KEYS_MAX) {
+            let keys: Value = chunk
+                .iter()
+                .map(|(key, _)| key_json(self.schema, key))
+                .collect();
+            let input =
+                json!({ "RequestItems": { self.table: { "Keys": keys, "ConsistentRead": true } } });
+            let on_page = |answer: &Answer| {
+                let items = answer
+                    .at("/Responses")
+                    .and_then(|tables| tables.get(self.table)?.as_array());
+                for item in items.into_iter().flatten() {
+                    batched.add(item);
+                }
+            };
+            let request = Request::of("BatchGetItem", &input);
+            let answer = session
+                .send_batch(request.clone(), "/UnprocessedKeys", on_page)
+                .await?;
+            batched.note_request(request, chunk.iter().map(|(key, _)| *key));
+            succeeded_or_abort(&answer, "BatchGetItem", &mut batched);
+        }
+        let single_keys: Vec<_> = sample
+            .iter()
+            .step_by(sample.len() / SINGLE_KEYS + 1)
+            .collect();
+        let mut single =
+            Comparison::new(self.schema, single_keys.iter().copied().filter_map(present));
+        for (key, _) in single_keys {
+            let input = json!({ "TableName": self.table, "Key": key_json(self.schema, key), "ConsistentRead": true });
+            let request = Request::of("GetItem", &input);
+            single.note_request(request.clone(), [*key]);
+            let answer = session.send(request, |_| false).await?;
+            if succeeded_or_abort(&answer, "GetItem", &mut single)
+                && let Some(item) = answer.at("/Item")
+            {
+                single.add(item);
+            }
+        }
+        Ok([
+            if_wrong(batched.finish(self.read(ReadBy::BatchGetItem))),
+            if_wrong(single.finish(self.read(ReadBy::GetItem))),
+        ]
+        .concat())
+    }
+
+    /// Scans and queries an index. A global one is polled for up to `within_s` until it is correct.
+    async fn read_index(
+        &self,
+        session: &mut Session<'_>,
+        index: &Index,
+        within_s: f64,
+    ) -> Differences {
+        let project =
+            |(key, item): &(&Key, &Item)| Some(((*key).clone(), self.schema.project(index, item)?));
+        let projected: Vec<(Key, Item)> = self.items.iter().filter_map(project).collect();
+        let items = projected.iter().map(|(key, item)| (key, item)).collect();
+        let view = View {
+            table: self.table,
+            schema: self.schema,
+            index: Some(index),
+            selects_all: false,
+            items,
+        };
+        let mut poll = Poll::new(session, if index.is_local { 0.0 } else { within_s }, None);
+        // An index that has answered one way of reading is ready, so what it rejects from then on it will always reject.
+        let mut is_ready = false;
+        loop {
+            // Recordings of earlier releases have no transcript, and hold the whole poll.
+            let was_ready = is_ready && session.controls.transcript.is_some();
+            let mut differences = view.scan(session).await?;
+            is_ready |= differences.is_empty();
+            // An index that cannot be scanned may still be queried.
+            let is_rejected = |it: &Compared| it.wrongs.iter().any(|it| it.got.is_error());
+            let takes_detours = session.controls.transcript.is_some();
+            if differences
+                .iter()
+                .all(|it| takes_detours && is_rejected(it))
+            {
+                let of_query = view.query(session).await?;
+                is_ready |= of_query.is_empty() && !view.items.is_empty();
+                differences.extend(of_query);
+            }
+            if differences.is_empty() && index.is_local {
+                // A query of a local index can also return unprojected attributes, which it fetches from the table.
+                let is_indexed =
+                    |(_, item): &(&Key, &Item)| self.schema.project(index, item).is_some();
+                let items = self.items.iter().copied().filter(is_indexed).collect();
+                differences = View {
+                    items,
+                    selects_all: true,
+                    ..view
+                }
+                .query(session)
+                .await?;
+            }
+            // Stop if nothing differs, or if waiting cannot help: it helps against index lag, but not against a wrong sort order
+            // or a persistent error.
+            let mut wrongs = differences.iter().flat_map(|it| &it.wrongs);
+            if wrongs.all(|it| {
+                it.mismatch == Mismatch::Misordered
+                    || it
+                        .got
+                        .reply()
+                        .is_some_and(|it| it.status == 500 || (was_ready && it.status == 400))
+            }) {
+                return Ok(differences);
+            }
+            if !poll.pause(session).await? {
+                return match poll.timed_out(
+                    session.fail(differences.iter().flat_map(|it| it.findings(&[])).collect()),
+                ) {
+                    Stop::Fail(_) => Ok(differences),
+                    stop => Err(stop),
+                };
+            }
+        }
+    }
+
+    /// Follows a Scan or a Query to its end, and checks the order of a Query.
+    pub async fn read_pages(
+        &self,
+        session: &mut Session<'_>,
+        operation: &str,
+        input: Value,
+        comparison: &mut Comparison<'_>,
+    ) -> Result<(), Stop> {
+        let mut input = input.as_object().cloned().unwrap_or_default();
+        input.insert("TableName".to_owned(), json!(self.table));
+        input.extend(
+            self.index
+                .map(|index| ("IndexName".to_owned(), json!(index.name))),
+        );
+        if self.index.is_none_or(|index| index.is_local) {
+            input.insert("ConsistentRead".to_owned(), json!(true));
+        }
+        if self.selects_all {
+            input.insert("Select".to_owned(), json!("ALL_ATTRIBUTES"));
+        }
+        let ordered_by = self.key_names().1.filter(|_| operation == "Query");
+        let is_forward = !input.contains_key("ScanIndexForward");
+        let mut previous: Option<Scalar> = None;
+        let mut cursors = Cursors::expecting(comparison.total());
+        comparison.note_request(Request::of(operation, &json!(input)), []);
+        loop {
+            let answer = session.send_read(operation, &json!(input)).await?;
+            if !succeeded_or_abort(&answer, operation, comparison) {
+                return Ok(());
+            }
+            for item in answer
+                .at("/Items")
+                .and_then(Value::as_array)
+                .into_iter()
+                .flatten()
+            {
+                let current = comparison
+                    .add(item)
+                    .and_then(|item| Scalar::of(&item, ordered_by?));
+                if let Some((first, second)) = previous.as_ref().zip(current.as_ref())
+                    && first != second
+                    && (first < second) != is_forward
+                {
+                    let [first, second] =
+                        [first, second].map(|key| format_brief(&json!(key.value())));
+                    let wanted = Wanted::Words(format!("the sort key {second} before {first}"));
+                    let wrong =
+                        Wrong::of_read(Mismatch::Misordered, wanted, Got::words("the reverse"));
+                    comparison.tally.add_keyless(wrong);
+                }
+                previous = current;
+            }
+            let cursor = answer.at("/LastEvaluatedKey");
+            match cursors.follow(cursor, 0) {
+                Ok(Some(key)) => drop(input.insert("ExclusiveStartKey".to_owned(), key)),
+                Ok(None) => return Ok(()),
+                Err(_) => {
+                    let cursor = cursor.map(format_brief).unwrap_or_default();
+                    let wanted = Wanted::Words(format!("a {operation} that ends"));
+                    let got = Got::Words(format!("no progress at {cursor}"));
+                    comparison
+                        .tally
+                        .add_keyless(Wrong::of_read(Mismatch::Unreadable, wanted, got));
+                    return Ok(());
+                }
+            }
+        }
+    }
+
+    /// The names of the partition key and of the sort key, if any.
+    fn key_names(&self) -> (&'static str, Option<&'static str>) {
+        self.index
+            .map_or((self.schema.hash, self.schema.range), |index| {
+                (index.hash, index.range)
+            })
+    }
+}
+
+/// Whether the read succeeded. An error is counted as a mismatch and aborts the comparison.
+fn succeeded_or_abort(answer: &Answer, operation: &str, comparison: &mut Comparison<'_>) -> bool {
+    if !answer.is_ok() {
+        comparison.abort(Wanted::Success(operation.to_owned()), answer.into());
+    }
+    answer.is_ok()
+}

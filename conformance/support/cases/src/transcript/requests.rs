@@ -1,0 +1,317 @@
+//! What each request does to the tables of a transcript.
+
+use lookback_client::{Answer, Caller, Request};
+use serde_json::Value;
+
+use super::filter::Filter;
+use super::twin::{definition_of, names_table, with_index_updates};
+use super::writes::writes_items;
+use super::{Source, Span, State, Table, Transcript};
+use crate::finding::RecoveryPath;
+
+/// How far the latest restorable time lags on DynamoDB, in seconds.
+const LAG_S: f64 = 300.0;
+/// How long before its request an export without a time may read its items, in seconds.
+const EXPORT_BAND_S: f64 = 60.0;
+/// Cases give times in milliseconds.
+const ROUNDING_S: f64 = 0.001;
+
+const ENABLES_RECOVERY: &str = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
+const PERIOD_START: &str = "/IncrementalExportSpecification/ExportFromTime";
+
+/// Whether an operation is read-only, and so safe to repeat.
+pub fn is_read(operation: &str) -> bool {
+    let starts = ["Describe", "Get", "List", "BatchGet", "TransactGet"];
+    matches!(operation, "Query" | "Scan") || starts.iter().any(|it| operation.starts_with(it))
+}
+
+/// Whether an operation starts work that goes on after its response.
+pub fn starts_job(operation: &str) -> bool {
+    let starts = ["CreateBackup", "Restore", "Export", "Import", "UpdateTable"];
+    starts.iter().any(|it| operation.starts_with(it))
+}
+
+/// Items that are already past their time may be deleted as soon as time to live is enabled.
+pub fn may_start_expiry(request: &Request) -> bool {
+    request.operation == "UpdateTimeToLive"
+}
+
+impl Table {
+    /// Whether a request is about this table, and no read.
+    pub(super) fn is_touched_by(&self, request: &Request) -> bool {
+        !self.is_deleted && !is_read(&request.operation) && names_table(request, &self.name)
+    }
+}
+
+impl Transcript {
+    /// The states that this request is about to end, and that a path can be asked for.
+    pub fn states_ended_by(&self, request: &Request) -> Vec<State> {
+        let is_deletion = request.operation == "DeleteTable";
+        if !(is_deletion || writes_items(&request.operation) || may_start_expiry(request)) {
+            return Vec::new();
+        }
+        self.kept_states(|it| {
+            (it.is_held || is_deletion) && it.caller == request.caller && it.is_touched_by(request)
+        })
+    }
+
+    /// The table that a request hands to a path, in its current state. A restore counts for the table of its backup.
+    pub fn handed_by(&self, request: &Request) -> Option<(State, RecoveryPath)> {
+        if is_read(&request.operation) || writes_items(&request.operation) {
+            return None;
+        }
+        let input: Value = serde_json::from_slice(&request.body).ok()?;
+        let named = self.state_named(request.caller, &input);
+        let (state, path) = match request.operation.as_str() {
+            "CreateBackup" => (named?, RecoveryPath::Backup),
+            "RestoreTableFromBackup" => {
+                let of = self
+                    .backups
+                    .get(input.get("BackupArn")?.as_str()?)?
+                    .last()?;
+                (self.tables().nth(of.table)?.0, RecoveryPath::Backup)
+            }
+            "UpdateContinuousBackups" | "RestoreTableToPointInTime" => {
+                (named?, RecoveryPath::PointInTime)
+            }
+            "ExportTableToPointInTime" => match input.pointer(PERIOD_START) {
+                Some(_) => (named?, RecoveryPath::Incremental),
+                None => (named?, RecoveryPath::Export),
+            },
+            _ => return None,
+        };
+        self.readable(state).map(|_| (state, path))
+    }
+
+    fn state_named(&self, caller: Caller, input: &Value) -> Option<State> {
+        let members = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
+        let name = members.iter().find_map(|it| input.get(it)?.as_str())?;
+        self.state_for(caller, name)
+    }
+
+    /// Whether [`Self::note`] needs the time of this request.
+    pub fn needs_time_of(&self, request: &Request) -> bool {
+        let operations = ["RestoreTableToPointInTime", "ExportTableToPointInTime"];
+        let has_past = |it: &Table| {
+            it.recoverable_from
+                .is_some_and(|from| from + 1 < it.spans.len())
+        };
+        operations.contains(&request.operation.as_str()) && self.tables.iter().any(has_past)
+    }
+
+    /// Notes a request and its response.
+    pub fn note(&mut self, request: &Request, answer: &Answer, now_s: Option<f64>) {
+        let operation = request.operation.as_str();
+        if answer.is_throttle() {
+            return;
+        }
+        if writes_items(operation) {
+            for table in &mut self.tables {
+                match (table.is_touched_by(request), table.caller == request.caller) {
+                    (true, true) => table.note_write(request, answer.is_ok()),
+                    (is_namesake, _) => table.is_unsteady |= is_namesake,
+                }
+            }
+        } else if answer.is_ok() && (!is_read(operation) || operation == "ListBackups") {
+            self.note_success(request, answer, now_s);
+        }
+    }
+
+    fn note_success(
+        &mut self,
+        request: &Request,
+        answer: &Answer,
+        now_s: Option<f64>,
+    ) -> Option<()> {
+        let input: &Value = &serde_json::from_slice(&request.body).ok()?;
+        let text = |pointer| input.pointer(pointer).and_then(Value::as_str);
+        let arn = |pointer| Some(answer.at(pointer)?.as_str()?.to_owned());
+        let (caller, state) = (request.caller, self.state_named(request.caller, input));
+        let source = |path, states| Source {
+            path,
+            states,
+            since: None,
+            has_old_images: text("/IncrementalExportSpecification/ExportViewType")
+                != Some("NEW_IMAGE"),
+            filter: Filter(input.get("FilterSpecification").cloned()),
+        };
+        let states_at = |pointer, lag_s| {
+            let at_s = input.pointer(pointer).and_then(Value::as_f64);
+            state.map_or_else(Vec::new, |it| {
+                self.states_at(it, at_s, now_s.map(|now| now - lag_s))
+            })
+        };
+        match request.operation.as_str() {
+            "CreateTable" => {
+                self.add(
+                    caller,
+                    text("/TableName")?,
+                    definition_of(input, None),
+                    None,
+                );
+            }
+            "ImportTable" => {
+                let parameters = input.get("TableCreationParameters")?;
+                let export = text("/S3BucketSource/S3KeyPrefix").and_then(|it| self.export_at(it));
+                let source = Source {
+                    path: RecoveryPath::Import,
+                    ..export.map_or_else(|| source(RecoveryPath::Import, Vec::new()), Clone::clone)
+                };
+                let name = parameters.get("TableName")?.as_str()?;
+                self.add(caller, name, definition_of(parameters, None), Some(source))?
+                    .import_arn = arn("/ImportTableDescription/ImportArn");
+            }
+            "RestoreTableToPointInTime" => {
+                let states = states_at("/RestoreDateTime", LAG_S);
+                self.add_restored(caller, input, source(RecoveryPath::PointInTime, states));
+            }
+            "RestoreTableFromBackup" => {
+                let backup = text("/BackupArn")?;
+                let source = match self.backups.get(backup) {
+                    Some(states) => source(RecoveryPath::Backup, states.clone()),
+                    None => source(RecoveryPath::SystemBackup, self.deleted_states(backup)),
+                };
+                self.add_restored(caller, input, source);
+            }
+            "ExportTableToPointInTime" => {
+                let source = match input.pointer(PERIOD_START) {
+                    None => source(
+                        RecoveryPath::Export,
+                        states_at("/ExportTime", EXPORT_BAND_S),
+                    ),
+                    Some(_) => Source {
+                        since: states_at(PERIOD_START, 0.0).pop(),
+                        ..source(
+                            RecoveryPath::Incremental,
+                            states_at("/IncrementalExportSpecification/ExportToTime", 0.0),
+                        )
+                    },
+                };
+                // A repeated token returns the first export.
+                self.exports
+                    .entry(arn("/ExportDescription/ExportArn")?)
+                    .or_insert(source);
+            }
+            "CreateBackup" => {
+                self.note_backup(&arn("/BackupDetails/BackupArn")?, state?);
+                self.tables.get_mut(state?.table)?.has_backup_of_state = true;
+            }
+            "ListBackups" if text("/BackupType") == Some("SYSTEM") => {
+                for summary in answer.at("/BackupSummaries")?.as_array()? {
+                    let arn = summary.get("BackupArn")?.as_str()?;
+                    if self.backups.contains_key(arn) {
+                        self.note_backup(arn, state?);
+                    }
+                }
+            }
+            operation => self
+                .tables
+                .get_mut(state?.table)?
+                .note_change(operation, input),
+        }
+        Some(())
+    }
+
+    /// The full export whose files lie under this prefix.
+    fn export_at(&self, prefix: &str) -> Option<&Source> {
+        let is_named = |arn: &str| {
+            arn.rsplit('/')
+                .next()
+                .is_some_and(|id| prefix.contains(&format!("/{id}/")))
+        };
+        let (_, export) = self.exports.iter().find(|(arn, _)| is_named(arn))?;
+        (export.path == RecoveryPath::Export).then_some(export)
+    }
+
+    fn note_backup(&mut self, arn: &str, state: State) {
+        let states = self.backups.entry(arn.to_owned()).or_default();
+        if !states.contains(&state) {
+            states.push(state);
+        }
+    }
+
+    /// The state of a table at a time, or without one, those that it has had since `earliest_s`.
+    fn states_at(&self, current: State, at_s: Option<f64>, earliest_s: Option<f64>) -> Vec<State> {
+        let lasts_until = |state: &State, time_s: f64| {
+            let ended_s = self.span(*state).and_then(|it| it.ended_s);
+            *state == current || ended_s.is_some_and(|it| it + ROUNDING_S >= time_s)
+        };
+        let from = self.table(current).and_then(|it| it.recoverable_from);
+        let states = (0..=current.number).map(|number| State { number, ..current });
+        match at_s {
+            Some(at_s) => states.filter(|it| lasts_until(it, at_s)).take(1).collect(),
+            None => states
+                .filter(|it| Some(it.number) >= from)
+                .filter(|it| lasts_until(it, earliest_s.unwrap_or(f64::INFINITY)))
+                .collect(),
+        }
+    }
+
+    /// The last states of the deleted tables that a SYSTEM backup with this ARN may be of.
+    fn deleted_states(&self, arn: &str) -> Vec<State> {
+        let is_named = |it: &Table| arn.contains(&format!("/{}/", it.name));
+        let has_name = self.tables.iter().any(is_named);
+        let deleted = self.tables().filter(|(_, it)| {
+            it.is_deleted
+                && it.recoverable_from.is_some()
+                && (it.caller == Caller::OtherRegion) == arn.contains(&self.other_region)
+                && (!has_name || is_named(it))
+        });
+        deleted.map(|(state, _)| state).collect()
+    }
+
+    fn add_restored(&mut self, caller: Caller, input: &Value, source: Source) -> Option<()> {
+        let original = source.states.last();
+        let original = original.and_then(|it| self.table(*it)?.definition.as_ref());
+        let definition = original.and_then(|it| definition_of(it, Some(input)));
+        let name = input.get("TargetTableName")?.as_str()?;
+        self.add(caller, name, definition, Some(source)).map(drop)
+    }
+
+    /// `None` if the table exists: an import that is repeated with its token makes no second one.
+    fn add(
+        &mut self,
+        caller: Caller,
+        name: &str,
+        definition: Option<Value>,
+        source: Option<Source>,
+    ) -> Option<&mut Table> {
+        let known = self.state_for(caller, name);
+        if known.is_some_and(|it| self.readable(it).is_some()) {
+            return None;
+        }
+        self.tables.push(Table {
+            name: name.to_owned(),
+            caller,
+            definition,
+            source,
+            spans: vec![Span::default()],
+            ..Table::default()
+        });
+        self.tables.last_mut()
+    }
+}
+
+impl Table {
+    fn note_change(&mut self, operation: &str, input: &Value) {
+        let is_on = |pointer| input.pointer(pointer) == Some(&Value::Bool(true));
+        match operation {
+            "UpdateContinuousBackups" => {
+                let from = self.recoverable_from.unwrap_or(self.spans.len() - 1);
+                self.recoverable_from = is_on(ENABLES_RECOVERY).then_some(from);
+            }
+            "UpdateTimeToLive" if is_on("/TimeToLiveSpecification/Enabled") => {
+                (self.expires_items, self.is_unsteady) = (true, true);
+            }
+            "UpdateTable" => {
+                self.revise();
+                self.definition = self
+                    .definition
+                    .take()
+                    .and_then(|it| with_index_updates(it, input));
+            }
+            "DeleteTable" => self.is_deleted = true,
+            _ => {}
+        }
+    }
+}

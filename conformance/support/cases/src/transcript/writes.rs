@@ -1,0 +1,254 @@
+//! What the writes of a case have asked for each key, as far as their requests say.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+use lookback_client::Request;
+use lookback_traffic::story::without_statements;
+use serde_json::Value;
+
+use super::{Items, State, Table, Transcript, elements, key_of, plain_name};
+use crate::finding::RecoveryPath;
+use crate::pattern::item::{Canonical, canonical_item};
+
+pub fn writes_items(operation: &str) -> bool {
+    let starts = ["PutItem", "UpdateItem", "DeleteItem", "Execute"];
+    matches!(
+        operation,
+        "BatchWriteItem" | "TransactWriteItems" | "BatchExecuteStatement"
+    ) || starts.iter().any(|it| operation.starts_with(it))
+}
+
+/// What a key has to hold after a write.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Effect {
+    Item(Value),
+    SomeItem,
+    Absent,
+    /// The write was wrongly rejected, or wrongly accepted.
+    Misanswered,
+    /// A statement or an import of unknown items may have written it.
+    Unknown,
+}
+
+#[derive(Debug)]
+pub(super) struct Write {
+    pub request: Request,
+    pub is_accepted: bool,
+    is_misanswered: bool,
+}
+
+/// All that has filled one table.
+#[derive(Debug, Default)]
+pub(super) struct Writes {
+    /// For an imported table, what the case expects it to hold before its first write.
+    pub imported: Option<Items>,
+    pub list: Vec<Write>,
+    /// Parsed on demand, since bulk data rarely needs it.
+    by_key: OnceLock<ByKey>,
+}
+
+/// Effects, each with the number of its write. An import has the number 0.
+#[derive(Debug, Default)]
+struct ByKey {
+    known: BTreeMap<Canonical, (Value, Vec<(usize, Effect)>)>,
+    of_any_key: Vec<(usize, Effect)>,
+}
+
+impl Table {
+    pub(super) fn note_write(&mut self, request: &Request, is_accepted: bool) {
+        self.revise();
+        self.writes.list.push(Write {
+            request: request.clone(),
+            is_accepted,
+            is_misanswered: false,
+        });
+        if let Some(span) = self.spans.last_mut() {
+            (span.write_count, span.readings) = (self.writes.list.len(), Vec::new());
+        }
+    }
+
+    pub(super) fn revise(&mut self) {
+        self.writes.by_key.take();
+        self.revision += 1;
+    }
+
+    fn by_key(&self) -> &ByKey {
+        self.writes.by_key.get_or_init(|| {
+            let (names, mut all) = (self.key_names(), ByKey::default());
+            for item in self.writes.imported.iter().flat_map(Items::to_vec) {
+                all.add(key_of(&names, &item), 0, Effect::Item(item));
+            }
+            let writes = (1..).zip(&self.writes.list);
+            for (number, write) in writes.filter(|(_, it)| it.is_accepted || it.is_misanswered) {
+                let input = serde_json::from_slice(&write.request.body).unwrap_or_default();
+                let input = without_statements(&input).unwrap_or(input);
+                let actions = actions(&write.request.operation, &input);
+                let unless_misanswered = |effect| match write.is_misanswered {
+                    true => Effect::Misanswered,
+                    false => effect,
+                };
+                if actions.is_empty() {
+                    all.add(None, number, unless_misanswered(Effect::Unknown));
+                }
+                for it in actions
+                    .iter()
+                    .filter(|it| plain_name(it.table) == self.name)
+                {
+                    if let Some((key, effect)) = key_of(&names, it.item).zip(it.effect()) {
+                        all.add(Some(key), number, unless_misanswered(effect));
+                    }
+                }
+            }
+            all
+        })
+    }
+}
+
+impl ByKey {
+    fn add(&mut self, key: Option<Value>, number: usize, effect: Effect) {
+        let Some(key) = key else {
+            return self.of_any_key.push((number, effect));
+        };
+        let entry = self.known.entry(canonical_item(&key));
+        let (_, effects) = entry.or_insert((key, Vec::new()));
+        // An update builds on what the wrong response has left.
+        let follows_misanswered = matches!(effects.last(), Some((_, Effect::Misanswered)));
+        if !(follows_misanswered && effect == Effect::SomeItem) {
+            effects.push((number, effect));
+        }
+    }
+}
+
+impl Transcript {
+    /// Notes what an imported table has to hold, unless it has been written to.
+    pub fn note_expected(&mut self, name: &str, items: impl FnOnce() -> Items) {
+        let state = self.state_of(name);
+        if let Some(table) = state.and_then(|it| self.tables.get_mut(it.table))
+            && table.writes.list.is_empty()
+            && (table.source.as_ref()).is_some_and(|it| it.path == RecoveryPath::Import)
+        {
+            table.revise();
+            table.writes.imported = Some(items());
+        }
+    }
+
+    /// Notes that the response to the latest write, which was this request, is not the one that the case expects.
+    pub fn note_misanswered(&mut self, request: &Request) {
+        for table in &mut self.tables {
+            let last = table.writes.list.last_mut();
+            if let Some(write) = last.filter(|it| it.request.body == request.body) {
+                write.is_misanswered = true;
+                table.writes.by_key.take();
+            }
+        }
+    }
+
+    /// The last effect on a key in its own table, and the number of that write.
+    fn last_write(&self, state: State, key: &Value) -> Option<&(usize, Effect)> {
+        let table = self.table(state)?;
+        let (all, key) = (table.by_key(), key_of(&table.key_names(), key));
+        let own = key.and_then(|it| all.known.get(&canonical_item(&it)));
+        let effects = own
+            .into_iter()
+            .flat_map(|(_, it)| it)
+            .chain(&all.of_any_key);
+        let so_far = effects.filter(|(number, _)| *number <= self.write_count(state));
+        so_far.max_by_key(|(number, _)| *number)
+    }
+
+    /// Whether a write to this very table may have concerned a key.
+    pub fn is_written(&self, state: State, key: &Value) -> bool {
+        self.write_count(state) > 0 && self.last_write(state, key).is_some_and(|it| it.0 > 0)
+    }
+
+    /// What a key has to hold in a state, by the writes to its table and to the tables that this one is a copy of.
+    pub fn effect(&self, state: State, key: &Value) -> &Effect {
+        let knows_start = self
+            .table(state)
+            .is_some_and(|it| it.writes.imported.is_some());
+        match (self.last_write(state, key), self.source_of(state)) {
+            (Some((_, effect)), _) => effect,
+            (None, Some(source)) if !knows_start => match source.states.as_slice() {
+                [original] => self.effect(*original, key),
+                _ => &Effect::Unknown,
+            },
+            (None, _) => &Effect::Absent,
+        }
+    }
+
+    /// Whether a wrong response to a write explains what a key holds. A read that names no key depends on all of them.
+    pub fn is_misanswered(&self, state: State, key: &Value) -> bool {
+        let mut writes = self.tables.iter().flat_map(|it| &it.writes.list);
+        writes.any(|it| it.is_misanswered)
+            && match key {
+                Value::Null => (self.keys(state, &Vec::new).values())
+                    .any(|it| *self.effect(state, it) == Effect::Misanswered),
+                key => *self.effect(state, key) == Effect::Misanswered,
+            }
+    }
+
+    /// The keys that may hold an item in a state. After a write whose keys are unknown, those of the `listed` items count too.
+    pub fn keys(
+        &self,
+        state: State,
+        listed: &dyn Fn() -> Vec<Value>,
+    ) -> BTreeMap<Canonical, Value> {
+        let Some(table) = self.table(state) else {
+            return BTreeMap::new();
+        };
+        let (all, names) = (table.by_key(), table.key_names());
+        let originals = table.source.iter().flat_map(|it| &it.states);
+        let mut keys = BTreeMap::from_iter(originals.flat_map(|it| self.keys(*it, listed)));
+        keys.extend(all.known.iter().map(|(id, it)| (id.clone(), it.0.clone())));
+        if !all.of_any_key.is_empty() {
+            let listed = listed().into_iter().filter_map(|it| key_of(&names, &it));
+            keys.extend(listed.map(|it| (canonical_item(&it), it)));
+        }
+        keys.retain(|_, key| *self.effect(state, key) != Effect::Absent);
+        keys
+    }
+}
+
+/// The part of a write that concerns one item.
+pub struct Action<'v> {
+    /// Such as `PutItem`, `DeleteRequest` or `ConditionCheck`.
+    kind: &'v str,
+    pub table: &'v str,
+    /// The item, or its key.
+    pub item: &'v Value,
+}
+
+impl Action<'_> {
+    fn effect(&self) -> Option<Effect> {
+        match self.kind {
+            kind if kind.starts_with("Put") => Some(Effect::Item(self.item.clone())),
+            kind if kind.starts_with("Update") => Some(Effect::SomeItem),
+            kind => kind.starts_with("Delete").then_some(Effect::Absent),
+        }
+    }
+}
+
+/// The actions of a write. A statement of PartiQL has none.
+pub fn actions<'v>(operation: &'v str, input: &'v Value) -> Vec<Action<'v>> {
+    let unwrapped = |list: &'v Value| {
+        let wrappers = elements(list).iter();
+        let actions = wrappers.filter_map(|it| it.as_object()?.iter().next());
+        actions.map(|(kind, members)| (kind.as_str(), members))
+    };
+    let action = |table: Option<&'v str>, (kind, members): (&'v str, &'v Value)| {
+        let item = members.get("Item").or(members.get("Key"))?;
+        let table = table.or_else(|| members.get("TableName")?.as_str())?;
+        Some(Action { kind, table, item })
+    };
+    let batches = input.get("RequestItems").and_then(Value::as_object);
+    let batched = batches
+        .into_iter()
+        .flatten()
+        .flat_map(|(table, list)| unwrapped(list).filter_map(move |it| action(Some(table), it)));
+    let named = input.get("TransactItems").into_iter().flat_map(unwrapped);
+    let named = named.chain([(operation, input)]);
+    batched
+        .chain(named.filter_map(|it| action(None, it)))
+        .collect()
+}

@@ -1,0 +1,329 @@
+//! The runner gathers the evidence that blame needs, and the table of paths gives the true reason.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use libtest_mimic::Trial;
+use lookback_conformance::corpus::Corpus;
+use lookback_conformance::expectations::{Expectations, Standing};
+use lookback_conformance::report::{Outcome, RunInfo, TargetReport, paths, terminal};
+use lookback_conformance::run::{CaseResult, Verdict};
+use lookback_runner::finding::{Blamed, Insight, RecoveryPath};
+use lookback_runner::report::Judged;
+
+use crate::control::{self, blamed_paths, case, findings, judge, summary};
+use crate::data::target::{Defect, damaged_model};
+use crate::prelude::*;
+use crate::{gate, runner, trial};
+use lookback_conformance::explore::recovery::{Explorer, Settings, Summary};
+
+const STORY: &str = "data-backup/story-short";
+const BULK: &str = "data-backup/complete-when-active-large";
+
+/// Deletes the items of a table that `is_lost` selects by their position.
+fn delete(model: &mut Model, table: &str, is_lost: fn(usize) -> bool) {
+    let schema = model.describe_table(table).list("/KeySchema");
+    let names = Vec::from_iter(schema.iter().map(|it| it.text("/AttributeName")));
+    let items = model.items(table).into_iter().enumerate();
+    for (_, item) in items.filter(|(position, _)| is_lost(*position)) {
+        let key = Value::from_iter(names.iter().map(|it| (*it, item[it].clone())));
+        model.call("DeleteItem", json!({ "TableName": table, "Key": key }));
+    }
+}
+
+fn report(corpus: &Corpus, results: &[CaseResult]) -> Judged {
+    let info = RunInfo {
+        target: TargetReport {
+            name: "mutant".to_owned(),
+            url: None,
+            versions: Vec::new(),
+            movable_clock: true,
+        },
+        profile: "smoke".to_owned(),
+        took_s: 0.0,
+        repeat: String::new(),
+    };
+    let policy = gate::policy(corpus, Expectations::default());
+    Judged::of_results(corpus, results, &policy, info)
+}
+
+/// The cell of the table of paths for these cases.
+fn cell(corpus: &Corpus, results: &[CaseResult], name: &str) -> String {
+    let table = paths::markdown(&[paths::Row::of_judged(corpus, &report(corpus, results))]);
+    let lines = Vec::from_iter(table.lines().map(|it| it.split(" | ")));
+    let mut cells = lines[0].clone().zip(lines[2].clone());
+    cells.find(|it| it.0 == name).unwrap().1.replace('*', "")
+}
+
+fn assert_blames_only(result: &CaseResult, path: RecoveryPath) {
+    let mut wrong = findings(result);
+    wrong.retain(|it| it.shows_wrong_items());
+    let is_of_path = wrong.iter().all(|it| it.blamed == Blamed::Path(path));
+    assert!(!wrong.is_empty() && is_of_path, "{}", summary(result));
+}
+
+fn a_path_that_damages_its_source_is_blamed(corpus: &Corpus) {
+    let before = mutant("", "").on("CreateBackup").handles(|model, call| {
+        delete(model, call.table_name(), |position| position == 0);
+        model.forward(&call)
+    });
+    for result in judge(&before, &[case(corpus, STORY), case(corpus, BULK)]) {
+        assert_blames_only(&result, RecoveryPath::Backup);
+    }
+    let after = mutant("", "")
+        .on("ExportTableToPointInTime")
+        .handles(|model, call| {
+            let reply = model.forward(&call);
+            let table = call.text("TableArn").rsplit('/').next().unwrap();
+            delete(model, table, |position| position == 0);
+            reply
+        });
+    let result = judge(&after, &[case(corpus, "export-full/state-at-a-time")]).remove(0);
+    assert_blames_only(&result, RecoveryPath::Export);
+    let insight = Insight::ChangedSource("ExportTableToPointInTime".to_owned());
+    assert_eq!(findings(&result)[0].insight, Some(insight));
+}
+
+fn a_scan_that_ends_early_hides_no_loss(corpus: &Corpus) {
+    for loses_items in [true, false] {
+        let service = mutant("", "").on("Scan").handles(move |model, call| {
+            if loses_items && !model.restore_request(call.table_name()).is_null() {
+                delete(model, call.table_name(), |position| position >= 3);
+            }
+            let mut reply = model.forward(&call.with("Limit", 3));
+            reply.body.remove_at("/LastEvaluatedKey");
+            reply
+        });
+        for result in judge(&service, &[case(corpus, STORY), case(corpus, BULK)]) {
+            assert_eq!(
+                control::is_suspected(&result),
+                loses_items,
+                "{}",
+                summary(&result)
+            );
+            assert_eq!(blamed_paths(&result).len(), usize::from(loses_items));
+        }
+    }
+}
+
+/// No twin repeats a loss that happens once, so only a control that is read in time explains it.
+fn findings_do_not_depend_on_earlier_cases(corpus: &Corpus) {
+    let update = json!({ "TableName": "${t}", "Key": { "pk": { "S": "a" } } });
+    let own = control::restores(json!({ "call": "UpdateItem", "in": update }));
+    let loses_once = mutant("", "").on("UpdateItem").handles(|model, call| {
+        match model.remember_first("table", json!(call.table_name())) == call.table_name() {
+            true => Reply::ok(json!({})),
+            false => model.forward(&call),
+        }
+    });
+    let facts = |results: Vec<CaseResult>| {
+        let findings = findings(results.iter().find(|it| it.id == own.id).unwrap());
+        Vec::from_iter(
+            findings
+                .iter()
+                .map(|it| (it.step.clone(), it.kind.clone(), it.blamed)),
+        )
+    };
+    let alone = facts(judge(&loses_once, &[&own]));
+    assert_eq!(alone[0].2, Blamed::LiveTable);
+    assert_eq!(
+        facts(judge(&loses_once, &[case(corpus, STORY), &own])),
+        alone
+    );
+}
+
+fn bulk_data_is_read_only_after_wrong_items(corpus: &Corpus) {
+    let strict = mutant("", "").handles(|model, call| {
+        let is_control = call.is("Scan") && call.table_name().ends_with("-t");
+        assert!(!is_control && !call.table_name().contains("-live-"));
+        model.forward(&call)
+    });
+    assert_eq!(
+        judge(&strict, &[case(corpus, BULK)])[0].verdict,
+        Verdict::Pass
+    );
+}
+
+fn wrong_items_that_are_not_repeated_still_fail(corpus: &Corpus) {
+    let has_struck = AtomicBool::new(false);
+    let once = mutant("", "")
+        .on("CreateBackup")
+        .handles(move |model, call| {
+            if !has_struck.swap(true, Ordering::Relaxed) {
+                delete(model, call.table_name(), |position| position == 0);
+            }
+            model.forward(&call)
+        });
+    let mut results = judge(&once, &[case(corpus, BULK)]);
+    assert_eq!(results[0].verdict, Verdict::Fail);
+    assert_eq!(findings(&results[0])[0].blamed, Blamed::Unjudged);
+    results.extend(runner::judge(
+        || runner::model(&crate::model::unmodified()),
+        &[case(corpus, STORY)],
+    ));
+    assert_eq!(cell(corpus, &results[1..], "backup"), "right data");
+    assert_eq!(cell(corpus, &results, "backup"), "not judged");
+}
+
+fn the_gate_sees_a_path_turn_wrong_beside_a_known_defect(corpus: &Corpus) {
+    let cases = [case(corpus, "data-backup/complete-when-active-bytes")];
+    let run = |damages: bool| {
+        let service = mutant("", "").on("Scan").handles(move |model, call| {
+            let is_copy = !model.restore_request(call.table_name()).is_null();
+            let mut reply = model.forward(&call);
+            for item in reply.body["Items"].as_array_mut().unwrap() {
+                item["_version"] = json!({ "BOOL": damages && is_copy });
+            }
+            reply
+        });
+        judge(&service, &cases)
+    };
+    let (mut file, before) = (Expectations::default(), run(false));
+    file.record(&before, &corpus.cases, "mutant", "2026-01-01");
+    let policy = gate::policy(corpus, serde_json::from_str(&file.text()).unwrap());
+    assert_eq!(policy.standing_of(&before[0]), Standing::Expected);
+    assert_eq!(policy.standing_of(&run(true)[0]), Standing::Unexpected);
+}
+
+fn a_restore_that_always_gets_http_500_returns_no_data(corpus: &Corpus) {
+    let crashes = mutant("", "")
+        .on("RestoreTableFromBackup")
+        .handles(|model, call| match model.forward(&call) {
+            reply if reply.is_ok() => Reply {
+                status: 500,
+                ..Reply::error("InternalServerError", "m")
+            },
+            reply => reply,
+        });
+    let results = judge(&crashes, &[case(corpus, STORY)]);
+    assert_eq!(cell(corpus, &results, "backup"), "wrong data");
+}
+
+fn a_rejection_on_weak_evidence_is_no_wrong_data(corpus: &Corpus) {
+    let rejects = mutant("", "")
+        .with_members("GlobalSecondaryIndexOverride")
+        .rejects("ValidationException");
+    let results = judge(
+        &rejects,
+        &[case(corpus, "pitr-restore/index-can-be-renamed")],
+    );
+    assert_eq!(cell(corpus, &results, "point in time"), "not judged");
+}
+
+fn a_rejected_write_explains_no_other_loss(corpus: &Corpus) {
+    let service = mutant("", "").handles(|model, call| match call.operation() {
+        _ if call.has("AttributeUpdates") => Reply::error("ValidationException", "m"),
+        "DeleteItem" => Reply::ok(json!({})),
+        _ => model.forward(&call),
+    });
+    let results = judge(&service, &[case(corpus, "data-backup/story-long")]);
+    assert_eq!(cell(corpus, &results, "live table"), "wrong data");
+}
+
+fn errors_of_statements_are_rejections(corpus: &Corpus) {
+    let service = mutant("", "")
+        .on("BatchExecuteStatement")
+        .handles(|_, call| {
+            let error =
+                json!({ "Error": { "Code": "ValidationError", "Message": "not understood" } });
+            Reply::ok(json!({ "Responses": vec![error; call.body.list("/Statements").len()] }))
+        });
+    let results = judge(&service, &[case(corpus, "data-backup/story-long")]);
+    assert!(summary(&results[0]).contains("ValidationError: not understood"));
+    assert_eq!(cell(corpus, &results, "live table"), "wrong responses");
+    assert_eq!(cell(corpus, &results, "backup"), "right data");
+}
+
+fn a_row_names_only_its_own_reasons(corpus: &Corpus) {
+    let service: crate::model::Behaviour = Arc::new(|model, call| match call.operation() {
+        _ if call.has("AttributeUpdates") || call.has("IncrementalExportSpecification") => {
+            Reply::error("ValidationException", "m")
+        }
+        "DescribeExport" => Reply::error("ThrottlingException", "m"),
+        _ => model.forward(&call),
+    });
+    let groups = ["data-incremental/periods-", "data-export/story-short"];
+    let cases = corpus
+        .cases
+        .iter()
+        .filter(|it| groups.iter().any(|group| it.id.starts_with(group)));
+    let cases = Vec::from_iter(cases.filter(|it| !it.has_bulk_data()));
+    let report = report(corpus, &runner::judge(|| runner::model(&service), &cases));
+    let text = terminal::of_run(
+        &report,
+        Default::default(),
+        &Outcome::of(&report),
+        false,
+        corpus,
+    );
+    let (live, paths) = text.split_once("\n  backup ").unwrap();
+    assert!(
+        live.contains("UpdateItem") && !live.contains("Export"),
+        "{text}"
+    );
+    let export = paths.split("full export").nth(1).unwrap();
+    assert!(
+        export
+            .lines()
+            .nth(1)
+            .unwrap()
+            .contains("ThrottlingException"),
+        "{text}"
+    );
+}
+
+fn explore_blames_the_restore_of_a_table_that_is_used_on(_: &Corpus) {
+    let mut settings = Settings::default();
+    (settings.seed, settings.steps, settings.keeps_going) = (7, 150, true);
+    (
+        settings.programs.has_small_data,
+        settings.gate.judges_whole_programs,
+    ) = (true, true);
+    let loses_an_item = Defect::Items(|items, _| drop(items.pop()));
+    let target = Arc::new(move || Arc::new(damaged_model("backup", None, loses_an_item)) as _);
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
+    let mut summary = Summary::default();
+    runtime
+        .unwrap()
+        .block_on(Explorer::new(target, settings).explore(&mut summary));
+    let causes = Vec::from_iter(summary.findings.iter().map(|it| &it.cause));
+    assert_eq!(causes, ["backup: missing items"]);
+}
+
+pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
+    type Check = fn(&Corpus);
+    let checks: [(&str, Check); 12] = [
+        ("damaged-source", a_path_that_damages_its_source_is_blamed),
+        ("short-scan", a_scan_that_ends_early_hides_no_loss),
+        ("order-of-cases", findings_do_not_depend_on_earlier_cases),
+        ("right-bulk-data", bulk_data_is_read_only_after_wrong_items),
+        (
+            "unrepeated-loss",
+            wrong_items_that_are_not_repeated_still_fail,
+        ),
+        (
+            "new-blame",
+            the_gate_sees_a_path_turn_wrong_beside_a_known_defect,
+        ),
+        (
+            "http-500",
+            a_restore_that_always_gets_http_500_returns_no_data,
+        ),
+        (
+            "weak-rejection",
+            a_rejection_on_weak_evidence_is_no_wrong_data,
+        ),
+        ("rejected-write", a_rejected_write_explains_no_other_loss),
+        ("statements", errors_of_statements_are_rejections),
+        (
+            "explore",
+            explore_blames_the_restore_of_a_table_that_is_used_on,
+        ),
+        ("rows", a_row_names_only_its_own_reasons),
+    ];
+    Vec::from_iter(
+        checks.map(|(name, check)| trial(format!("evidence-{name}"), move || check(corpus))),
+    )
+}
