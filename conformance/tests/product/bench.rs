@@ -1,9 +1,15 @@
 //! Tests `lookback bench` on servers that it starts.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use axum::response::Response;
 use lookback_bench::report::Report;
+use lookback_conformance::server::Config;
 use serde_json::{Value, json};
 
 use crate::closed_port;
+use crate::hooks::proxy::{self, Incoming};
 use crate::program::{CommandOutput, program, run_to_end};
 
 const LOOKBACK: &str = env!("CARGO_BIN_EXE_lookback");
@@ -195,5 +201,52 @@ fn the_status_the_terminal_and_the_page_of_a_gate_follow_from_its_intervals() {
         let page = std::fs::read_to_string(&html).unwrap();
         assert!(page.contains(&format!(">{conclusion}</h1>")) && !page.contains("<b>"));
         assert_eq!(page.matches(r#"<line class="interval""#).count(), 2);
+    }
+}
+
+/// Which restores fail does not depend on time, and the limit is so high that nothing else decides.
+#[tokio::test]
+async fn a_gate_fails_on_more_errors_and_leaves_out_what_the_baseline_cannot_do() {
+    let service = async |failing_of_three: usize| {
+        let hook = |state: Arc<(usize, AtomicUsize)>, request: Incoming| async move {
+            let fails = match request.operation() {
+                Some("RestoreTableFromBackup") => {
+                    state.1.fetch_add(1, Ordering::Relaxed) % 3 < state.0
+                }
+                operation => operation == Some("RestoreTableToPointInTime"),
+            };
+            match fails {
+                true => Response::builder()
+                    .status(500)
+                    .body("crashed".into())
+                    .unwrap(),
+                false => proxy::relay(request.forward(request.headers()).await.unwrap()),
+            }
+        };
+        let mut config = Config::default();
+        config.settings.choices.restorable_lag_us = 0;
+        config.settings.choices.exact_backup_us = 0;
+        config.settings.choices.exact_restore_us = 0;
+        proxy::start(config, Arc::new((failing_of_three, 0.into())), hook).await
+    };
+    for (failing, status, text) in [
+        ([0, 2], 1, "MORE ERRORS: "),
+        ([1, 1], 0, "passed, although"),
+    ] {
+        let (baseline, candidate) = (service(failing[0]).await, service(failing[1]).await);
+        let words = format!(
+            "--endpoint {} --endpoint {} --max-slowdown 1e9% --only Restore",
+            baseline.1, candidate.1
+        );
+        let run = move || bench(&Vec::from_iter(words.split(' ')));
+        let out = tokio::task::spawn_blocking(run).await.unwrap();
+        assert_eq!(out.status, Some(status), "{}{}", out.out, out.err);
+        for text in [
+            text,
+            "left out, since it fails in the baseline: RestoreTableToPointInTime: crashed",
+            " ms ",
+        ] {
+            assert!(out.out.contains(text), "{}", out.out);
+        }
     }
 }

@@ -1,11 +1,12 @@
-//! The gate: is a candidate surely slower than its baseline by more than a tolerated share?
+//! The gate: is a candidate surely slower than its baseline by more than a tolerated share, or does it fail more often?
 //!
 //! 1. `rounds` times one short turn of each service at one operation. The two share the machine's state of that moment, so
 //!    other load cancels out of their ratio.
 //! 2. `trial` collects the ratios, and chooses the operation of the next round among those that have no verdict.
-//! 3. `interval` bounds the median ratio of an operation.
-//! 4. [`Gate`] holds the intervals, and its verdicts follow from them alone. `text` and `page` show it.
+//! 3. `interval` bounds the median ratio of an operation, and `excess` looks for the errors and pauses that a median hides.
+//! 4. [`Gate`] holds their results, and its verdicts follow from them alone. `text` and `page` show it.
 
+mod excess;
 mod interval;
 mod page;
 mod rounds;
@@ -15,6 +16,7 @@ mod trial;
 use serde::{Deserialize, Serialize};
 
 use crate::report::{Report, VERSION};
+use excess::Excess;
 pub use rounds::measure;
 
 /// The JSON report of a gate. It is also a [`Report`], without tables.
@@ -45,10 +47,45 @@ pub struct Comparison {
     pub low: Option<f64>,
     /// The upper end. `None` after too few rounds.
     pub high: Option<f64>,
-    /// Whether the baseline does not offer the operation, so that nothing can be slower.
+    /// Whether the baseline does not offer the operation or always fails at it, so that nothing can be worse.
     pub is_left_out: bool,
     /// Why the last round that failed did so.
     pub failure: Option<String>,
+    #[serde(default)]
+    pub baseline: Totals,
+    #[serde(default)]
+    pub candidate: Totals,
+    /// Whether the candidate fails more often.
+    #[serde(default)]
+    pub errors: Excess,
+    /// Whether pauses raise the candidate's mean time beyond the limit.
+    #[serde(default)]
+    pub pauses: Excess,
+}
+
+/// The tries of one service at one operation. A try is a request under load, or a whole backup, restore or export.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Totals {
+    pub tries: usize,
+    pub failures: usize,
+    /// The time of all tries that succeeded.
+    pub took_s: f64,
+}
+
+impl Totals {
+    fn add(&mut self, other: Self) {
+        self.tries += other.tries;
+        self.failures += other.failures;
+        self.took_s += other.took_s;
+    }
+
+    fn mean_s(self) -> Option<f64> {
+        (self.tries > self.failures).then(|| self.took_s / (self.tries - self.failures) as f64)
+    }
+
+    fn failure_share(self) -> f64 {
+        self.failures as f64 / self.tries.max(1) as f64
+    }
 }
 
 /// The verdict on an operation or a gate, from best to worst.
@@ -58,18 +95,23 @@ pub enum Verdict {
     /// Surely within the tolerated slow-down.
     Within,
     NotJudged,
-    /// Surely beyond it.
+    /// Surely beyond it, or surely with more errors.
     Slower,
 }
 
 impl Comparison {
     fn verdict(&self, ratio_max: f64) -> Verdict {
-        match (self.low, self.high) {
+        let excess = self.errors.max(self.pauses);
+        match self.high {
             _ if self.is_left_out => Verdict::LeftOut,
-            (Some(low), _) if low > ratio_max => Verdict::Slower,
-            (_, Some(high)) if high <= ratio_max => Verdict::Within,
+            _ if self.low > Some(ratio_max) || excess == Excess::Sure => Verdict::Slower,
+            Some(high) if high <= ratio_max && excess == Excess::Unseen => Verdict::Within,
             _ => Verdict::NotJudged,
         }
+    }
+
+    fn mean_ratio(&self) -> Option<f64> {
+        Some(self.candidate.mean_s()? / self.baseline.mean_s()?)
     }
 }
 

@@ -9,7 +9,7 @@ use crate::call::error_summary;
 use crate::service::Service;
 use crate::wire::Connection;
 
-/// How often a batch with unprocessed items is repeated while a table is filled.
+/// How often a batch with unprocessed items or a server error is repeated while a table is filled.
 const REPEATS_MAX: u32 = 8;
 
 /// The response timeout. A service that exceeds it is excluded from the rest of the measurement.
@@ -105,14 +105,14 @@ pub async fn once(
     join_all(clients).await.into_iter().collect()
 }
 
-/// Sends a request, and repeats it with growing pauses while the service leaves items unprocessed. That is ordinary
-/// back-pressure, and repeating a put changes nothing.
+/// Sends a request, and repeats it with growing pauses while the service leaves items unprocessed or has a server error.
+/// Both are ordinary now and then, and repeating a put changes nothing.
 async fn send_until_processed(connection: &mut Connection, request: &[u8]) -> Result<(), String> {
     let mut pauses = (0..REPEATS_MAX).map(|repeat| Duration::from_millis(10 << repeat));
-    while let Some(failure) = try_request(connection, request).await {
+    while let Some((status, failure)) = try_request(connection, request).await {
         let pause = pauses
             .next()
-            .filter(|_| has_unprocessed_items(connection.body()));
+            .filter(|_| matches!(status, Some(200 | 500 | 502..=504)));
         tokio::time::sleep(pause.ok_or(failure)?).await;
     }
     Ok(())
@@ -131,17 +131,17 @@ async fn timeout_and_drain<T>(
     result
 }
 
-/// Sends a request and returns its failure, if any.
-async fn try_request(connection: &mut Connection, request: &[u8]) -> Option<String> {
+/// Sends a request and returns its failure, if any, with the status of its response.
+async fn try_request(connection: &mut Connection, request: &[u8]) -> Option<(Option<u16>, String)> {
     match timeout_and_drain(TIMEOUT, connection.send(request)).await {
         Ok(Ok(200)) => has_unprocessed_items(connection.body())
-            .then(|| "some items were not processed".to_owned()),
-        Ok(Ok(status)) => Some(format!(
-            "HTTP {status}: {}",
-            error_summary(connection.body())
+            .then(|| (Some(200), "some items were not processed".to_owned())),
+        Ok(Ok(status)) => Some((
+            Some(status),
+            format!("HTTP {status}: {}", error_summary(connection.body())),
         )),
-        Ok(Err(error)) => Some(error.to_string()),
-        Err(_) => Some(format!("no answer within {} s", TIMEOUT.as_secs())),
+        Ok(Err(error)) => Some((None, error.to_string())),
+        Err(_) => Some((None, format!("no answer within {} s", TIMEOUT.as_secs()))),
     }
 }
 
@@ -178,10 +178,10 @@ async fn run_connection(
         };
         let failure = try_request(connection, request).await;
         let now = Instant::now();
-        if failure.is_some() {
+        if let Some((_, failure)) = failure {
             slice.failures += 1;
             slice.is_stuck |= now.duration_since(sent_at) >= TIMEOUT;
-            slice.failure = slice.failure.or(failure);
+            slice.failure.get_or_insert(failure);
         } else {
             slice.answers += 1;
             let took_us = now.duration_since(sent_at).as_micros();
@@ -226,7 +226,8 @@ mod tests {
                                {\"UnprocessedItems\":{\"t\":[{\"PutRequest\":{}}]}}";
         const REJECTED: &str = "HTTP/1.1 400 No\r\ncontent-length: 2\r\n\r\n{}";
         const COMPLETE: &str = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}";
-        let responses = vec![vec![PARTIAL, COMPLETE, PARTIAL, REJECTED]];
+        const FAILED: &str = "HTTP/1.1 500 No\r\ncontent-length: 2\r\n\r\n{}";
+        let responses = vec![vec![PARTIAL, FAILED, COMPLETE, PARTIAL, REJECTED]];
         let mut connection =
             Connection::new(crate::wire::tests::start_scripted_server(responses).await);
         send_until_processed(&mut connection, b"x").await.unwrap();

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use lookback_command::counted;
 use oorandom::Rand32;
 
-use super::Gate;
-use super::trial::{Round, Trial};
+use super::trial::{Round, Trial, Turn};
+use super::{Gate, Totals};
 use crate::artefacts::Kind;
 use crate::call::Failure;
 use crate::field::Participant;
@@ -26,6 +26,10 @@ const BACKED_UP_TABLE: &str = "1000";
 const DELETING_TABLES_MAX: usize = 16;
 /// The time between two lines of progress.
 const PROGRESS_PERIOD: Duration = Duration::from_secs(15);
+/// How often a step of the preparation is tried, so that an occasional error does not decide for the whole run.
+const PREPARATION_TRIES: usize = 8;
+/// No further try begins after this time.
+const PREPARATION_RETRY_TIME: Duration = Duration::from_secs(10);
 /// Seeds the order of the turns within each round.
 const SEED: u64 = 19;
 
@@ -63,12 +67,19 @@ impl Operation {
     }
 }
 
+/// Why a service is not ready for an operation.
+enum Unready {
+    /// Its table could not be filled, which says nothing about the operation.
+    NoTable(Failure),
+    Fails(Failure),
+}
+
 /// One of the two services.
 struct Side<'p> {
     role: &'static str,
     participant: &'p mut Participant,
     /// For each operation, its prepared requests, or why it cannot be measured.
-    prepared: Vec<Result<Vec<Vec<u8>>, Failure>>,
+    prepared: Vec<Result<Vec<Vec<u8>>, Unready>>,
 }
 
 impl<'p> Side<'p> {
@@ -85,22 +96,26 @@ impl<'p> Side<'p> {
         let mut recovering = BTreeMap::new();
         let needing = operations.iter().filter(|it| it.needs_recovery());
         for (name, _) in BTreeSet::from_iter(needing.map(Operation::table)) {
-            recovering.insert(name, participant.enable_recovery(name).await);
+            recovering.insert(
+                name,
+                retried(async || participant.enable_recovery(name).await).await,
+            );
         }
         participant.pass_the_lag().await;
         let mut prepared = Vec::new();
         for operation in operations {
             let (table, _) = operation.table();
             let recovery = recovering.get(table).filter(|_| operation.needs_recovery());
-            let mut steps = filled.get(table).into_iter().chain(recovery);
-            prepared.push(match (steps.find_map(|it| it.clone().err()), operation) {
-                (Some(failure), _) => Err(failure),
-                (None, Operation::Load(workload, connections)) => {
-                    warm_up(participant, workload, *connections).await
-                }
-                (None, Operation::Recovery(kind)) => {
-                    kind.once(participant, table).await.map(|_| Vec::new())
-                }
+            let unready = filled
+                .get(table)
+                .and_then(|it| it.clone().err())
+                .map(Unready::NoTable);
+            let unready = unready.or(recovery.and_then(|it| it.clone().err()).map(Unready::Fails));
+            prepared.push(match unready {
+                Some(unready) => Err(unready),
+                None => retried(async || warm_up(participant, operation).await)
+                    .await
+                    .map_err(Unready::Fails),
             });
         }
         participant.caller.is_eager = true;
@@ -112,43 +127,83 @@ impl<'p> Side<'p> {
         }
     }
 
-    /// The seconds that one operation takes in one turn. A load that gets no response in time is only known to be that slow, so it
-    /// has a time only if `is_lower_bound_enough`.
+    /// A load that gets no response in time is only known to be that slow, so it has a time only if `is_lower_bound_enough`.
     async fn turn(
         &mut self,
         (index, operation): (usize, Operation),
         is_lower_bound_enough: bool,
-    ) -> Result<f64, String> {
-        let located = |why: &dyn std::fmt::Display| format!("{}: {why}", self.role);
-        let requests = match self.prepared.get(index) {
-            Some(Err(failure)) => return Err(located(failure)),
-            Some(Ok(requests)) => requests.as_slice(),
-            None => &[],
-        };
-        match operation {
+    ) -> Turn {
+        let (time_s, totals, failure) = match operation {
             Operation::Recovery(kind) => {
                 let took_ms = kind.once(self.participant, BACKED_UP_TABLE).await;
-                took_ms.map(|ms| ms / 1e3).map_err(|it| located(&it))
+                let time_s = took_ms.as_ref().ok().map(|ms| ms / 1e3);
+                let totals = Totals {
+                    tries: 1,
+                    failures: took_ms.is_err().into(),
+                    took_s: time_s.unwrap_or_default(),
+                };
+                (time_s, totals, took_ms.err().map(|it| it.to_string()))
             }
             Operation::Load(_, connections) => {
+                let requests = self.prepared.get(index).and_then(|it| it.as_deref().ok());
                 let Participant { service, pool, .. } = &mut *self.participant;
-                let slice = load::run(service, pool, requests, connections, TURN).await;
-                match slice.failure {
-                    None if slice.per_s > 0.0 => Ok(1.0 / slice.per_s),
-                    _ if slice.is_stuck && is_lower_bound_enough => {
-                        Ok(load::TIMEOUT.as_secs_f64() / connections as f64)
-                    }
-                    failure => Err(located(
-                        &failure.as_deref().unwrap_or("no request was sent"),
-                    )),
-                }
+                let slice = load::run(
+                    service,
+                    pool,
+                    requests.unwrap_or_default(),
+                    connections,
+                    TURN,
+                )
+                .await;
+                let time_s = match slice.is_stuck {
+                    true => is_lower_bound_enough
+                        .then(|| load::TIMEOUT.as_secs_f64() / connections as f64),
+                    false => (slice.per_s > 0.0).then(|| 1.0 / slice.per_s),
+                };
+                let totals = Totals {
+                    tries: slice.answers + slice.failures,
+                    failures: slice.failures,
+                    took_s: slice
+                        .latencies_us
+                        .iter()
+                        .map(|us| f64::from(*us) / 1e6)
+                        .sum(),
+                };
+                (time_s, totals, slice.failure)
             }
+        };
+        let failure = failure.map(|why| format!("{}: {why}", self.role));
+        Turn {
+            time_s,
+            totals,
+            failure,
         }
     }
 }
 
+async fn retried<T>(mut step: impl AsyncFnMut() -> Result<T, Failure>) -> Result<T, Failure> {
+    let begun = Instant::now();
+    for _ in 1..PREPARATION_TRIES {
+        match step().await {
+            Err(Failure::Other(_)) if begun.elapsed() < PREPARATION_RETRY_TIME => {}
+            result => return result,
+        }
+    }
+    step().await
+}
+
 async fn fill(participant: &mut Participant, name: &str, size: usize) -> Result<(), Failure> {
-    participant.create(name).await?;
+    let created = retried(async || participant.create(name).await).await;
+    // A try that failed may have created the table, and then the later ones fail too.
+    let filled = retried(async || write_items(participant, name, size).await).await;
+    filled.map_err(|failure| created.err().unwrap_or(failure))
+}
+
+async fn write_items(
+    participant: &mut Participant,
+    name: &str,
+    size: usize,
+) -> Result<(), Failure> {
     match participant
         .fill(name, (0, size), 0, SMALL_FILL_TIMEOUT)
         .await?
@@ -161,11 +216,20 @@ async fn fill(participant: &mut Participant, name: &str, size: usize) -> Result<
     }
 }
 
+/// Returns the requests of a load.
 async fn warm_up(
     participant: &mut Participant,
-    workload: &Workload,
-    connections: usize,
+    operation: &Operation,
 ) -> Result<Vec<Vec<u8>>, Failure> {
+    let (workload, connections) = match operation {
+        Operation::Load(workload, connections) => (workload, *connections),
+        Operation::Recovery(kind) => {
+            return kind
+                .once(participant, BACKED_UP_TABLE)
+                .await
+                .map(|_| Vec::new());
+        }
+    };
     let requests = rounds::requests(participant, workload).await?;
     let Participant { service, pool, .. } = participant;
     load::run(service, pool, &requests, connections, rounds::WARM_UP).await;
@@ -178,24 +242,29 @@ async fn round(
     operation: (usize, Operation),
     is_baseline_first: bool,
 ) -> Round {
-    // What the baseline cannot do either is not the candidate's fault, whoever is first.
-    match baseline.prepared.get(operation.0) {
-        Some(Err(Failure::Lacks)) => return Round::NotOffered,
-        Some(Err(failure)) => return Round::Failed(format!("{}: {failure}", baseline.role)),
+    let located = |side: &Side<'_>, why: &Failure| format!("{}: {why}", side.role);
+    let unready = [&*baseline, &*candidate].map(|it| it.prepared.get(operation.0)?.as_ref().err());
+    match (unready, operation.1) {
+        // What the baseline cannot do either is not the candidate's fault.
+        ([Some(Unready::Fails(Failure::Lacks)), _], _) => return Round::LeftOut(None),
+        ([Some(Unready::Fails(why)), _], _) => return Round::LeftOut(Some(located(baseline, why))),
+        ([Some(Unready::NoTable(why)), _], _) => return Round::Unprepared(located(baseline, why)),
+        ([_, Some(Unready::NoTable(why))], _)
+        | ([_, Some(Unready::Fails(why))], Operation::Load(..)) => {
+            return Round::Unprepared(located(candidate, why));
+        }
         _ => {}
     }
-    let ratio = async {
-        let (baseline_s, candidate_s);
-        if is_baseline_first {
-            baseline_s = baseline.turn(operation, false).await?;
-            candidate_s = candidate.turn(operation, true).await?;
-        } else {
-            candidate_s = candidate.turn(operation, true).await?;
-            baseline_s = baseline.turn(operation, false).await?;
-        }
-        Ok(candidate_s / baseline_s)
-    };
-    ratio.await.map_or_else(Round::Failed, Round::Ratio)
+    // Each has its turn even if the other fails, or their errors could not be compared.
+    Round::Turns(if is_baseline_first {
+        [
+            baseline.turn(operation, false).await,
+            candidate.turn(operation, true).await,
+        ]
+    } else {
+        let first = candidate.turn(operation, true).await;
+        [baseline.turn(operation, false).await, first]
+    })
 }
 
 /// Compares the second service with the first, until every operation has a verdict or the time is up. The clean-up is left to

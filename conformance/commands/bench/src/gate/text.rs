@@ -2,13 +2,16 @@
 
 use lookback_command::counted;
 
-use super::{Comparison, GateReport, Verdict};
+use super::{Comparison, Excess, GateReport, Totals, Verdict};
 use crate::table::Section;
+
+/// Takes the place of the label of [`Verdict::Slower`] where errors are the reason.
+const MORE_ERRORS: &str = "MORE ERRORS";
 
 impl Verdict {
     pub(super) fn label(self) -> &'static str {
         match self {
-            Self::LeftOut => "not offered",
+            Self::LeftOut => "left out",
             Self::Within => "passed",
             Self::NotJudged => "NOT JUDGED",
             Self::Slower => "SLOWER",
@@ -24,6 +27,16 @@ pub(super) fn change(ratio: f64) -> String {
     }
 }
 
+impl Totals {
+    fn mean_text(self) -> String {
+        match self.mean_s().map(|seconds| seconds * 1e3) {
+            Some(ms) if ms < 10.0 => format!("{ms:.2} ms"),
+            Some(ms) => format!("{ms:.0} ms"),
+            None => String::new(),
+        }
+    }
+}
+
 impl Comparison {
     pub(super) fn interval_text(&self) -> String {
         match (self.low.map(change), self.high.map(change)) {
@@ -34,13 +47,46 @@ impl Comparison {
         }
     }
 
-    /// What the reader has to know of an operation that keeps the gate from passing.
-    fn problem(&self, verdict: Verdict) -> Option<String> {
+    fn errors_text(&self) -> String {
+        let [baseline, candidate] =
+            [self.baseline, self.candidate].map(|it| format!("{} of {}", it.failures, it.tries));
+        let last = self.failure.as_deref().unwrap_or_default();
+        format!(
+            "{candidate} tries failed in the candidate, and {baseline} in the baseline; last in {last}"
+        )
+    }
+
+    fn pauses_text(&self) -> String {
+        let [baseline, candidate] = [self.baseline, self.candidate].map(Totals::mean_text);
+        format!("pauses raise its mean time from {baseline} to {candidate}")
+    }
+
+    /// What the reader has to know of an operation that keeps the gate from passing, is left out, or has had errors.
+    fn problem(&self, verdict: Verdict, ratio_max: f64) -> Option<String> {
         let problem = match (verdict, &self.failure, self.interval_text().as_str()) {
-            (Verdict::Within | Verdict::LeftOut, ..) => return None,
-            (Verdict::Slower, _, interval) => {
+            (Verdict::LeftOut, None, _) => {
+                "left out, since the baseline does not offer it".to_owned()
+            }
+            (Verdict::LeftOut, Some(failure), _) => {
+                format!("left out, since it fails in {failure}")
+            }
+            (Verdict::Within, ..) if self.baseline.failures + self.candidate.failures == 0 => {
+                return None;
+            }
+            (Verdict::Within, ..) => format!("passed, although {}", self.errors_text()),
+            _ if self.errors == Excess::Sure => self.errors_text(),
+            (Verdict::Slower, _, interval) if self.low > Some(ratio_max) => {
                 format!("its time is {} ({interval})", change(self.ratio?))
             }
+            (Verdict::Slower, ..) => self.pauses_text(),
+            _ if self.errors == Excess::Likely => format!(
+                "not judged, but {}; give more --minutes",
+                self.errors_text()
+            ),
+            _ if self.pauses == Excess::Likely => format!(
+                "not judged, but {}; give more --minutes",
+                self.pauses_text()
+            ),
             (_, Some(failure), _) => format!("not judged, and a round failed in {failure}"),
             (_, None, "") => format!(
                 "not judged after only {}; give more --minutes, or fewer operations by --only",
@@ -62,8 +108,15 @@ impl GateReport {
         let compared = ranked.len() - count(Verdict::LeftOut);
         let share = format!("{} of {}", count(verdict), counted(compared, "operation"));
         let limit = format!("{} % slower than the baseline", self.gate.slowdown_pct_max);
+        let failing = ranked.iter().filter(|(_, it)| it.errors == Excess::Sure);
+        if let failing @ 1.. = failing.count() {
+            let all = counted(compared, "operation");
+            return format!(
+                "{MORE_ERRORS}: the candidate fails more often than the baseline in {failing} of {all}"
+            );
+        }
         let summary = match verdict {
-            _ if compared == 0 => "the baseline offers none of the operations".to_owned(),
+            _ if compared == 0 => "none of the operations works on the baseline".to_owned(),
             Verdict::Slower => format!("the candidate is more than {limit} in {share}"),
             Verdict::Within => format!("the candidate is at most {limit} in {share}"),
             _ => format!("the candidate may be more than {limit} in {share}"),
@@ -71,11 +124,11 @@ impl GateReport {
         format!("{}: {summary}", verdict.label())
     }
 
-    /// A line for each operation that is slower or not judged, the worst first.
+    /// A line for each operation that has not simply passed, the worst first.
     pub fn problems(&self) -> Vec<String> {
         let ranked = self.gate.ranked().into_iter();
         ranked
-            .filter_map(|(verdict, it)| it.problem(verdict))
+            .filter_map(|(verdict, it)| it.problem(verdict, self.gate.ratio_max()))
             .collect()
     }
 
@@ -88,7 +141,14 @@ impl GateReport {
         let row = |(verdict, it): (Verdict, &Comparison)| {
             vec![
                 it.operation.clone(),
-                verdict.label().to_owned(),
+                if it.errors == Excess::Sure {
+                    MORE_ERRORS
+                } else {
+                    verdict.label()
+                }
+                .to_owned(),
+                it.baseline.mean_text(),
+                it.candidate.mean_text(),
                 it.ratio.map(change).unwrap_or_default(),
                 it.interval_text(),
                 it.rounds.to_string(),
@@ -96,9 +156,9 @@ impl GateReport {
         };
         Section {
             title: format!("The candidate {} against the baseline {}", name(1), name(0)),
-            about: "The change in the time of each operation: the median of its rounds, which end as soon as the interval gives a verdict."
+            about: "The mean time of each operation on each service, and the median change of its time in the rounds."
                 .to_owned(),
-            head: ["operation", "verdict", "time", "interval", "rounds"].map(str::to_owned).into(),
+            head: ["operation", "verdict", "baseline", "candidate", "change", "interval", "rounds"].map(str::to_owned).into(),
             rows: self.gate.ranked().into_iter().map(row).collect(),
         }
     }

@@ -2,37 +2,95 @@
 
 use std::time::Duration;
 
-use super::{Comparison, Gate, Verdict, interval};
+use super::excess::{ROUNDS_WANTED, Tally};
+use super::{Comparison, Gate, Totals, Verdict, interval};
 use crate::ratio::median;
 
 /// The risk of calling any operation slower that is not. Each operation could fail the gate, so they share it.
 const FALSE_ALARM_RISK: f64 = 0.01;
+/// The same for its errors, and again for its pauses.
+const FALSE_EXCESS_RISK: f64 = 0.005;
+/// By this factor the candidate's share of failed tries has to exceed the baseline's.
+const FAILURE_RATIO_MAX: f64 = 1.5;
 /// The risk of passing an operation that is slower. The gate passes only if all do, so this one need not be shared.
 const FALSE_PASS_RISK: f64 = 0.05;
-/// An operation whose median is beyond the limit gets so many times the time of another, since it alone can decide the gate.
+/// An operation that seems worse gets so many times the time of another, since it alone can decide the gate.
 const SUSPECT_SHARE: u32 = 6;
-/// After so many failed rounds in a row, an operation is given up.
-const FAILURES_IN_A_ROW_MAX: usize = 3;
+/// After the baseline has failed in so many rounds in a row, an operation is given up.
+const FAILURES_IN_A_ROW_MAX: usize = 10;
 
 /// The result of one round.
 pub enum Round {
-    /// The candidate's time divided by the baseline's.
-    Ratio(f64),
-    /// The baseline does not offer the operation.
-    NotOffered,
-    /// A request failed. That is not slowness, so the round does not count.
-    Failed(String),
+    /// The baseline's turn, and the candidate's.
+    Turns([Turn; 2]),
+    /// The baseline does not offer the operation, or always fails at it for this reason.
+    LeftOut(Option<String>),
+    /// Why a service is not ready for the operation. That happened once, so it is no evidence.
+    Unprepared(String),
+}
+
+/// What one service has done in one round.
+#[derive(Default)]
+pub struct Turn {
+    /// The seconds for each try, which the median compares.
+    pub time_s: Option<f64>,
+    pub totals: Totals,
+    /// Why a try failed.
+    pub failure: Option<String>,
 }
 
 /// The rounds of one operation.
 #[derive(Default)]
 struct Series {
+    rounds: usize,
     sorted_ratios: Vec<f64>,
+    sorted_baseline_means_s: Vec<f64>,
+    errors: Tally,
+    pauses: Tally,
     /// The time of its rounds, divided by its share in each.
     spent: Duration,
     failures_in_a_row: usize,
-    /// The number of rounds after which it first seemed surely slower.
+    is_given_up: bool,
+    /// The number of rounds after which it first seemed surely worse.
     rounds_to_alarm: Option<usize>,
+}
+
+fn insert_sorted(values: &mut Vec<f64>, value: f64) {
+    values.insert(values.partition_point(|it| *it < value), value);
+}
+
+impl Series {
+    fn has_suspect_events(&self) -> bool {
+        self.errors.is_suspect() || self.pauses.is_suspect()
+    }
+
+    fn record_errors(&mut self, comparison: &Comparison, [baseline, candidate]: [Totals; 2]) {
+        // A faster service makes more tries in a turn, and must not be blamed for their errors.
+        let common_tries = baseline.tries.min(candidate.tries) as f64;
+        self.errors.record(
+            (candidate.failure_share() - baseline.failure_share()) * common_tries,
+            comparison.candidate.failure_share()
+                > FAILURE_RATIO_MAX * comparison.baseline.failure_share(),
+        );
+    }
+
+    /// A turn has paused if it is behind the other by more than the baseline usually takes.
+    fn record_pauses(&mut self, comparison: &Comparison, turns: [Totals; 2], ratio_max: f64) {
+        let [Some(baseline_s), Some(candidate_s)] = turns.map(Totals::mean_s) else {
+            return;
+        };
+        let usual_s = median(&self.sorted_baseline_means_s)
+            .unwrap_or(baseline_s.min(candidate_s / ratio_max));
+        insert_sorted(&mut self.sorted_baseline_means_s, baseline_s);
+        let behind_s = candidate_s / ratio_max - baseline_s;
+        let lead = if behind_s.abs() > usual_s {
+            behind_s.signum()
+        } else {
+            0.0
+        };
+        self.pauses
+            .record(lead, comparison.mean_ratio() > Some(ratio_max));
+    }
 }
 
 /// A gate that is being measured.
@@ -57,13 +115,18 @@ impl Trial {
         }
     }
 
-    /// The operations that are not known to be within the limit and have not been given up, each with its index and verdict.
+    /// The operations that may still turn out worse and have not been given up, each with its index and verdict.
     fn in_doubt(&self) -> impl Iterator<Item = (usize, Verdict, &Series)> {
         let operations = self.gate.comparisons.iter().zip(&self.series).enumerate();
         operations.filter_map(|(index, (comparison, series))| {
             let verdict = comparison.verdict(self.gate.ratio_max());
-            (verdict >= Verdict::NotJudged && series.failures_in_a_row < FAILURES_IN_A_ROW_MAX)
-                .then_some((index, verdict, series))
+            let is_in_doubt = match verdict {
+                Verdict::LeftOut => false,
+                // A median is known long before an occasional error or pause has had its chance.
+                Verdict::Within => series.rounds < ROUNDS_WANTED || series.has_suspect_events(),
+                Verdict::NotJudged | Verdict::Slower => true,
+            };
+            (is_in_doubt && !series.is_given_up).then_some((index, verdict, series))
         })
     }
 
@@ -71,8 +134,7 @@ impl Trial {
     /// hold up one service for several rounds in a row.
     pub fn open_count(&self) -> usize {
         let open = self.in_doubt().filter(|(_, verdict, series)| {
-            *verdict == Verdict::NotJudged
-                || series.rounds_to_alarm > Some(series.sorted_ratios.len() / 2)
+            *verdict != Verdict::Slower || series.rounds_to_alarm > Some(series.rounds / 2)
         });
         open.count()
     }
@@ -85,37 +147,53 @@ impl Trial {
     }
 
     pub fn record(&mut self, index: usize, round: Round, took: Duration) {
-        let risk = FALSE_ALARM_RISK / self.series.len() as f64;
+        let operations = self.series.len() as f64;
         let ratio_max = self.gate.ratio_max();
         let comparison = self.gate.comparisons.get_mut(index);
         let Some((comparison, series)) = comparison.zip(self.series.get_mut(index)) else {
             return;
         };
-        let is_suspect = comparison.ratio > Some(ratio_max)
-            && comparison.verdict(ratio_max) == Verdict::NotJudged;
+        let is_suspect = (comparison.ratio > Some(ratio_max) || series.has_suspect_events())
+            && comparison.verdict(ratio_max) != Verdict::Slower;
         series.spent += if is_suspect {
             took / SUSPECT_SHARE
         } else {
             took
         };
-        match round {
-            Round::NotOffered => comparison.is_left_out = true,
-            Round::Failed(why) => {
-                series.failures_in_a_row += 1;
-                comparison.failure = Some(why);
+        let [baseline, candidate] = match round {
+            Round::Turns(turns) => turns,
+            Round::LeftOut(why) => {
+                (comparison.is_left_out, comparison.failure) = (true, why);
+                return;
             }
-            Round::Ratio(ratio) => {
-                series.failures_in_a_row = 0;
-                let ratios = &mut series.sorted_ratios;
-                ratios.insert(ratios.partition_point(|it| *it < ratio), ratio);
-                comparison.rounds = ratios.len();
-                comparison.ratio = median(ratios);
-                comparison.low = interval::low(ratios, risk);
-                comparison.high = interval::high(ratios, FALSE_PASS_RISK);
-                if comparison.verdict(ratio_max) == Verdict::Slower {
-                    series.rounds_to_alarm.get_or_insert(ratios.len());
-                }
+            Round::Unprepared(why) => {
+                (series.is_given_up, comparison.failure) = (true, Some(why));
+                return;
             }
+        };
+        series.rounds += 1;
+        series.failures_in_a_row = baseline.time_s.map_or(series.failures_in_a_row + 1, |_| 0);
+        series.is_given_up = series.failures_in_a_row >= FAILURES_IN_A_ROW_MAX;
+        comparison.failure = candidate
+            .failure
+            .or(baseline.failure)
+            .or(comparison.failure.take());
+        comparison.baseline.add(baseline.totals);
+        comparison.candidate.add(candidate.totals);
+        series.record_errors(comparison, [baseline.totals, candidate.totals]);
+        series.record_pauses(comparison, [baseline.totals, candidate.totals], ratio_max);
+        comparison.errors = series.errors.excess(FALSE_EXCESS_RISK / operations);
+        comparison.pauses = series.pauses.excess(FALSE_EXCESS_RISK / operations);
+        if let Some((baseline_s, candidate_s)) = baseline.time_s.zip(candidate.time_s) {
+            let ratios = &mut series.sorted_ratios;
+            insert_sorted(ratios, candidate_s / baseline_s);
+            comparison.rounds = ratios.len();
+            comparison.ratio = median(ratios);
+            comparison.low = interval::low(ratios, FALSE_ALARM_RISK / operations);
+            comparison.high = interval::high(ratios, FALSE_PASS_RISK);
+        }
+        if comparison.verdict(ratio_max) == Verdict::Slower {
+            series.rounds_to_alarm.get_or_insert(series.rounds);
         }
     }
 }
@@ -127,6 +205,24 @@ mod tests {
     use super::*;
 
     const OPERATIONS: usize = 11;
+
+    /// A turn of one try, which fails without a time.
+    fn turn(time_s: Option<f64>) -> Turn {
+        let totals = Totals {
+            tries: 1,
+            failures: time_s.is_none().into(),
+            took_s: time_s.unwrap_or_default(),
+        };
+        Turn {
+            time_s,
+            totals,
+            failure: None,
+        }
+    }
+
+    fn timed(baseline_s: f64, candidate_s: f64) -> Round {
+        Round::Turns([Some(baseline_s), Some(candidate_s)].map(turn))
+    }
 
     /// Runs a gate that tolerates 10 %, for at most 1,000 rounds.
     fn run(mut round: impl FnMut(usize) -> Round) -> Gate {
@@ -149,7 +245,7 @@ mod tests {
                 0 => counts[0] % 3 > 0,
                 _ => counts[index] % 2 == 0,
             };
-            Round::Ratio(if is_beyond { 1.3 } else { 0.8 })
+            timed(1.0, if is_beyond { 1.3 } else { 0.8 })
         });
         assert_eq!(gate.verdict(), Verdict::Slower);
     }
@@ -159,7 +255,7 @@ mod tests {
         let mut count = 0;
         let gate = run(|index| {
             count += usize::from(index == 0);
-            Round::Ratio(if index == 0 && count <= 16 { 2.0 } else { 1.0 })
+            timed(1.0, if index == 0 && count <= 16 { 2.0 } else { 1.0 })
         });
         assert_eq!(gate.verdict(), Verdict::Within);
     }
@@ -175,7 +271,7 @@ mod tests {
                     let stall = if random.rand_float() < 0.1 { 20.0 } else { 1.0 };
                     speed * stall * jitter.powf(random.rand_float())
                 };
-                Round::Ratio(ratio(index) * time() / time())
+                timed(time(), ratio(index) * time())
             });
             gate.exit_status()
         };
@@ -204,7 +300,7 @@ mod tests {
         let rounds = |operations: usize| {
             let mut trial = Trial::new((0..operations).map(|it| it.to_string()), 10.0);
             while trial.gate.verdict() != Verdict::Slower {
-                trial.record(0, Round::Ratio(2.0), Duration::ZERO);
+                trial.record(0, timed(1.0, 2.0), Duration::ZERO);
             }
             trial.gate.comparisons[0].rounds
         };
@@ -212,27 +308,78 @@ mod tests {
     }
 
     #[test]
-    fn an_operation_that_fails_is_not_judged_and_one_that_is_not_offered_is_left_out() {
+    fn what_the_baseline_cannot_do_is_left_out_and_what_was_not_compared_does_not_pass() {
         let status = |first: fn() -> Round, others: fn() -> Round| {
             run(|index| if index == 0 { first() } else { others() }).exit_status()
         };
-        let failed = || Round::Failed(String::new());
-        assert_eq!(status(failed, || Round::Ratio(1.0)), 3);
-        assert_eq!(status(failed, || Round::Ratio(2.0)), 1);
-        assert_eq!(status(|| Round::NotOffered, || Round::Ratio(1.0)), 0);
-        assert_eq!(status(|| Round::NotOffered, || Round::NotOffered), 3);
+        let (same, unprepared) = (|| timed(1.0, 1.0), || Round::Unprepared(String::new()));
+        assert_eq!(status(unprepared, same), 3);
+        assert_eq!(status(unprepared, || timed(1.0, 2.0)), 1);
+        assert_eq!(status(|| Round::Turns([None, None].map(turn)), same), 3);
+        assert_eq!(
+            status(|| Round::Turns([Some(1.0), None].map(turn)), same),
+            1
+        );
+        assert_eq!(status(|| Round::LeftOut(Some(String::new())), same), 0);
+        assert_eq!(status(|| Round::LeftOut(None), || Round::LeftOut(None)), 3);
+    }
+
+    /// The distinct exit statuses of 200 gates. `first` gives a turn at the first operation from the service's number and a draw.
+    fn statuses_with(first: impl Fn(usize, f64) -> Turn) -> Vec<u8> {
+        let status = |seed| {
+            let mut random = Rand64::new(seed);
+            let gate = run(|index| match index {
+                0 => Round::Turns([0, 1].map(|side| first(side, random.rand_float()))),
+                _ => timed(1.0, 1.0),
+            });
+            gate.exit_status()
+        };
+        Vec::from_iter(std::collections::BTreeSet::from_iter((0..200).map(status)))
     }
 
     #[test]
-    fn a_round_that_fails_now_and_then_is_repeated() {
-        let mut rounds = [0; OPERATIONS];
-        let gate = run(|index| {
-            rounds[index] += 1;
-            match rounds[index] % 3 {
-                0 => Round::Ratio(1.0),
-                _ => Round::Failed(String::new()),
+    fn more_errors_fail_and_the_same_errors_pass() {
+        let failing = |shares: [f64; 2]| {
+            statuses_with(|side, draw| turn((draw >= shares[side]).then_some(1.0)))
+        };
+        assert_eq!(failing([0.0, 12.0 / 19.0]), [1]);
+        assert_eq!(failing([0.05, 0.6]), [1]);
+        for shares in [[0.01; 2], [0.05; 2], [0.3; 2], [0.3, 0.0]] {
+            assert_eq!(failing(shares), [0], "{shares:?}");
+        }
+    }
+
+    #[test]
+    fn a_faster_service_is_not_blamed_for_the_errors_of_its_further_tries() {
+        let statuses = statuses_with(|side, draw| {
+            let tries = [50, 500][side];
+            let totals = Totals {
+                tries,
+                failures: (draw < tries as f64 / 1e3).into(),
+                took_s: 1.0,
+            };
+            Turn {
+                time_s: totals.mean_s(),
+                totals,
+                failure: None,
             }
         });
-        assert_eq!(gate.exit_status(), 0);
+        assert_eq!(statuses, [0]);
+    }
+
+    #[test]
+    fn pauses_that_raise_the_mean_fail_and_others_pass() {
+        let pausing = |usual_s: [f64; 2], shares: [f64; 2]| {
+            statuses_with(|side, draw| {
+                turn(Some(
+                    usual_s[side] + if draw < shares[side] { 10.0 } else { 0.0 },
+                ))
+            })
+        };
+        assert_eq!(pausing([1.0; 2], [0.0, 0.3]), [1]);
+        assert_eq!(pausing([1.0, 0.2], [0.0, 0.3]), [1]);
+        assert_eq!(pausing([1.0; 2], [0.02; 2]), [0]);
+        assert_eq!(pausing([1.0; 2], [0.25; 2]), [0]);
+        assert_eq!(pausing([10.0, 1.0], [0.0, 0.3]), [0]);
     }
 }
