@@ -222,7 +222,7 @@ pub struct CheckArgs {
     /// Print expected failures and recorded responses in full, too
     #[arg(long, short)]
     pub verbose: bool,
-    /// Run the cases in these files, or in the JSON files of a folder
+    /// Run the cases in these files, or in the JSON files of a folder and its subfolders
     #[arg(long = "case-file", value_name = "FILE", num_args = 1.., help_heading = CASES)]
     pub case_files: Vec<PathBuf>,
     /// Run the cases that fail in this report of --json

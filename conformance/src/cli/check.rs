@@ -1,5 +1,6 @@
 //! `lookback check`: runs the selected cases, prints the report, and returns its exit status.
 
+mod case_files;
 mod clock;
 mod execute;
 mod options;
@@ -28,6 +29,7 @@ use crate::report::{Judged, TargetReport};
 use crate::resume::{ResumeStore, invocation};
 use crate::run::{CaseResult, Options, PathQuestion, Shared, UnsupportedCapabilities};
 use crate::{explain, traces};
+use case_files::CaseFile;
 use output::Output;
 
 /// Runs the command and returns its exit status.
@@ -35,11 +37,13 @@ use output::Output;
 /// # Errors
 /// An option or a file is invalid, or the target is unreachable.
 pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
-    let args = &args.with_files_of_folders()?;
+    let case_files = case_files::find(&args.case_files)?;
     let (corpus_source, mut corpus) = load_corpus(args.corpus.as_deref())?;
-    let selection = args.selection(&corpus_source, &mut corpus)?;
+    let selection = args.selection(&corpus_source, &mut corpus, &case_files)?;
     if let Some(id) = &args.explain {
-        let (files, endpoint) = (&args.case_files, args.at.endpoint.as_deref());
+        let named_alike = case_files.iter().filter(|it| it.root.is_none());
+        let files = &Vec::from_iter(named_alike.map(|it| it.path.clone()));
+        let endpoint = args.at.endpoint.as_deref();
         print(&match specification::of_clause(&corpus, id) {
             Some(clause) => clause,
             None => explain::script_by_name(&mut corpus, id, files, endpoint, args.verbose)?,
@@ -47,10 +51,10 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
         return Ok(0);
     }
     if let Some(path) = &args.replay {
-        return replay::run(args, path, &corpus_source, &corpus, &selection).await;
+        return replay::run(args, path, &corpus_source, &corpus, &selection, &case_files).await;
     }
 
-    let mut check = Check::prepare(args, &corpus_source, &corpus, &selection)?;
+    let mut check = Check::prepare(args, &corpus_source, &corpus, &selection, &case_files)?;
     if let Some(status) = check.report_if_complete()? {
         return Ok(status);
     }
@@ -100,6 +104,7 @@ impl<'a> Check<'a> {
         corpus_source: &'a Source,
         corpus: &'a Corpus,
         selection: &'a Selection,
+        case_files: &[CaseFile],
     ) -> Result<Self, CommandError> {
         setup::require_address(
             args.target.as_deref(),
@@ -107,7 +112,7 @@ impl<'a> Check<'a> {
         )?;
         let declared_unsupported = UnsupportedCapabilities::declare(&args.lacks, &corpus.cases)
             .map_err(|why| CommandError(format!("--lacks: {why}")))?;
-        let output = args.output(selection)?;
+        let output = args.output(selection, case_files)?;
         let mut expectation_file = args.expectation_file(corpus_source)?;
         if !selection.is_by_name() && args.is_external() {
             expectation_file.set_measured_with(match args.start_cmd {

@@ -10,6 +10,7 @@ mod asynchronous_service;
 mod bench;
 mod broken_buckets;
 mod buckets;
+mod case_folders;
 mod closed_port;
 #[path = "../command_reference/mod.rs"]
 mod command_reference;

@@ -14,7 +14,8 @@ pub use parallel::judge_on_two_servers;
 #[cfg(feature = "embedded")]
 pub use parallel::run_on_two_servers;
 pub use selection::{
-    Selection, SelectionError, add_case_file, case_file_id, filter_matches, find_case,
+    Selection, SelectionError, add_case_file, add_case_file_as, case_file_id, filter_matches,
+    find_case,
 };
 #[doc(hidden)]
 pub use smoke::SmokeProfile;

@@ -6,9 +6,10 @@ use lookback_command::counted;
 use lookback_launch::started::Launcher;
 use lookback_reference::Settings;
 use lookback_runner::check::{
-    ExpectationFile, ExpectationFileError, Selection, SmokeProfile, add_case_file,
+    ExpectationFile, ExpectationFileError, Selection, SmokeProfile, add_case_file_as,
 };
 
+use super::case_files::CaseFile;
 use super::output::Output;
 use crate::aws::cost::Estimate;
 use crate::aws::plan::estimate_cases;
@@ -42,33 +43,6 @@ impl CheckArgs {
         self.jobs.map_or(default, usize::from)
     }
 
-    /// These options, with the JSON files of each folder of `--case-file` in its place.
-    pub(super) fn with_files_of_folders(&self) -> Result<Self, CommandError> {
-        let mut case_files = Vec::new();
-        for path in &self.case_files {
-            if !path.is_dir() {
-                case_files.push(path.clone());
-                continue;
-            }
-            let error = |why: &dyn std::fmt::Display| {
-                CommandError(format!("--case-file {}: {why}", path.display()))
-            };
-            let entries = path.read_dir().map_err(|why| error(&why))?;
-            let files = entries.map(|entry| entry.map(|it| it.path()));
-            let mut files: Vec<_> = files.collect::<Result<_, _>>().map_err(|why| error(&why))?;
-            files.retain(|it| it.extension().is_some_and(|it| it == "json"));
-            if files.is_empty() {
-                return Err(error(&"this folder has no JSON file"));
-            }
-            files.sort();
-            case_files.extend(files);
-        }
-        Ok(Self {
-            case_files,
-            ..self.clone()
-        })
-    }
-
     /// The ids of the cases that fail in the report of `--failed`.
     fn failed_ids(&self, corpus: &Corpus) -> Result<Vec<String>, CommandError> {
         let Some(path) = &self.failed else {
@@ -100,6 +74,7 @@ impl CheckArgs {
         &self,
         corpus_source: &Source,
         corpus: &mut Corpus,
+        case_files: &[CaseFile],
     ) -> Result<Selection, CommandError> {
         let mut selection = Selection::default();
         selection.ids.clone_from(&self.cases);
@@ -108,8 +83,10 @@ impl CheckArgs {
         // Without a soak, a level that builds on others cannot be reached anyway.
         selection.has_lower_levels = !self.aws.aws && self.replay.is_none();
         selection.tier = self.tier();
-        for path in &self.case_files {
-            selection.ids.extend(add_case_file(corpus, path)?);
+        for file in case_files {
+            selection
+                .ids
+                .extend(add_case_file_as(corpus, &file.path, &file.id)?);
         }
         selection.ids.extend(self.failed_ids(corpus)?);
         // No profile leaves out a case that is requested by id.
@@ -132,7 +109,11 @@ impl CheckArgs {
     }
 
     /// The requested reports. The baseline is read now, because the run may overwrite its file.
-    pub(super) fn output(&self, selection: &Selection) -> Result<Output, CommandError> {
+    pub(super) fn output(
+        &self,
+        selection: &Selection,
+        case_files: &[CaseFile],
+    ) -> Result<Output, CommandError> {
         let baseline = self
             .baseline
             .as_deref()
@@ -141,7 +122,7 @@ impl CheckArgs {
             // A case that is requested by id shows its differences even if they are known.
             verbose: self.verbose || (!selection.ids.is_empty() && self.failed.is_none()),
             baseline: baseline.transpose()?,
-            case_files: self.case_files.clone(),
+            case_files: case_files.to_vec(),
             level: self.level,
             gates_on_level: self.gate_on_level,
             has_expectations: self.expectations.is_some() || self.target.is_some(),

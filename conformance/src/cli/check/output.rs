@@ -28,7 +28,7 @@ pub struct Output {
     /// An earlier report to compare with.
     pub baseline: Option<Judged>,
     /// The user's own case files, which the printed rerun commands must name.
-    pub case_files: Vec<PathBuf>,
+    pub case_files: Vec<super::case_files::CaseFile>,
     /// The level of `--level`.
     pub level: Option<Level>,
     /// Whether that level alone decides the exit status.

@@ -23,8 +23,9 @@ pub async fn run(
     corpus_source: &Source,
     corpus: &Corpus,
     selection: &Selection,
+    case_files: &[super::case_files::CaseFile],
 ) -> Result<u8, CommandError> {
-    let output = args.output(selection)?;
+    let output = args.output(selection, case_files)?;
     let mut expectation_file = args.expectation_file(corpus_source)?;
     let recording = Recording::open(path)?;
     let mut cases = selection.apply(&corpus.cases)?;

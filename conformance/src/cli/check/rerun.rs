@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use lookback_command::{program, quote, relative};
-use lookback_runner::check::case_file_id;
 
+use super::case_files::CaseFile;
 use crate::cli::args::CheckArgs;
 use crate::cli::connection::REGION;
 
@@ -77,17 +77,19 @@ pub fn command(args: &CheckArgs) -> String {
 
 /// For cases loaded from the user's files, makes the rerun command pass `--case-file`, which also
 /// selects the case.
-pub fn add_case_file_options(command: &str, case_files: &[PathBuf], report: &mut Report) {
-    for path in case_files {
-        let (id, file) = (
-            case_file_id(path),
-            quote(&relative(path).display().to_string()),
+pub fn add_case_file_options(command: &str, case_files: &[CaseFile], report: &mut Report) {
+    for CaseFile { path, id, root } in case_files {
+        // A file in a subfolder has its id only as a part of the folder that was given.
+        let file = quote(
+            &relative(root.as_ref().unwrap_or(path))
+                .display()
+                .to_string(),
         );
-        let is_id_of_a_case_file =
-            |id: &str| case_files.iter().any(|path| case_file_id(path) == id);
+        let is_id_of_a_case_file = |id: &str| case_files.iter().any(|it| it.id == id);
         for case in &mut report.cases {
-            if case.id == id {
-                case.repeat = format!("{command} --case-file {file}");
+            if case.id == *id {
+                let filter = root.as_ref().map(|_| format!(" --filter {}", quote(id)));
+                case.repeat = format!("{command} --case-file {file}{}", filter.unwrap_or_default());
             } else if !is_id_of_a_case_file(&case.id)
                 && case.id.rsplit_once('-').is_some_and(|(stem, _)| stem == id)
             {

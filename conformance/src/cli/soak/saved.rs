@@ -1,10 +1,9 @@
 //! The files of `--regressions`: runs that found a violation and are repeated first.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 
 use lookback_checker::Violation;
+use lookback_gate::folder::Contents;
 use lookback_traffic::Profile;
 use serde::{Deserialize, Serialize};
 
@@ -43,15 +42,13 @@ pub struct SavedRun {
 pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, CommandError> {
     let to_error =
         |path: &Path, why: String| CommandError(format!("--regressions {}: {why}", path.display()));
-    let entries = match fs::read_dir(folder) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        Err(error) => return Err(to_error(folder, error.to_string())),
-        Ok(entries) => entries,
-    };
-    let paths = json_files(entries.map(|entry| Ok(entry?.path())))
-        .map_err(|error| to_error(folder, error.to_string()))?;
+    if folder.try_exists().is_ok_and(|exists| !exists) {
+        return Ok(Vec::new());
+    }
+    let contents = Contents::of("--regressions", folder)?;
+    contents.print_left_out("--regressions", folder);
     let mut saved = Vec::new();
-    for path in paths {
+    for path in contents.json_files {
         let text =
             lookback_command::read(&path).map_err(|error| to_error(&path, error.to_string()))?;
         // 1 is the newest format version.
@@ -60,17 +57,6 @@ pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, CommandError> {
         saved.push((path, run));
     }
     Ok(saved)
-}
-
-/// The JSON files among a folder's entries, sorted. Fails if any entry is unreadable, since it may be a saved run.
-fn json_files(entries: impl Iterator<Item = io::Result<PathBuf>>) -> io::Result<Vec<PathBuf>> {
-    let mut paths = entries.collect::<io::Result<Vec<_>>>()?;
-    paths.retain(|path| {
-        path.extension()
-            .is_some_and(|extension| extension == "json")
-    });
-    paths.sort();
-    Ok(paths)
 }
 
 /// Saves a run as `SEED-RULE.json`, or as `SEED-failed.json` if its violation is not in the history, and returns the path.
@@ -117,18 +103,12 @@ mod tests {
         lookback_command::write(&folder.join("notes.txt"), "no run").unwrap();
         let found = load(&folder).unwrap();
         assert_eq!(found, [(folder.join("7-item-order.json"), example_run())]);
-        lookback_command::write(&folder.join("8.json"), "{}").unwrap();
+        lookback_command::write(&folder.join("older/8.JSON"), "{}").unwrap();
         let error = load(&folder).unwrap_err().to_string();
         assert!(
-            error.contains("8.json") && error.contains("seed"),
+            error.contains("8.JSON") && error.contains("seed"),
             "{error}"
         );
-        fs::remove_dir_all(&folder).unwrap();
-    }
-
-    #[test]
-    fn an_unreadable_folder_entry_is_an_error() {
-        let entries = [Ok(PathBuf::from("7.json")), Err(io::Error::other("lost"))];
-        assert!(json_files(entries.into_iter()).is_err());
+        std::fs::remove_dir_all(&folder).unwrap();
     }
 }

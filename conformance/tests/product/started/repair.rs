@@ -87,9 +87,10 @@ fn a_folder_stands_for_its_case_files() {
     assert_eq!(empty.status, Some(2), "{}", empty.err);
     let steps = serde_json::json!([{ "items": "${t}", "are": [] }]);
     let case = serde_json::json!({ "title": "t", "clauses": ["WIRE-001"], "tables": { "t": {} }, "steps": steps });
-    for name in ["a.json", "b.json", "notes.txt"] {
+    for name in ["a.json", "b.json"] {
         std::fs::write(folder.path().join(name), case.to_string()).unwrap();
     }
+    std::fs::write(folder.path().join("notes.txt"), "no case").unwrap();
     let ran = run("check", &service::command(""), &options);
     assert!(ran.out.contains("0 fail of 2 "), "{}{}", ran.out, ran.err);
 }

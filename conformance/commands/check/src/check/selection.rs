@@ -137,9 +137,19 @@ impl Selection {
 /// # Errors
 /// The file is unreadable or invalid.
 pub fn add_case_file(corpus: &mut Corpus, path: &Path) -> Result<Vec<String>, SelectionError> {
+    add_case_file_as(corpus, path, &case_file_id(path))
+}
+
+/// Like [`add_case_file`], under another id than [`case_file_id`].
+#[doc(hidden)]
+pub fn add_case_file_as(
+    corpus: &mut Corpus,
+    path: &Path,
+    id: &str,
+) -> Result<Vec<String>, SelectionError> {
     let text = lookback_command::read(path)
         .map_err(|error| SelectionError::Unreadable(path.to_owned(), error))?;
-    let cases = load::parse_all(&case_file_id(path), &path.display().to_string(), &text)
+    let cases = load::parse_all(id, &path.display().to_string(), &text)
         .map_err(|error| SelectionError::Invalid(CorpusError::Cases(vec![*error])))?;
     let ids = cases.iter().map(|case| case.id.clone()).collect();
     corpus.cases.extend(cases);

@@ -1,0 +1,104 @@
+//! Finds the JSON files in a folder that a user keeps, such as one of cases or of saved runs.
+
+use std::fmt::Display;
+use std::path::{Path, PathBuf};
+
+use lookback_command::{CommandError, print_diagnostic};
+
+/// How the names of files end that an editor, a merge or the user has set aside.
+const SET_ASIDE: [&str; 11] = [
+    "~",
+    "#",
+    ".bak",
+    ".orig",
+    ".rej",
+    ".old",
+    ".swp",
+    ".tmp",
+    ".disabled",
+    ".off",
+    ".skip",
+];
+/// How the names of macOS's resource forks and of Emacs's locks begin. They end as the file does that they belong to.
+const COMPANIONS: [&str; 2] = ["._", ".#"];
+
+/// What a folder and its subfolders hold, sorted by path.
+#[derive(Debug, Default)]
+pub struct Contents {
+    pub json_files: Vec<PathBuf>,
+    /// Files whose names do not say what they are.
+    pub other_files: Vec<PathBuf>,
+    /// Hidden folders, backups, and links back to a folder above.
+    pub set_aside: Vec<PathBuf>,
+}
+
+impl Contents {
+    /// Follows links. `option` names the folder in an error.
+    ///
+    /// # Errors
+    /// An entry cannot be read, so it may be one that the user means.
+    pub fn of(option: &str, folder: &Path) -> Result<Self, CommandError> {
+        let mut contents = Self::default();
+        contents.add_folder(option, folder, &[])?;
+        Ok(contents)
+    }
+
+    fn add_folder(
+        &mut self,
+        option: &str,
+        folder: &Path,
+        above: &[PathBuf],
+    ) -> Result<(), CommandError> {
+        let error = |path: &Path, why: &dyn Display| {
+            CommandError(format!(
+                "{option} {}: {why}; fix it, or move it out of the folder",
+                path.display()
+            ))
+        };
+        let real = folder.canonicalize().map_err(|why| error(folder, &why))?;
+        if above.iter().any(|it| it.starts_with(&real)) {
+            self.set_aside.push(folder.to_owned());
+            return Ok(());
+        }
+        let above = [above, &[real]].concat();
+        let paths = folder
+            .read_dir()
+            .and_then(|entries| entries.map(|it| Ok(it?.path())).collect());
+        let mut paths: Vec<PathBuf> = paths.map_err(|why| error(folder, &why))?;
+        paths.sort();
+        for path in paths {
+            let name = path.file_name().unwrap_or_default();
+            let name = name.to_string_lossy().to_ascii_lowercase();
+            let is_json = name.ends_with(".json");
+            if SET_ASIDE.iter().any(|it| name.ends_with(it))
+                || COMPANIONS.iter().any(|it| name.starts_with(it))
+                || (name.starts_with('.') && (!is_json || path.is_dir()))
+            {
+                self.set_aside.push(path);
+                continue;
+            }
+            let kind = path.metadata().map_err(|why| error(&path, &why))?;
+            match (kind.is_file(), is_json) {
+                _ if kind.is_dir() => self.add_folder(option, &path, &above)?,
+                (true, true) => self.json_files.push(path),
+                (true, false) => self.other_files.push(path),
+                (false, true) => return Err(error(&path, &"this is no regular file")),
+                (false, false) => self.set_aside.push(path),
+            }
+        }
+        Ok(())
+    }
+
+    /// Names everything but the JSON files, in one line.
+    pub fn print_left_out(&self, option: &str, folder: &Path) {
+        let paths = self.other_files.iter().chain(&self.set_aside);
+        let names = paths.map(|it| it.strip_prefix(folder).unwrap_or(it).display().to_string());
+        let names = Vec::from_iter(names).join(", ");
+        if !names.is_empty() {
+            print_diagnostic(&format!(
+                "note: {option} {} leaves out {names}",
+                folder.display()
+            ));
+        }
+    }
+}
