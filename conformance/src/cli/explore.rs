@@ -149,6 +149,7 @@ impl Session<'_> {
             Service::connect(reference_address, Default::default(), &target.prefix).await?;
         let owned = Vec::from_iter(target.owned.iter().chain(&reference.owned));
         let expired = async { Some(target.owned.as_ref()?.until_expired().await) };
+        let no_tables = async |it: &Service| Some(it.table_watch.as_ref()?.problem().await);
         if let Some(run) = &target.owned {
             run.check_clock().await?;
         }
@@ -156,6 +157,8 @@ impl Session<'_> {
             tokio::select! {
                 biased;
                 Some(_) = expired => Ok(EXIT_ERROR),
+                Some(problem) = no_tables(&target) => Err(CommandError(problem)),
+                Some(problem) = no_tables(&reference) => Err(CommandError(problem)),
                 status = self.explore_service(&target, &reference, matchers, seed, regression_cases, signals) => status,
             }
         };

@@ -30,6 +30,7 @@ mod guarded;
 mod hooks;
 mod limits;
 mod named_target;
+mod no_tables;
 mod orders;
 mod output_files;
 #[cfg(unix)]

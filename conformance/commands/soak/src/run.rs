@@ -104,7 +104,9 @@ pub enum SoakError {
     #[error("cannot write the history: {0}; give another file")]
     History(#[from] std::io::Error),
     /// A table cannot be created.
-    #[error("{0}; check the service, or declare what it does not offer with --lacks")]
+    #[error(
+        "{0}; fix the service; if it only lacks a feature of this table, such as an index, name that with --lacks"
+    )]
     Table(String),
     /// The target's clock does not respond.
     #[error("the target's clock does not answer: {0}")]

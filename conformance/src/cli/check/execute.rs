@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use clap::{Args as _, FromArgMatches as _};
+use lookback_launch::no_tables::TableWatch;
 use lookback_runner::check::judge_on_two_servers;
 
 use crate::aws::guard::{RunEnd, run_through};
@@ -131,6 +132,17 @@ async fn run_until_signal(
             on_case_done,
         )
         .await
+    } else if let Some(guarded) = &guarded {
+        let watch = Arc::new(TableWatch::new(guarded.clone(), &options.prefix));
+        tokio::select! {
+            biased;
+            problem = watch.problem() => {
+                progress.finish();
+                interrupt.abort();
+                return (Vec::new(), RunEnd::Lost(problem));
+            }
+            runs = judge_many(|| watch.clone() as Arc<dyn Target>, cases, jobs, options, on_case_done) => runs,
+        }
     } else {
         judge_many(target, cases, jobs, options, on_case_done).await
     };

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use lookback_launch::no_tables::TableWatch;
 use lookback_launch::started::{Instance, Launcher};
 use lookback_reference::Settings;
 
@@ -37,6 +38,8 @@ pub struct Service {
     pub prefix: String,
     /// Set if the service outlives the run.
     pub owned: Option<OwnedRun>,
+    /// Set for a service at an endpoint.
+    pub table_watch: Option<Arc<TableWatch>>,
     /// Set if Lookback has started the service.
     pub instance: Option<Arc<Instance>>,
     /// Keeps the reference server alive.
@@ -52,6 +55,7 @@ impl Service {
             has_movable_clock: false,
             prefix: Options::new().prefix,
             owned: None,
+            table_watch: None,
             instance: None,
             _embedded_server: None,
         }
@@ -112,10 +116,13 @@ impl Service {
             }),
             Some(url) => {
                 let endpoint = Arc::new(connection.connect(url, url).await?);
-                Ok(Self::owned(
-                    OwnedRun::on_endpoint(endpoint, prefix, &connection),
-                    url,
-                ))
+                let run = OwnedRun::on_endpoint(endpoint, prefix, &connection);
+                let watch = Arc::new(TableWatch::new(run.target.clone(), prefix));
+                Ok(Self {
+                    table_watch: Some(watch.clone()),
+                    factory: Arc::new(move || watch.clone()),
+                    ..Self::owned(run, url)
+                })
             }
             None => {
                 let started = reference::start(settings, connection.identities()).await;

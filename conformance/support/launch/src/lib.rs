@@ -4,6 +4,8 @@
 
 mod clock;
 mod memory_file;
+#[doc(hidden)]
+pub mod no_tables;
 pub mod one_clock;
 mod process;
 #[doc(hidden)]

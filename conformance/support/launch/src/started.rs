@@ -20,6 +20,8 @@ use proof::Unproved;
 
 /// A start that fails later has not failed because of the library, and is not tried again.
 const LOADING_TIME_MAX: Duration = Duration::from_secs(5);
+/// How many lines of a service's output an error shows: the end of a traceback.
+const PRINTED_LINES_MAX: usize = 20;
 
 /// A way to move the clock of a service from outside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +57,7 @@ impl Launcher {
     /// place of `{port}`, and another for S3 in place of `{s3-port}`.
     ///
     /// # Errors
-    /// The service does not start, or is no DynamoDB.
+    /// The service does not start, is no DynamoDB, or creates no table.
     pub async fn start_first(
         command: &str,
         options: ConnectOptions,
@@ -82,7 +84,7 @@ impl Launcher {
             }
         }
         launcher.mover = None;
-        let instance = launcher.start().await?;
+        let instance = launcher.with_tables(launcher.start().await?).await?;
         let Some(why) = why_not.filter(|_| !instance.describe().movable_clock) else {
             return Ok(launcher.announce(instance));
         };
@@ -128,7 +130,7 @@ impl Launcher {
             };
             if !instance.has_moved_clock() {
                 self.mover = None;
-                return Ok(Ok(instance));
+                return self.with_tables(instance).await.map(Ok);
             }
             let proved = proof::prove(instance.as_ref()).await;
             let tracer_error = instance.tracer_error().map(Unproved::NotFollowed);
@@ -152,6 +154,25 @@ impl Launcher {
             }
         }
         Ok(Err(failures.join("; ")))
+    }
+
+    /// Returns a running instance, unless this one fails at every CreateTable.
+    async fn with_tables(&self, instance: Arc<Instance>) -> Result<Arc<Instance>, CommandError> {
+        let output_bytes = instance.output_bytes();
+        if let Some(problem) = proof::why_no_table(instance.as_ref()).await {
+            let printed = match instance.remarks(output_bytes, PRINTED_LINES_MAX).join("\n") {
+                remarks if remarks.is_empty() => instance.output_tail(),
+                remarks => remarks,
+            };
+            let name = &self.spec.name;
+            return Err(CommandError(format!(
+                "--start-cmd: {name} {problem}. It printed:\n{printed}"
+            )));
+        }
+        match instance.has_ended() {
+            true => self.start().await,
+            false => Ok(instance),
+        }
     }
 
     fn announce(self, instance: Arc<Instance>) -> (Self, Arc<Instance>) {

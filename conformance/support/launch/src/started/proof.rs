@@ -174,3 +174,13 @@ pub(super) async fn prove_again(
         Err(why) => Err(why.to_string()),
     }
 }
+
+/// For a service whose clock no table has proved: what is wrong if it [cannot create one](crate::no_tables).
+pub(super) async fn why_no_table(target: &dyn Target) -> Option<String> {
+    let mut tables = Tables::new(target);
+    let problem = crate::no_tables::probe(target, &tables.prefix, &mut tables.ledger).await;
+    if problem.is_none() {
+        tables.delete().await;
+    }
+    problem
+}

@@ -11,6 +11,9 @@ use crate::case::{Case, Need};
 use crate::run::Answer;
 use crate::target::Request;
 
+/// No case runs without these, so declaring one missing would only hide every result.
+const NEEDED_BY_ALL: [&str; 3] = ["CreateTable", "DescribeTable", "DeleteTable"];
+
 /// The capabilities that a target is declared not to offer. A case that uses one of them is unsupported.
 #[derive(Debug, Default)]
 pub struct UnsupportedCapabilities {
@@ -63,7 +66,9 @@ impl UnsupportedCapabilities {
         // For each capability: the number of cases in which it was rejected, and one of the responses.
         let mut rejections: BTreeMap<&String, (usize, &String)> = BTreeMap::new();
         for (names, answer) in usage.rejected.values() {
-            if let Some(name) = names.iter().find(|name| !usage.accepted.contains(*name)) {
+            if let Some(name) = names.iter().find(|name| !usage.accepted.contains(*name))
+                && !NEEDED_BY_ALL.contains(&name.as_str())
+            {
                 rejections.entry(name).or_insert((0, answer)).0 += 1;
             }
         }

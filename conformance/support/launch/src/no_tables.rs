@@ -1,0 +1,131 @@
+//! Notices a service that has a server error at every CreateTable. Every case would fail on it, slowly and for that one reason.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use lookback_client::ledger::Ledger;
+use lookback_client::{Answer, RawAnswer, Request, Target, Unreachable};
+use serde_json::json;
+use tokio::sync::{Mutex, watch};
+
+/// So many tries let a service through that fails most of them, or that needs some seconds after its start.
+const TRIES: usize = 40;
+const PAUSE: Duration = Duration::from_millis(75);
+
+/// HTTP 503 is a throttle.
+fn is_server_error(raw: &RawAnswer) -> bool {
+    raw.status >= 500 && raw.status != 503
+}
+
+/// The plainest table of each billing mode.
+fn requests(prefix: &str) -> [Request; 2] {
+    let throughput = json!({ "ReadCapacityUnits": 1, "WriteCapacityUnits": 1 });
+    let modes = [
+        ("BillingMode", json!("PAY_PER_REQUEST")),
+        ("ProvisionedThroughput", throughput),
+    ];
+    modes.map(|(member, value)| {
+        let input = json!({
+            "TableName": format!("{prefix}-plain-{}", member.to_ascii_lowercase()),
+            "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "S" }],
+            "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
+            member: value,
+        });
+        Request::of("CreateTable", &input)
+    })
+}
+
+/// Tries to create a table, which `ledger` then has. Says what is wrong if there are only server errors.
+pub(crate) async fn probe(
+    target: &dyn Target,
+    prefix: &str,
+    ledger: &mut Ledger,
+) -> Option<String> {
+    let mut error = None;
+    for request in requests(prefix).iter().cycle().take(TRIES) {
+        let answer = target.call(request).await.ok().map(Answer::new);
+        ledger.note(request, answer.as_ref());
+        match answer? {
+            answer if is_server_error(&answer.raw) => {
+                // A crash has no error type, but its page may have the cause.
+                error = Some(
+                    answer
+                        .error()
+                        .map_or_else(|| answer.shown(), |_| answer.outline()),
+                );
+            }
+            // A try that failed has left its table.
+            answer if answer.error() == Some("ResourceInUseException") => {}
+            _ => return None,
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
+    Some(format!(
+        "fails at every CreateTable ({}), so nothing can be checked; fix that first",
+        error?
+    ))
+}
+
+/// Probes a target if the first CreateTable of a run has a server error. A service that works gets no further request.
+pub struct TableWatch {
+    target: Arc<dyn Target>,
+    prefix: String,
+    /// Until it is set, tables are created one at a time, because each failed request leaves the clean-up a table to look for.
+    is_settled: Mutex<bool>,
+    problem: watch::Sender<Option<String>>,
+}
+
+impl TableWatch {
+    /// The probe's table begins with `prefix`, and is left to the clean-up of the run that owns `target`.
+    pub fn new(target: Arc<dyn Target>, prefix: &str) -> Self {
+        Self {
+            target,
+            prefix: format!("{prefix}-0"),
+            is_settled: false.into(),
+            problem: watch::Sender::new(None),
+        }
+    }
+
+    /// Says what is wrong, once a probe has failed.
+    pub async fn problem(&self) -> String {
+        drop(self.problem.subscribe().wait_for(Option::is_some).await);
+        let problem = self.problem.borrow().clone().unwrap_or_default();
+        format!("{} {problem}", self.target.describe().name)
+    }
+}
+
+impl lookback_client::wrapper::Wrapper for TableWatch {
+    fn inner(&self) -> &dyn Target {
+        self.target.as_ref()
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
+        Box::pin(async move {
+            if request.operation != "CreateTable" {
+                return self.target.call(request).await;
+            }
+            let mut is_settled = self.is_settled.lock().await;
+            if let Some(problem) = self.problem.borrow().clone() {
+                return Err(Unreachable::Refused(problem));
+            }
+            if *is_settled {
+                drop(is_settled);
+                return self.target.call(request).await;
+            }
+            let result = self.target.call(request).await;
+            // A rejection may be what a case has asked for.
+            *is_settled = !result
+                .as_ref()
+                .is_ok_and(|it| (400..500).contains(&it.status));
+            if result.as_ref().is_ok_and(is_server_error) {
+                let mut ledger = Ledger::new(&self.prefix);
+                let problem = probe(self.target.as_ref(), &self.prefix, &mut ledger).await;
+                self.problem.send_replace(problem);
+            }
+            result
+        })
+    }
+}
+
+lookback_client::target_from_wrapper!(TableWatch);
