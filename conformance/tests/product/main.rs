@@ -6,6 +6,8 @@
     clippy::panic
 )]
 
+#[cfg(unix)]
+mod action;
 mod asynchronous_service;
 mod bench;
 mod broken_buckets;
