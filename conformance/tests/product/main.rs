@@ -30,6 +30,7 @@ mod guard;
 mod guarded;
 #[path = "../hooks/mod.rs"]
 mod hooks;
+mod import_advice;
 mod limits;
 mod named_target;
 mod no_tables;

@@ -1,6 +1,8 @@
 //! Reads the source objects of one import into its table in the model, which is the in-memory DynamoDB implementation.
 
-use std::io::{BufReader, Read};
+mod advice;
+
+use std::io::{BufRead as _, BufReader, Read};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use axum::body::Bytes;
@@ -45,6 +47,7 @@ struct Source {
     bucket: String,
     keys: Vec<String>,
     format: ImportSource,
+    compression: String,
 }
 
 fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Source, StoreError> {
@@ -71,6 +74,10 @@ fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Sourc
         bucket,
         keys,
         format,
+        compression: description
+            .input_compression_type
+            .clone()
+            .unwrap_or_else(|| "NONE".to_owned()),
     })
 }
 
@@ -85,6 +92,9 @@ impl Source {
     ) -> Result<u64, Failure> {
         let mut bytes = 0;
         let mut rejected = 0;
+        // For each object that was not imported whole: its key, its likely cause, and whether it has the declared compression.
+        let mut unusable = Vec::new();
+        let mut is_any_usable = false;
         for key in &self.keys {
             let stream_error = Arc::new(Mutex::new(None));
             let open = || {
@@ -133,11 +143,23 @@ impl Source {
                 if items.was_abandoned() {
                     tracing::info!(%object, after_item = items_before_batch, "an import leaves out the rest of an object");
                 }
-                if let Some(cause) = open().ok().and_then(|it| self.format.likely_cause(it)) {
-                    tracing::info!(%object, "an import cannot use an object: {cause}");
+                if let Ok(mut content) = open() {
+                    let is_as_declared = content
+                        .fill_buf()
+                        .is_ok_and(|it| advice::compression_of(it) == self.compression);
+                    unusable.push((key, self.format.likely_cause(content), is_as_declared));
                 }
             }
+            is_any_usable |= items_before_batch > rejected - rejected_before;
             bytes += items.bytes();
+        }
+        for (key, cause, is_as_declared) in unusable {
+            let is_mixed = is_any_usable && !is_as_declared;
+            let mixed = is_mixed.then(|| advice::for_mixed_compression(&self.compression));
+            if let Some(cause) = advice::for_export_file(key, &self.keys).or(mixed).or(cause) {
+                let object = format_args!("s3://{}/{key}", self.bucket);
+                tracing::info!(%object, "an import cannot use an object: {cause}");
+            }
         }
         if let Some(more @ 1..) = rejected.checked_sub(LOGGED_REJECTIONS_MAX) {
             tracing::info!(%arn, more, "an import leaves out more items");
