@@ -30,6 +30,7 @@ fn rehearse(folder: &TempDir, options: &str) -> Command {
     command
         .current_dir(folder)
         .env("PYTHONPATH", RUNBOOK_FOLDER)
+        .env("TZ", "UTC")
         .arg("rehearse")
         .args(options.split_whitespace())
         .arg("--");
@@ -384,4 +385,47 @@ fn bad_options_say_what_to_do() {
             text,
         );
     }
+}
+
+#[test]
+fn local_time_taken_for_utc_fails_and_the_zone_is_named() {
+    let folder = tempdir().unwrap();
+    let run = |options, to_seconds| {
+        let code = format!(
+            "import calendar\ndb.call('ListTables')\nassert {to_seconds}(time.gmtime(1e9)) == 1e9"
+        );
+        run_to_end(&mut rehearse_python(&folder, options, &code))
+    };
+    assert_output(
+        &run("--seeds 8 --save found.json", "time.mktime"),
+        1,
+        "(time_zone): TZ=",
+    );
+    assert_eq!(saved_scenario(&folder)["choices"], json!(["time_zone"]));
+    assert_output(
+        &run("--replay found.json", "time.mktime"),
+        1,
+        "(time_zone): TZ=",
+    );
+    assert_output(&run("--seeds 8", "calendar.timegm"), 0, "PASS");
+    assert_output(
+        &run("--seeds 8 --without time_zone", "time.mktime"),
+        0,
+        "PASS",
+    );
+    // A file without the choice keeps the user's zone, whatever its seed would draw.
+    let mut earlier = saved_scenario(&folder);
+    earlier["choices"] = json!([]);
+    std::fs::write(folder.path().join("earlier.json"), earlier.to_string()).unwrap();
+    assert_output(&run("--replay earlier.json", "time.mktime"), 0, "PASS");
+}
+
+#[test]
+fn the_hint_about_profiles_is_also_given_after_a_table_was_created() {
+    let code = "db.call('CreateTable', TableName='orders', BillingMode='PAY_PER_REQUEST', \
+        KeySchema=[{'AttributeName': 'id', 'KeyType': 'HASH'}], \
+        AttributeDefinitions=[{'AttributeName': 'id', 'AttributeType': 'S'}])\nsys.exit('ProfileNotFound')";
+    let output = run_to_end(&mut rehearse_python(&tempdir().unwrap(), "", code));
+    assert_output(&output, 3, "no AWS profiles");
+    assert!(!output.out.contains("its own tables"), "{}", output.out);
 }

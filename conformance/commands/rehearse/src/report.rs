@@ -208,7 +208,12 @@ fn hints_without_faults(run: &Run) -> impl Iterator<Item = &'static str> {
     let hints = [
         (
             !activity.has_created_table,
-            "each run gets an empty server and no AWS profiles: the command must create its own tables",
+            "each run gets an empty server: the command must create its own tables",
+        ),
+        // A client that was never built leaves no rejection behind.
+        (
+            rejection.is_empty(),
+            "each run has no AWS profiles: the command must not name one",
         ),
         (
             rejection.starts_with("CreateTable: ResourceInUseException"),

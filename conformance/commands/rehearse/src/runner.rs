@@ -92,6 +92,13 @@ impl Runner {
         let mut command = Command::new(program);
         command.args(arguments);
         environment::isolate(&mut command, &server.url());
+        command.envs(
+            session
+                .activity()
+                .scenario
+                .time_zone()
+                .map(|zone| ("TZ", zone)),
+        );
         // Without the clock library, sleeps are real, and the session notices that.
         let library = (self.clock == ClockKind::Auto).then(PreloadedClock::new);
         if let Some(Ok(mut library)) = library {

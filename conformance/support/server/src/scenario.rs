@@ -8,6 +8,7 @@ mod choice;
 mod session;
 mod set_ups;
 mod sleeps;
+mod time_zone;
 
 use std::path::Path;
 
@@ -18,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::server::faults::{self, Entry};
 pub use choice::Choice;
-use choice::LONG_WAITS;
+use choice::{LONG_WAITS, TIME_ZONE};
 pub(crate) use session::skip_to_awaited_event;
 pub use session::{Activity, Session};
 pub(crate) use set_ups::Mark;
@@ -198,7 +199,10 @@ impl Scenario {
 
     /// One sentence for each choice and each fault.
     pub fn describe(&self) -> Vec<String> {
-        let choices = self.choices.iter().map(ToString::to_string);
+        let choices = self.choices.iter().map(|choice| match self.time_zone() {
+            Some(zone) if *choice == TIME_ZONE => format!("{choice}: TZ={zone}"),
+            _ => choice.to_string(),
+        });
         choices
             .chain(self.faults.iter().map(ToString::to_string))
             .collect()
@@ -215,11 +219,23 @@ impl Scenario {
         self.choices.iter().any(|it| it.name == LONG_WAITS)
     }
 
+    /// The value of `TZ` for the client, unless it keeps the user's.
+    #[doc(hidden)]
+    pub fn time_zone(&self) -> Option<&'static str> {
+        self.choices
+            .contains(&TIME_ZONE)
+            .then(|| time_zone::of_seed(self.seed))
+    }
+
     /// The reference model's configuration for this scenario.
     pub(crate) fn model_choices(&self) -> Choices {
         Choices {
             // Only these kinds of behaviour are adversarial; the others stay exact.
-            applies_to: self.choices.iter().map(|choice| choice.kind).collect(),
+            applies_to: self
+                .choices
+                .iter()
+                .filter_map(|choice| choice.kind)
+                .collect(),
             has_long_restores: self.has_long_waits(),
             ..Choices::adversarial(self.seed)
         }

@@ -1,6 +1,7 @@
 """For each fault and choice of `lookback rehearse`, a script that works without it: naive.py NAME"""
 
 import sys
+import time
 from collections.abc import Callable
 
 from transport import Client, advance_clock
@@ -246,6 +247,13 @@ def long_waits() -> object:
         if describe("copy")["TableStatus"] == "ACTIVE":
             return True
     return False
+
+
+@script
+def time_zone() -> object:
+    shop()
+    created = int(describe("orders")["CreationDateTime"])
+    return time.mktime(time.gmtime(created)) == created
 
 
 if not SCRIPTS[sys.argv[1]]():

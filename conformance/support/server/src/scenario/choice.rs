@@ -9,7 +9,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// One way in which the service may legally deviate from its simplest (*exact*) behaviour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Choice {
-    pub(super) kind: Kind,
+    /// `None` if the choice is not the model's.
+    pub(super) kind: Option<Kind>,
     pub(super) name: &'static str,
     description: &'static str,
 }
@@ -17,6 +18,11 @@ pub struct Choice {
 /// The name of the choice that tests a client's patience.
 pub(super) const LONG_WAITS: &str = "long_waits";
 pub(super) const BACKUPS_ENABLING: &str = "backups_enabling";
+pub(super) const TIME_ZONE: Choice = Choice {
+    kind: None,
+    name: "time_zone",
+    description: "the command's time zone was not UTC",
+};
 
 /// Each choice's kind, name and description. Partial batch results are not listed: they are injected as faults, which
 /// identify the affected call.
@@ -45,15 +51,19 @@ const CHOICES: [(Kind, &str, &str); 19] = [
 
 impl Choice {
     fn all() -> impl Iterator<Item = Self> {
-        CHOICES.into_iter().map(|(kind, name, description)| Self {
-            kind,
-            name,
-            description,
-        })
+        CHOICES
+            .into_iter()
+            .map(|(kind, name, description)| Self {
+                kind: Some(kind),
+                name,
+                description,
+            })
+            // It is drawn last, so that a seed keeps its other choices.
+            .chain([TIME_ZONE])
     }
 
     pub(super) fn names() -> String {
-        CHOICES.map(|(_, name, _)| name).join(", ")
+        Vec::from_iter(Self::all().map(|it| it.name)).join(", ")
     }
 
     /// Picks at random the choices that a seed enables. Some are left out, because one long delay can hide the effect of
@@ -62,7 +72,7 @@ impl Choice {
         let mut rng = Rand64::new(seed.into());
         // `Visibility` is picked rarely, because an SDK waiter that does not find its table sleeps for 20 real seconds.
         let probability = |choice: &Self| {
-            if choice.kind == Kind::Visibility {
+            if choice.kind == Some(Kind::Visibility) {
                 0.05
             } else {
                 0.75

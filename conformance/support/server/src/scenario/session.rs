@@ -203,7 +203,14 @@ impl Session {
         let FaultSource::Fixed(faults) = &self.source else {
             return Vec::new();
         };
-        let injected = &self.state().activity.scenario.faults;
+        let scenario = &self.state().activity.scenario;
+        let injected = &scenario.faults;
+        // A fixture's server has the environment of its test, and cannot change it.
+        let zone = scenario
+            .time_zone()
+            .filter(|zone| std::env::var("TZ").as_deref() != Ok(*zone));
+        let untested_zone =
+            zone.map(|zone| format!("time_zone, which needs a test that runs with TZ={zone}"));
         let unreached = faults.iter().filter(|fault| !injected.contains(fault));
         let untested_wait = self.patience.is_cut_short().then(|| {
             "long_waits, which needs sleeps that move the server's clock (sync_clock)".to_owned()
@@ -211,6 +218,7 @@ impl Session {
         unreached
             .map(ToString::to_string)
             .chain(untested_wait)
+            .chain(untested_zone)
             .collect()
     }
 
