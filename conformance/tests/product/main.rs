@@ -40,6 +40,7 @@ mod output_files;
 mod ownership;
 mod program;
 mod recorded_session;
+mod redirects;
 mod reference;
 #[cfg(unix)]
 mod rehearse;

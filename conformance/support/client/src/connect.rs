@@ -11,7 +11,7 @@ use crate::endpoint::Endpoint;
 use crate::http::HttpClient;
 use crate::{
     Answer, Caller, ChildLink, Identities, Need, RateLimitedTarget, Request, Target, Unreachable,
-    retry,
+    redirect, retry,
 };
 
 /// The number of connection attempts: the service may still be starting.
@@ -69,6 +69,11 @@ pub enum ConnectError {
         "DynamoDB in {0} rejects ListTables ({1}); fix the credentials or their policy (docs/aws.md)"
     )]
     Rejected(String, String),
+    /// The service at this URL redirects to another.
+    #[error(
+        "{0} redirects to {1}, which is not followed; if the service is there, give that address as --endpoint"
+    )]
+    Redirected(String, String),
 }
 
 impl From<ConnectError> for CommandError {
@@ -89,6 +94,21 @@ impl ConnectOptions {
     /// Like [`Self::connect`], also for a service that Lookback has started.
     #[doc(hidden)]
     pub async fn connect_over(
+        &self,
+        child: Option<&Arc<ChildLink>>,
+        url: &str,
+        name: &str,
+    ) -> Result<Endpoint, ConnectError> {
+        let connected = self.connect_at(child, url, name).await;
+        if let Err(ConnectError::Redirected(_, location)) = &connected
+            && let Some(url) = redirect::upgraded(url, location)
+        {
+            return self.connect_at(child, &url, name).await;
+        }
+        connected
+    }
+
+    async fn connect_at(
         &self,
         child: Option<&Arc<ChildLink>>,
         url: &str,
@@ -188,6 +208,12 @@ async fn check_is_dynamodb(endpoint: &Endpoint, url: &str) -> Result<(), Connect
 }
 
 fn why_untestable(answer: &Answer, url: &str) -> Option<ConnectError> {
+    if let Some(location) = redirect::location(answer.raw.status, &answer.raw.headers) {
+        return Some(ConnectError::Redirected(
+            url.to_owned(),
+            location.to_owned(),
+        ));
+    }
     let rejects_keys = match answer.error() {
         Some(error) => KEY_ERRORS.contains(&error),
         // A gateway in front of the service.

@@ -32,6 +32,7 @@ pub mod pagination;
 pub mod partition;
 pub mod prices;
 mod rate_limited;
+mod redirect;
 pub mod retry;
 pub mod s3;
 #[cfg(test)]

@@ -9,8 +9,8 @@ use rustls::crypto::{self, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, SignatureScheme};
 
-use crate::Unreachable;
 use crate::http::HttpClient;
+use crate::{Unreachable, redirect};
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -41,16 +41,24 @@ impl ChildLink {
     pub async fn find_url(self: &Arc<Self>, port: u16) -> Option<String> {
         let http = HttpClient::over(Some(self));
         let url = |scheme| format!("{scheme}://127.0.0.1:{port}");
-        let get = async |scheme| http.send(&(url(scheme) + crate::clock::PATH), None).await;
+        let get = async |scheme| {
+            http.request("GET", &(url(scheme) + crate::clock::PATH), Vec::new(), None)
+                .await
+        };
+        let is_upgrade = |to: &str| redirect::upgraded(&url("http"), to).is_some();
         // HTTP comes first, because a server without TLS may wait for the end of a line that a handshake never sends. One with
-        // TLS closes the connection, or says "bad request".
+        // TLS closes the connection, redirects, or says "bad request".
         let (scheme, status) = match get("http").await {
-            Ok((400, _)) => match tokio::time::timeout(HANDSHAKE_TIMEOUT, get("https")).await {
-                Ok(Ok((status, _))) => ("https", status),
-                _ => ("http", 400),
-            },
-            Ok((status, _)) => ("http", status),
-            Err(Unreachable::Broken(_)) => ("https", get("https").await.ok()?.0),
+            Ok(it) if it.status == 400 => {
+                match tokio::time::timeout(HANDSHAKE_TIMEOUT, get("https")).await {
+                    Ok(Ok(it)) => ("https", it.status),
+                    _ => ("http", 400),
+                }
+            }
+            Ok(it) if !redirect::location(it.status, &it.headers).is_some_and(is_upgrade) => {
+                ("http", it.status)
+            }
+            Ok(_) | Err(Unreachable::Broken(_)) => ("https", get("https").await.ok()?.status),
             Err(_) => return None,
         };
         (!(502..=504).contains(&status)).then(|| url(scheme))

@@ -68,6 +68,7 @@ async fn serve() {
         tokio::spawn(super::tls::forward(
             std::mem::replace(&mut listener, plain),
             address,
+            front.traits.contains("redirects"),
         ));
     }
     println!("process {}", std::process::id());
