@@ -6,10 +6,13 @@
     clippy::panic
 )]
 
+#[cfg(unix)]
+mod action;
 mod asynchronous_service;
 mod bench;
 mod broken_buckets;
 mod buckets;
+mod case_folders;
 mod closed_port;
 #[path = "../command_reference/mod.rs"]
 mod command_reference;
@@ -27,14 +30,17 @@ mod guard;
 mod guarded;
 #[path = "../hooks/mod.rs"]
 mod hooks;
+mod import_advice;
 mod limits;
 mod named_target;
+mod no_tables;
 mod orders;
 mod output_files;
 #[cfg(unix)]
 mod ownership;
 mod program;
 mod recorded_session;
+mod redirects;
 mod reference;
 #[cfg(unix)]
 mod rehearse;
