@@ -208,13 +208,15 @@ pub fn blamed_paths(result: &CaseResult) -> BTreeSet<RecoveryPath> {
     data.filter_map(Finding::recovery_path).collect()
 }
 
-/// Whether a path has returned wrong data, as opposed to none.
+/// Whether a path has returned wrong data, as opposed to none, or to changing its source.
 pub fn returns_wrong_data(result: &CaseResult) -> bool {
-    findings(result).iter().any(|it| {
-        it.recovery_path().is_some()
-            && it.tier() == Some(Tier::Data)
-            && it.kind != Kind::NotReturned
-    })
+    let changes_source = |it: &&Finding| it.step.label.starts_with("items of the source after");
+    !findings(result).iter().any(changes_source)
+        && findings(result).iter().any(|it| {
+            it.recovery_path().is_some()
+                && it.tier() == Some(Tier::Data)
+                && it.kind != Kind::NotReturned
+        })
 }
 
 /// A mutant that makes a path wrong is not acquitted by any defect of the live table.

@@ -86,14 +86,19 @@ fn a_path_that_damages_its_source_is_blamed(corpus: &Corpus) {
 
 fn a_scan_that_ends_early_hides_no_loss(corpus: &Corpus) {
     for loses_items in [true, false] {
-        let service = mutant("", "").on("Scan").handles(move |model, call| {
-            if loses_items && !model.restore_request(call.table_name()).is_null() {
-                delete(model, call.table_name(), |position| position >= 3);
-            }
-            let mut reply = model.forward(&call.with("Limit", 3));
-            reply.body.remove_at("/LastEvaluatedKey");
-            reply
-        });
+        let service = mutant("", "")
+            .on("Scan BatchGetItem")
+            .handles(move |model, call| {
+                if call.is("BatchGetItem") {
+                    return Reply::ok(json!({ "Responses": {} }));
+                }
+                if loses_items && !model.restore_request(call.table_name()).is_null() {
+                    delete(model, call.table_name(), |position| position >= 3);
+                }
+                let mut reply = model.forward(&call.with("Limit", 3));
+                reply.body.remove_at("/LastEvaluatedKey");
+                reply
+            });
         for result in judge(&service, &[case(corpus, STORY), case(corpus, BULK)]) {
             assert_eq!(
                 control::is_suspected(&result),

@@ -115,7 +115,7 @@ async fn a_saved_finding_fails_until_the_service_is_fixed() {
         "PITR-RESTORE-011"
     );
     let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("found.json"), shrunk.case_file).unwrap();
+    lookback_command::write(&folder.path().join("older/found.JSON"), &shrunk.case_file).unwrap();
     for (defect, fails) in [(IGNORES_RESTORE_TIME, true), (NO_DEFECT, false)] {
         let mut summary = Summary::default();
         Explorer::new(service(defect), settings(0))

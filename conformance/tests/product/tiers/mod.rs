@@ -322,14 +322,14 @@ async fn items_that_were_not_compared_neither_pass_nor_fail() {
             *body = json!({ "__type": "x#UnknownOperationException" });
         }
     };
-    // The restore takes effect but is answered with a server error, so the runner's retry is rejected.
+    // The restore takes effect but always gets a server error, so the runner's retry is rejected. That is no mere gap.
     let lost_answer: Defect = |operation, body| {
         if operation == "RestoreTableFromBackup" && body.get("__type").is_none() {
             *body = json!({ "__type": "x#InternalServerError" });
         }
     };
     for (defects, status, cell) in [
-        (&[lost_answer][..], 3, "not judged"),
+        (&[lost_answer][..], 1, "**wrong data**"),
         (&[no_backups], 3, "not offered"),
         // An empty copy of an empty table says nothing about the backup.
         (&[no_puts, DROP_ALL_ITEMS], 1, "not judged"),

@@ -1,16 +1,16 @@
 //! Replays the regression test cases that earlier runs saved for their findings.
 
-use std::io::ErrorKind;
 use std::path::Path;
 
 use lookback_cases::case::{Case, load};
 use lookback_cases::run::Verdict;
 use lookback_command::CommandError;
+use lookback_gate::folder::Contents;
 
 use super::execute::explanation;
 use super::{Explorer, Finding, Summary};
 
-/// The cases in the `.json` files of a folder, each with its path as its id. A missing folder has none.
+/// The cases in the `.json` files of a folder and its subfolders, each with its path as its id. A missing folder has none.
 ///
 /// # Errors
 /// A file cannot be read or is not a valid case.
@@ -21,22 +21,20 @@ pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, CommandError> {
             path.display()
         ))
     };
-    let entries = match std::fs::read_dir(folder) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.map_err(|error| unreadable(folder, error))?,
-    };
+    if folder.try_exists().is_ok_and(|exists| !exists) {
+        return Ok(Vec::new());
+    }
+    let contents = Contents::of("--regressions", folder)?;
+    contents.print_left_out("--regressions", folder);
     let mut cases = Vec::new();
-    for entry in entries {
-        let path = entry.map_err(|error| unreadable(folder, error))?.path();
-        if path.extension().is_some_and(|it| it == "json") {
-            let text = lookback_command::read(&path).map_err(|error| unreadable(&path, error))?;
-            let name = path.display().to_string();
-            cases.extend(load::parse_all(&name, &name, &text).map_err(|error| {
-                CommandError(format!(
-                    "{error}; fix the case or move it out of the folder"
-                ))
-            })?);
-        }
+    for path in contents.json_files {
+        let text = lookback_command::read(&path).map_err(|error| unreadable(&path, error))?;
+        let name = path.display().to_string();
+        cases.extend(load::parse_all(&name, &name, &text).map_err(|error| {
+            CommandError(format!(
+                "{error}; fix the case or move it out of the folder"
+            ))
+        })?);
     }
     cases.sort_by(|left, right| left.id.cmp(&right.id));
     Ok(cases)

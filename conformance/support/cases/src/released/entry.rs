@@ -7,7 +7,7 @@
 use super::reading::{finding_of, origin_of};
 use super::wording;
 use crate::finding::{Blamed, Finding, Got, Kind, Mismatch, Place, RecoveryPath, StepId};
-use crate::finding::{Tier, mask_volatile};
+use crate::finding::{StepKind, Tier, mask_volatile};
 use crate::pattern::Difference;
 
 /// Replaces the tier in the entry of a check that could not be made.
@@ -90,9 +90,13 @@ impl Entry {
             step,
             &Difference::words(at.unwrap_or(pointer), "", no_counts),
         );
+        // A checksum does not say whether a copy has a wrong index or none, so it counts as the lesser charge.
+        let is_of_index = finding.step.kind == StepKind::Items { reads_index: true };
+        let may_lack_index = is_of_index && finding.recovery_path().is_some();
         Self {
             tier: tier.parse().ok(),
-            is_failed_read: mismatch_of(&finding.kind) == Some(Mismatch::Unreadable),
+            is_failed_read: may_lack_index
+                || mismatch_of(&finding.kind) == Some(Mismatch::Unreadable),
             blamed: finding.blamed,
             step: finding.step,
             place: finding.place,

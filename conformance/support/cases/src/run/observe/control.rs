@@ -25,7 +25,7 @@ use crate::transcript::{Items, State, Transcript};
 
 /// The maximum number of keys in a BatchGetItem (ITEM-017).
 pub(in crate::run) const BATCH_KEYS_MAX: usize = 100;
-/// How many keys of one table are looked up one by one, if the service rejects batches.
+/// How many keys of one table are looked up one by one.
 const SINGLE_LOOKUPS_MAX: usize = 1000;
 
 #[derive(Default)]
@@ -291,14 +291,14 @@ impl Session<'_> {
         let mut control = scan.map(|it| Control::of_scan(key_names, it));
         if let Some(control) = control.as_mut().filter(|_| looks_up) {
             let keys = Vec::from_iter(keys.into_values().filter(|it| control.entry(it).is_none()));
-            control.has_gaps = self.look_up(table, &keys, control).await.is_none();
+            control.has_gaps = !self.look_up(table, &keys, control).await;
         }
         self.step_back(was);
         control
     }
 
-    /// Adds the items with these keys to a control. `None` unless every key has got an answer.
-    async fn look_up(&mut self, table: &str, keys: &[Value], control: &mut Control) -> Option<()> {
+    /// Adds the items with these keys to a control. Returns whether every key has got an answer.
+    async fn look_up(&mut self, table: &str, keys: &[Value], control: &mut Control) -> bool {
         let mut single_keys = Vec::new();
         for keys in keys.chunks(BATCH_KEYS_MAX) {
             let input =
@@ -311,22 +311,25 @@ impl Session<'_> {
                 items.extend(page.into_iter().flatten().cloned());
             };
             let request = Request::of("BatchGetItem", &input);
-            match self.send_batch(request, "/UnprocessedKeys", on_page).await {
-                Ok(answer) if answer.is_ok() => control.add(items, false),
-                _ => single_keys.extend(keys),
-            }
+            let answer = self.send_batch(request, "/UnprocessedKeys", on_page).await;
+            let is_answered = answer.is_ok_and(|it| it.is_ok());
+            control.add(items, false);
+            let lacking = keys.iter().filter(|it| control.entry(it).is_none());
+            single_keys.extend(lacking.map(|key| (key, is_answered)));
         }
+        // A batch may share the defect of the Scan.
         let mut is_answered = single_keys.len() <= SINGLE_LOOKUPS_MAX;
-        for key in single_keys.into_iter().take(SINGLE_LOOKUPS_MAX) {
+        for (key, was_answered) in single_keys.into_iter().take(SINGLE_LOOKUPS_MAX) {
             let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
-            let answer = self
-                .send(Request::of("GetItem", &input), |_| false)
-                .await
-                .ok()?;
-            control.add(Vec::from_iter(answer.at("/Item").cloned()), false);
-            is_answered &= answer.is_ok();
+            let answer = self.send(Request::of("GetItem", &input), |_| false).await;
+            let answer = answer.ok().filter(Answer::is_ok);
+            is_answered &= was_answered || answer.is_some();
+            control.add(
+                Vec::from_iter(answer.and_then(|it| it.at("/Item").cloned())),
+                false,
+            );
         }
-        is_answered.then_some(())
+        is_answered
     }
 
     /// The items that the steps of the case expect.
