@@ -111,6 +111,31 @@ fn a_scan_that_ends_early_hides_no_loss(corpus: &Corpus) {
     }
 }
 
+fn a_value_that_varies_is_no_fault_of_a_path(corpus: &Corpus) {
+    for (operations, member) in [("Scan", "/Items"), ("PutItem", "/Item")] {
+        let stamps = mutant("", "").on(operations).handles(move |model, call| {
+            let stamp = json!({ "N": model.now_s().to_string() });
+            let mut reply = model.forward(&call.edited(|it| {
+                it.pointer_mut(member)
+                    .into_iter()
+                    .for_each(|it| it["_at"] = stamp.clone());
+            }));
+            for item in reply.body.children_mut(member) {
+                item["_at"] = stamp.clone();
+            }
+            reply
+        });
+        let ids = [
+            "data-backup/story-long",
+            "data-import/story-json",
+            "data-backup/restores-numbers",
+        ];
+        for result in judge(&stamps, &ids.map(|id| case(corpus, id))) {
+            assert!(blamed_paths(&result).is_empty(), "{}", summary(&result));
+        }
+    }
+}
+
 /// No twin repeats a loss that happens once, so only a control that is read in time explains it.
 fn findings_do_not_depend_on_earlier_cases(corpus: &Corpus) {
     let update = json!({ "TableName": "${t}", "Key": { "pk": { "S": "a" } } });
@@ -177,7 +202,10 @@ fn the_gate_sees_a_path_turn_wrong_beside_a_known_defect(corpus: &Corpus) {
             let is_copy = !model.restore_request(call.table_name()).is_null();
             let mut reply = model.forward(&call);
             for item in reply.body["Items"].as_array_mut().unwrap() {
-                item["_version"] = json!({ "BOOL": damages && is_copy });
+                item["_version"] = json!({ "N": "1" });
+                if damages && is_copy {
+                    item["_damage"] = json!({ "N": "1" });
+                }
             }
             reply
         });
@@ -299,9 +327,10 @@ fn explore_blames_the_restore_of_a_table_that_is_used_on(_: &Corpus) {
 
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     type Check = fn(&Corpus);
-    let checks: [(&str, Check); 12] = [
+    let checks: [(&str, Check); 13] = [
         ("damaged-source", a_path_that_damages_its_source_is_blamed),
         ("short-scan", a_scan_that_ends_early_hides_no_loss),
+        ("varying-value", a_value_that_varies_is_no_fault_of_a_path),
         ("order-of-cases", findings_do_not_depend_on_earlier_cases),
         ("right-bulk-data", bulk_data_is_read_only_after_wrong_items),
         (

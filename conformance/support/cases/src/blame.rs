@@ -26,6 +26,7 @@ use crate::case::{Case, Step};
 use crate::finding::{Blamed, Finding, Findings, Insight, Kind, Place, RecoveryPath};
 use crate::finding::{StepId, StepKind, Tier};
 use crate::judge::wrong::Compared;
+use crate::pattern::item::{are_equal, differing_names, equal};
 use crate::transcript::{State, Transcript};
 
 /// The blame for an item that is wrong in a table whose writes are the cause.
@@ -34,6 +35,20 @@ fn of_live_table(transcript: &Transcript, state: State, key: &Value) -> Blamed {
         true => Blamed::MisansweredWrite,
         false => Blamed::LiveTable,
     }
+}
+
+/// Whether every attribute in which `found` differs from `expected` is as `live` has it. One that both have in excess may have any
+/// value, as a timestamp does.
+fn explains(expected: Option<&Value>, found: Option<&Value>, live: Option<&Value>) -> bool {
+    let Some((found, live)) = found.zip(live) else {
+        return are_equal(found, live);
+    };
+    differing_names(expected, found).all(|name| match (found.get(name), live.get(name)) {
+        (Some(own), Some(live)) => {
+            equal(own, live) || expected.is_some_and(|it| it.get(name).is_none())
+        }
+        (own, live) => own == live,
+    })
 }
 
 /// The findings of a comparison at a step. If the live table has shown none of the items either, the path was not judged.
@@ -52,7 +67,10 @@ pub(crate) fn findings(
         _ => step.kind != StepKind::Items { reads_index: true },
     };
     if is_whole && compared.shows_nothing() && blames.iter().all(|it| it.is_live_table()) {
-        let why = "none to compare, since the live table was empty too".to_owned();
+        let why = match compared.is_all_missing() {
+            true => "none to compare, since the live table showed none either".to_owned(),
+            false => "none to compare, since the live table could not be read either".to_owned(),
+        };
         findings.push(Finding {
             blamed: Blamed::LiveTable,
             ..Finding::unchecked(step, Kind::NotCompared, why)

@@ -52,9 +52,13 @@ pub fn earlier_reads<'t>(
     reads.collect()
 }
 
-/// What a key held in a state; `None` if that is not known.
+/// What a key held in a state; `None` if that is not known, or if the Scan was wrong, as that of an earlier step may be too.
 fn item<'t>(transcript: &'t Transcript, state: State, key: &Value) -> Option<Option<&'t Value>> {
-    transcript.control(state).ok()??.item(key)
+    let control = transcript.control(state).ok()??;
+    let is_repeated = control.entry(key).is_some_and(|it| it.len() > 1);
+    control
+        .item(key)
+        .filter(|_| !is_repeated && !control.hides_items)
 }
 
 /// Whether a key held what its last write had asked for, in every state that an export may be of.

@@ -8,6 +8,7 @@ use lookback_protocol::wire::AnswerItem;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::explains;
 use crate::finding::{Blamed, Findings, Insight, Place, Read, StepId, StepKind, Wanted};
 use crate::judge::generated::{format_brief, mismatch};
 use crate::judge::wrong::{Compared, Wrong};
@@ -53,9 +54,11 @@ impl<'t> Handover<'t> {
         if are_equal(before, after) || !are_equal(after, again?) {
             return None;
         }
-        // A write that takes effect late is a defect of the live table.
+        // A write that takes effect late is a defect of the live table, and so is what was wrong before.
         let may_be_of_write = match transcript.effect(self.state, key) {
-            Effect::Item(item) => are_equal(Some(item), after),
+            Effect::Item(item) => {
+                are_equal(Some(item), after) || explains(Some(item), after, before)
+            }
             Effect::Absent => after.is_none(),
             Effect::SomeItem | Effect::Misanswered | Effect::Unknown => after.is_some(),
         };

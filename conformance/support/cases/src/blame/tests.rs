@@ -131,7 +131,7 @@ fn table(name: &str) -> Value {
 #[test]
 fn only_the_same_defect_in_the_same_item_acquits_a_path() {
     // What the source showed, what its copy shows, and the blame. The case expects `a1 b1`.
-    let rows: [(&str, &str, &[Blamed]); 13] = [
+    let rows: [(&str, &str, &[Blamed]); 15] = [
         ("a1 b1", "a1", &[Own]),
         ("a1", "a1", &[LiveTable]),
         ("a1", "", &[Own, LiveTable]),
@@ -142,6 +142,8 @@ fn only_the_same_defect_in_the_same_item_acquits_a_path() {
         ("a1 b1", "a1 b1 b1", &[Own]),
         ("a1 b1 b1", "a1 b1 b1", &[LiveTable]),
         ("a1 | ?", "a1", &[Unjudged]),
+        ("b1 | a1", "a1 | b1", &[LiveTable]),
+        ("a1 b1", "a1 | b1", &[Own]),
         ("a1 | b1", "a1", &[Own]),
         ("a1 | b1", "a1 | b1", &[LiveTable]),
         ("a1 | b1", "a1 | ?", &[Unjudged]),

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{of_live_table, source};
+use super::{explains, of_live_table, source};
 use crate::finding::{Blamed, Got, Mismatch, RecoveryPath};
 use crate::judge::wrong::{Compared, Found, Wrong, fails_alike};
-use crate::pattern::item::{are_equal, equal};
+use crate::pattern::item::are_equal;
 use crate::transcript::control::Control;
 use crate::transcript::readings::Lack;
 use crate::transcript::{Items, Source, State, Transcript};
@@ -254,9 +254,9 @@ impl<'t> Tracer<'t> {
         }
         if !it.found.is_empty() {
             let is_shown = it.found.iter().map(|found| match control.entry(found) {
-                Some(entry) if it.is_repeated && entry.items.len() == 1 => Some(false),
+                Some(entry) if it.is_repeated && entry.len() == 1 => Some(false),
                 Some(entry) => {
-                    let mut items = entry.items.iter();
+                    let mut items = entry.iter();
                     Some(items.any(|live| explains(it.expected, Some(found), Some(live))))
                 }
                 None => (!control.has_gaps).then_some(false),
@@ -266,11 +266,11 @@ impl<'t> Tracer<'t> {
         }
         Ok(match (control.find(it.key), copy) {
             (None, _) => (!control.has_gaps).then_some(true),
-            // A Scan that lacks an item of both tables hides whether the copy has it.
-            (Some(live), Some(copy)) if !live.is_scanned => {
+            // Where the Scan of a live table lacks items too, only a lookup says whether the copy has this one.
+            (Some(live), Some(copy)) if control.hides_items => {
                 let own = self.transcript.control(copy)?;
                 let own = own.and_then(|own| own.item(it.key));
-                own.map(|own| are_equal(own, live.items.last()))
+                own.map(|own| explains(it.expected, own, live.last()))
             }
             (Some(_), _) => Some(false),
         })
@@ -294,23 +294,6 @@ impl<'t> Tracer<'t> {
         let nearest = controls.and_then(|it| it.into_iter().min_by_key(|(_, it)| distance(it)));
         Ok(*self.nearest.entry(states).or_insert(nearest))
     }
-}
-
-/// Whether every attribute in which `found` differs from `expected` is as `live` has it.
-fn explains(expected: Option<&Value>, found: Option<&Value>, live: Option<&Value>) -> bool {
-    let (Some(Value::Object(found)), Some(live)) = (found, live) else {
-        return are_equal(found, live);
-    };
-    let is_as_in = |other: Option<&Value>, name: &String| match (
-        found.get(name),
-        other.and_then(|it| it.get(name)),
-    ) {
-        (Some(own), Some(other)) => equal(own, other),
-        (own, other) => own == other,
-    };
-    let expected_names = expected.and_then(Value::as_object).into_iter().flatten();
-    let mut names = found.keys().chain(expected_names.map(|it| it.0));
-    names.all(|name| is_as_in(expected, name) || is_as_in(Some(live), name))
 }
 
 fn as_list(item: Option<&Value>) -> &[Value] {

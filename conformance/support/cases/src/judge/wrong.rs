@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::finding::{
     Blamed, Counts, EXACT_COUNT_MAX, Finding, Got, Kind, Mismatch, Place, Wanted, WrongItem,
 };
-use crate::pattern::item::items_equal;
+use crate::pattern::item::{differing_names, items_equal};
 
 /// One item or export record that is not as the case expects.
 #[derive(Clone, Debug)]
@@ -83,6 +83,13 @@ impl Wrong {
     /// Whether the same read of another table went wrong in the same way.
     pub fn is_like(&self, other: &Self) -> bool {
         let is_same_found = match (&self.found, &other.found) {
+            // A wrong value may be another at each read.
+            (Found::Items(own), Found::Items(others))
+                if let ([expected], [own], [other]) =
+                    (self.expected.items(), &own[..], &others[..]) =>
+            {
+                differing_names(Some(expected), own).eq(differing_names(Some(expected), other))
+            }
             (Found::Items(own), Found::Items(others)) => {
                 own.len() == others.len()
                     && own

@@ -1,5 +1,7 @@
 //! Equality of DynamoDB items: numbers by value, sets without order, binaries by their bytes.
 
+use std::collections::BTreeSet;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use lookback_protocol::number::Number;
@@ -53,6 +55,22 @@ pub(crate) fn are_equal(one: Option<&Value>, other: Option<&Value>) -> bool {
         (Some(one), Some(other)) => items_equal(one, other),
         _ => one.is_none() && other.is_none(),
     }
+}
+
+/// The attributes that only one of two items has, or that have different values.
+pub(crate) fn differing_names<'v>(
+    expected: Option<&'v Value>,
+    found: &'v Value,
+) -> impl Iterator<Item = &'v String> {
+    let items = expected
+        .into_iter()
+        .chain([found])
+        .filter_map(Value::as_object);
+    let names = BTreeSet::from_iter(items.flat_map(Map::keys));
+    names.into_iter().filter(move |name| {
+        let values = expected.and_then(|it| it.get(name)).zip(found.get(name));
+        !values.is_some_and(|(expected, found)| equal(expected, found))
+    })
 }
 
 /// Pairs off equal elements of two lists. Returns the expected elements that are missing, and the found ones that are extra.

@@ -12,18 +12,14 @@ use crate::pattern::item::{Canonical, canonical_item, has};
 #[derive(Debug, Default, PartialEq)]
 pub struct Control {
     key_names: Vec<String>,
-    entries: BTreeMap<Canonical, Entry>,
+    /// The items of each key: several if the Scan has repeated it.
+    entries: BTreeMap<Canonical, Vec<Value>>,
     /// How the Scan has failed.
     pub failure: Option<Got>,
     /// Whether a key could not be looked up, so that an item without an entry may exist all the same.
     pub has_gaps: bool,
-}
-
-#[derive(Debug, PartialEq)]
-pub struct Entry {
-    /// Several if the Scan has repeated the key.
-    pub items: Vec<Value>,
-    pub is_scanned: bool,
+    /// Whether a lookup has found an item that the Scan lacked.
+    pub hides_items: bool,
 }
 
 impl Control {
@@ -38,11 +34,10 @@ impl Control {
     }
 
     pub fn add(&mut self, items: Vec<Value>, is_scanned: bool) {
+        self.hides_items |= !is_scanned && !items.is_empty();
         for item in items {
             let entry = self.entries.entry(self.identity(&item));
-            let items = Vec::new();
-            let entry = entry.or_insert(Entry { items, is_scanned });
-            entry.items.push(item);
+            entry.or_default().push(item);
         }
     }
 
@@ -52,13 +47,13 @@ impl Control {
     }
 
     /// The entry with the key of this item.
-    pub fn entry(&self, item: &Value) -> Option<&Entry> {
+    pub fn entry(&self, item: &Value) -> Option<&Vec<Value>> {
         self.entries.get(&self.identity(item))
     }
 
     /// Like [`Self::entry`], also for what a case expects by other attributes than the key.
-    pub fn find(&self, part: &Value) -> Option<&Entry> {
-        let has_part = |entry: &&Entry| entry.items.iter().any(|it| has(part, it));
+    pub fn find(&self, part: &Value) -> Option<&Vec<Value>> {
+        let has_part = |entry: &&Vec<Value>| entry.iter().any(|it| has(part, it));
         match key_of(&self.key_names, part) {
             Some(_) => self.entry(part),
             None => self.entries.values().find(has_part),
@@ -67,12 +62,12 @@ impl Control {
 
     /// What a key holds; `None` if that is not known.
     pub fn item(&self, key: &Value) -> Option<Option<&Value>> {
-        let item = self.entry(key).and_then(|it| it.items.last());
+        let item = self.entry(key).and_then(|it| it.last());
         (item.is_some() || !self.has_gaps).then_some(item)
     }
 
     pub fn items(&self) -> impl Iterator<Item = &Value> {
-        self.entries.values().filter_map(|it| it.items.last())
+        self.entries.values().filter_map(|it| it.last())
     }
 
     pub fn keys(&self) -> impl Iterator<Item = Value> {
