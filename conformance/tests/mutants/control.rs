@@ -639,12 +639,15 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         if mutant.name != "reads-lag-a-write-behind" {
             trials.push(listed.with_ignored_flag(!LISTED_SAMPLE.contains(&mutant.name)));
         }
+        let mutant_name = mutant.name;
         for (position, id) in CASES.into_iter().enumerate() {
             let (name, mutant) = (format!("control-{}-in-{id}", mutant.name), mutant.clone());
             let trial = trial(name, move || {
                 assert_paths_are_right(&judge(&mutant, &[case(corpus, id)])[0])
             });
-            let is_sampled = (number + position) % SAMPLE_STRIDE == 0;
+            // Only a lost write leaves a record without one of its images.
+            let lacks_images = mutant_name == "batches-drop-a-write" && id.contains("incremental");
+            let is_sampled = lacks_images || (number + position) % SAMPLE_STRIDE == 0;
             trials.push(trial.with_ignored_flag(!is_sampled));
         }
     }

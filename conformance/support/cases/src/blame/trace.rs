@@ -186,18 +186,20 @@ impl<'t> Tracer<'t> {
         let old = old.filter(|_| source.has_old_images);
         let ([expected_old, expected_new], found) = (wrong.expected.images(), wrong.found.images());
         let sides = [(expected_old, found[0], old), (expected_new, found[1], new)];
-        let is_shown = match wrong.mismatch {
-            Mismatch::Missing => is_unchanged,
-            Mismatch::Extra => !is_unchanged && sides.iter().all(|it| explains(None, it.1, it.2)),
-            Mismatch::Changed => {
+        // A missing or an extra image is no missing or extra record.
+        let is_shown = match (&wrong.expected, &wrong.found, wrong.mismatch) {
+            (_, Found::Nothing, _) => is_unchanged,
+            (.., Mismatch::Repeated) => false,
+            (.., Mismatch::Extra) if is_unchanged => false,
+            (Found::Nothing, ..) => sides.iter().all(|it| explains(None, it.1, it.2)),
+            _ => {
                 let mut wrong = sides.iter().filter(|it| !are_equal(it.0, it.1)).peekable();
                 wrong.peek().is_some() && wrong.all(|it| explains(it.0, it.1, it.2))
             }
-            _ => false,
         };
         // The table was wrong at the end of the period, or else at its start.
-        let (state, expected, live) = match wrong.mismatch {
-            Mismatch::Extra => (end, before, after),
+        let (state, expected, live) = match wrong.expected {
+            Found::Nothing => (end, before, after),
             _ if are_equal(expected_new, new) => (start, expected_old, before),
             _ => (end, expected_new, after),
         };
