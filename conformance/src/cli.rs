@@ -6,6 +6,8 @@
 
 pub mod args;
 mod aws;
+#[allow(dead_code)]
+mod baseline;
 mod bench;
 mod cases;
 mod check;

@@ -2,11 +2,11 @@
 
 use std::borrow::Cow;
 use std::env;
-use std::fs::OpenOptions;
-use std::io::{IsTerminal as _, Write as _};
+use std::io::IsTerminal as _;
 use std::path::PathBuf;
 
 use lookback_command::{counted, print_verbatim};
+use lookback_gate::actions::{append_job_summary, is_in_github_actions};
 use lookback_gate::files::{check_report_paths, write_junit, write_report};
 
 use crate::cli::aws::Location;
@@ -193,18 +193,4 @@ pub fn columns() -> Option<usize> {
     let terminal = terminal_size::terminal_size().filter(|_| std::io::stdout().is_terminal());
     let log = env::var_os("CI").map(|_| LOG_COLUMNS);
     terminal.map(|(width, _)| width.0.into()).or(log)
-}
-
-fn is_in_github_actions() -> bool {
-    env::var_os("GITHUB_ACTIONS").is_some()
-}
-
-/// Appends to the job summary of GitHub Actions.
-fn append_job_summary(text: &str) -> Result<(), CommandError> {
-    let Some(path) = env::var_os("GITHUB_STEP_SUMMARY") else {
-        return Ok(());
-    };
-    let file = OpenOptions::new().create(true).append(true).open(&path);
-    file.and_then(|mut file| file.write_all(text.as_bytes()))
-        .map_err(|error| CommandError(format!("GITHUB_STEP_SUMMARY: {error}")))
 }

@@ -8,6 +8,8 @@ mod sides;
 mod step;
 mod tier;
 
+use std::sync::Arc;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -54,6 +56,20 @@ pub struct Finding {
     /// The first of the items that this finding counts. Reports leave them out.
     #[serde(skip)]
     pub items: Vec<WrongItem>,
+    /// All that is wrong with those items, for the comparison with another build. Reports leave it out.
+    #[serde(skip)]
+    pub parts: Arc<[WrongPart]>,
+}
+
+/// The smallest thing about items that can be wrong by itself: an attribute, an image, an item, or an order.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WrongPart {
+    /// The canonical key of its item, if it has one.
+    pub key: Option<String>,
+    /// Where it is within that item, or else within the read. Empty for the whole.
+    pub within: Vec<String>,
+    pub wanted: Wanted,
+    pub got: Got,
 }
 
 /// The largest count of missing items that expectations record exactly. Larger counts can depend on timing, as when a table is
@@ -252,6 +268,7 @@ impl Finding {
             response: None,
             printed: Vec::new(),
             items: Vec::new(),
+            parts: Arc::default(),
         }
     }
 

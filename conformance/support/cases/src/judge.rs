@@ -5,7 +5,7 @@
 //! - [`generated`] and [`export`]: a read and an export against a dataset, with the [`allowed_versions`] of recent writes;
 //! - [`export_content`]: the lines of an export's data files;
 //! - [`wrong`]: the result of comparing items, which keeps each wrong one so that it can be blamed;
-//! - [`insight`]: what those have in common.
+//! - [`insight`]: what those have in common, and [`parts`]: each thing that is wrong with them.
 
 pub mod allowed_versions;
 pub mod export;
@@ -13,5 +13,6 @@ pub mod export_content;
 pub mod generated;
 pub mod insight;
 pub mod listed;
+pub mod parts;
 pub mod response;
 pub mod wrong;

@@ -12,12 +12,14 @@
 //! | case | [`case`]: the file format; [`bind`]: `${...}` and computed values; [`pattern`]: what a response must match; [`corpus`]: clauses, records and cases |
 //! | judge | `judge`: compares responses and items with a case; `released`: findings in the form of the released API |
 //! | blame | `transcript`: what a case has done to its tables, and what they showed; `blame`: whose fault a wrong item is |
-//! | compare | [`expectations`]: known failures |
+//! | compare | [`expectations`]: known failures; `baseline`: the same case on another build |
 //! | service | [`target`]: what is checked; [`recording`] and [`resume`]: what a run writes down |
 //! | run | [`run`]: sends the steps, and passes what it observes through the stages above |
 //! | kinds of run | [`aws`]: runs that cost money; the replay of a recording, and the invocations of a run that takes days |
 
 pub mod aws;
+#[doc(hidden)]
+pub mod baseline;
 pub mod bind;
 #[doc(hidden)]
 pub mod blame;

@@ -135,6 +135,7 @@ impl From<&CaseRun> for CaseResult {
             verdict: it.verdict,
             reason: it.reason.clone(),
             failure: it.failure.as_ref().map(Findings::from),
+            trail: Default::default(),
             observed: it.observed.clone(),
             leftovers: it.leftovers.clone(),
             took_s: it.took_s,

@@ -2,6 +2,8 @@
 
 pub mod reason;
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -77,6 +79,18 @@ pub struct CaseResult {
     pub leftovers: Vec<String>,
     /// Real time that the case took, in seconds.
     pub took_s: f64,
+    pub trail: Trail,
+}
+
+/// How far a case got, so that a step without findings can be told from one that was never judged. No file keeps it.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Trail {
+    /// The positions of the steps after which the case went on as written, each with whether all its checks were made.
+    pub steps: BTreeMap<String, bool>,
+    /// What has ended the case or caused a detour without failing it, such as an operation that is not offered.
+    pub refusals: Vec<Finding>,
+    /// The canonical keys of generated items whose history is not the planned one, because a write got the wrong response.
+    pub diverged_keys: BTreeSet<String>,
 }
 
 impl CaseResult {

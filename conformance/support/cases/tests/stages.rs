@@ -9,7 +9,7 @@ const STAGES: [&[&str]; 11] = [
     &["judge", "released"],
     &["transcript"],
     &["blame"],
-    &["expectations"],
+    &["baseline", "expectations"],
     &["recording", "resume", "target"],
     &["run"],
     &["aws"],

@@ -1,9 +1,17 @@
-//! `--expectations`, `--update-expectations` and `--junit` of `check`, `explore` and `soak`.
+//! What makes `check`, `explore`, `soak` and `bench` gates in CI.
 //!
-//! A command identifies its findings, and has a file format for them. The rest is here: `files` tries the files before the
-//! work, `outcome` ranks and words results, and `junit` reports them. `causes` combines these for the commands whose work is
-//! random, and which therefore have causes in place of a fixed list of cases. `folder` finds the cases and saved runs that a user keeps.
+//! `baseline` decides and reports whether a change is worse than the build that it started from.
+//!
+//! Without a second build, a command compares its findings with a file of expectations, in a format of its own. `causes` does
+//! that for the commands whose work is random, and which therefore have causes in place of a fixed list of cases.
+//!
+//! Both share the rest: `files` tries the files before the work, `outcome` ranks and words results, and `lines`, `junit` and
+//! `actions` report them. `folder` finds the cases and saved runs that a user keeps.
 
+#[doc(hidden)]
+pub mod actions;
+#[doc(hidden)]
+pub mod baseline;
 #[doc(hidden)]
 pub mod causes;
 #[doc(hidden)]
@@ -12,5 +20,7 @@ pub mod files;
 pub mod folder;
 #[doc(hidden)]
 pub mod junit;
+#[doc(hidden)]
+pub mod lines;
 #[doc(hidden)]
 pub mod outcome;

@@ -78,6 +78,7 @@ fn unchanged_emulators_are_green_with_their_released_expectations() {
                 reason: case.view.reason,
                 failure: case.failure,
                 observed: Vec::new(),
+                trail: Default::default(),
                 leftovers: Vec::new(),
                 took_s: 0.0,
             };

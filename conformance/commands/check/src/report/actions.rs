@@ -1,6 +1,9 @@
 //! Output for GitHub Actions: collapsible log groups, annotations, and a job summary in Markdown.
 
 use lookback_command::{counted, sanitised};
+use lookback_gate::actions::{
+    ANNOTATIONS_MAX, SUMMARY_BYTES_MAX, annotation, escape_workflow_command,
+};
 
 use super::changes::CaseChange;
 pub use super::released::actions::{annotations, summary, summary_with_outcome};
@@ -9,10 +12,6 @@ use crate::expectations::Standing;
 use crate::pattern::difference::shortened;
 use crate::run::Verdict;
 
-/// How many annotations a step may have; GitHub drops the rest silently.
-const ANNOTATIONS_MAX: usize = 10;
-/// The size limit of a summary, in bytes: GitHub drops a summary above 1 MiB.
-const SUMMARY_BYTES_MAX: usize = 900 << 10;
 /// The length limit of one case's details, in characters.
 const CASE_CHARS_MAX: usize = 2_000;
 /// How many changed cases the summary lists.
@@ -43,12 +42,9 @@ pub fn render_annotations(report: &Judged) -> String {
     let mut text = String::new();
     for case in unexpected_cases(report).take(ANNOTATIONS_MAX) {
         let title = format!("{} {}", verdict_label(case), case.id);
-        let title = escape_workflow_command(&title)
-            .replace(':', "%3A")
-            .replace(',', "%2C");
         let why = shortened(&explanation(case), CASE_CHARS_MAX);
-        let message = escape_workflow_command(&format!("{}\n{why}\n{}", case.title, case.repeat));
-        text.push_str(&format!("::error title={title}::{message}\n"));
+        let message = format!("{}\n{why}\n{}", case.title, case.repeat);
+        text.push_str(&annotation(&title, &message));
     }
     text
 }
@@ -72,13 +68,6 @@ fn explanation(case: &JudgedCase) -> String {
                 .to_owned()
         }
     }
-}
-
-fn escape_workflow_command(text: &str) -> String {
-    sanitised(text)
-        .replace('%', "%25")
-        .replace('\r', "%0D")
-        .replace('\n', "%0A")
 }
 
 /// The job summary: conformance levels, totals, changes since the baseline, and each unexpected verdict with its rerun command.

@@ -4,7 +4,6 @@
 
 mod by_cause;
 mod case;
-mod lines;
 mod summary;
 
 use comfy_table::{CellAlignment, Table, presets};
@@ -19,7 +18,7 @@ use crate::run::Verdict;
 use crate::tier::Tier;
 pub(super) use case::details_of;
 pub use case::headline;
-use lines::Lines;
+use lookback_gate::lines::{self, Lines};
 pub(super) use summary::repairs;
 
 // Former names, kept for compatibility.

@@ -97,6 +97,7 @@ pub(crate) fn unfinished_result(case: &Case) -> CaseResult {
         reason: Some("the run ended before this case did".to_owned()),
         failure: None,
         observed: Vec::new(),
+        trail: Default::default(),
         leftovers: Vec::new(),
         took_s: 0.0,
     }

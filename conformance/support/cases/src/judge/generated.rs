@@ -183,6 +183,7 @@ impl<'a> Comparison<'a> {
             );
         }
         let mut compared = self.tally.finish(read, self.expected.len());
+        compared.is_aborted = self.is_aborted;
         if !compared.wrongs.is_empty() {
             let keys = |keys: Vec<&Key>| keys.iter().map(|it| key_json(self.schema, it)).collect();
             let requests = self.requests.into_iter();

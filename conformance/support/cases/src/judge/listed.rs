@@ -186,12 +186,11 @@ impl ListedItems {
 
 /// The result of a Scan that failed.
 pub fn unread(wanted: Wanted, got: Got) -> Compared {
-    compared(
-        "",
-        vec![Wrong::of_read(Mismatch::Unreadable, wanted, got)],
-        0,
-        0,
-    )
+    let wrongs = vec![Wrong::of_read(Mismatch::Unreadable, wanted, got)];
+    Compared {
+        is_aborted: true,
+        ..compared("", wrongs, 0, 0)
+    }
 }
 
 fn compared(

@@ -122,6 +122,8 @@ pub struct Compared {
     pub wrongs: Vec<Wrong>,
     /// The requests of the read, each with the keys that it looks up.
     pub requests: Vec<(Request, Vec<Value>)>,
+    /// Whether the read ended with an error, so that nothing is known of the items that it did not reach.
+    pub is_aborted: bool,
 }
 
 impl Compared {
@@ -145,6 +147,7 @@ impl Compared {
             read_count,
             wrongs,
             requests: Vec::new(),
+            is_aborted: false,
         }
     }
 
@@ -196,6 +199,13 @@ impl Compared {
                         .map(|it| it.item())
                         .collect(),
                     _ => vec![wrong.item()],
+                },
+                parts: match kind {
+                    Kind::Generated { mismatch, .. } => {
+                        let alike = wrongs.iter().filter(|it| it.mismatch == mismatch);
+                        self.parts(alike.copied())
+                    }
+                    _ => self.parts([wrong].into_iter()),
                 },
                 kind,
                 blamed,

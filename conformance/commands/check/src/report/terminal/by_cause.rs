@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_command::counted;
 
 use super::case;
-use super::lines::wrapped;
 use crate::case::paths::is_data_case_id;
 use crate::report::JudgedCase;
 use crate::report::causes::{self, Cause};
 use crate::run::Verdict;
 use crate::tier::Tier;
+use lookback_gate::lines::wrapped;
 
 /// How many of the causes without an example get a line.
 const NAMED_CAUSES_MAX: usize = 5;

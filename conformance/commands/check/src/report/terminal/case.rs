@@ -1,6 +1,5 @@
 //! The details of one case: its differences, evidence and repeat command.
 
-use super::lines::{Lines, wrapped};
 use crate::expectations::Standing;
 use crate::finding::{Finding, Kind, RecoveryPath};
 use crate::pattern::difference::shortened;
@@ -8,6 +7,7 @@ use crate::report::{JudgedCase, causes, links};
 use crate::run::Verdict;
 use crate::tier::Tier;
 use crate::words;
+use lookback_gate::lines::{Lines, wrapped};
 
 /// How many differences of a case the terminal shows; the HTML and JSON reports list all.
 const DIFFERENCES_MAX: usize = 12;

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use lookback_command::counted;
 
-use super::lines::Lines;
 use super::{Form, IDS_MAX, Layout};
 use crate::expectations::Standing;
 use crate::pattern::difference::shortened;
@@ -12,6 +11,7 @@ use crate::report::paths::Row;
 use crate::report::{Judged, JudgedCase, Outcome, causes};
 use crate::run::Verdict;
 use crate::run::verdict::NOT_SHOWN;
+use lookback_gate::lines::Lines;
 
 /// How many cases or resources a line of a short report names.
 const NAMED_MAX: usize = 2;

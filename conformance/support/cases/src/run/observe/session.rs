@@ -23,7 +23,7 @@ use crate::run::steps::mismatch::Mismatches;
 use crate::run::steps::suspend::{ResumePoint, Suspension};
 use crate::target::buckets::ListedObject;
 use crate::target::{Request, Target};
-use crate::verdict::Observed;
+use crate::verdict::{Observed, Trail};
 
 /// The longest request that a report shows, in characters.
 const DISPLAYED_CHARS_MAX: usize = 1500;
@@ -64,6 +64,7 @@ pub(in crate::run) struct Session<'a> {
     pub created: Ledger,
     /// The responses that were recorded without a check.
     pub observed: Vec<Observed>,
+    pub trail: Trail,
     /// The failures that the case has continued past.
     pub mismatches: Mismatches,
     pub relations: super::relations::CitedRelations<'a>,

@@ -106,6 +106,7 @@ pub(in crate::run) async fn run_attempt(
     let (verdict, reason, failure) = verdict(case, outcome, session.late_s);
     let run = CaseResult {
         observed: std::mem::take(&mut session.observed),
+        trail: std::mem::take(&mut session.trail),
         ..case_result(case, verdict, reason, failure, started)
     };
     let run = session.conclude(run);
@@ -176,6 +177,7 @@ fn new_session<'a>(
         prefix,
         bindings,
         observed: Vec::new(),
+        trail: Default::default(),
         mismatches: crate::run::steps::mismatch::Mismatches::new(),
         datasets: Default::default(),
         omitted_indexes: OmittedIndexes::of(case, &options.shared.lacks),
@@ -200,7 +202,9 @@ fn new_session<'a>(
 
 async fn prepare_and_run_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.begin_pacing();
-    session.prepare().await?;
+    let outcome = session.prepare().await;
+    session.note_on_trail(&outcome);
+    outcome?;
     run_remaining_steps(session).await
 }
 
@@ -307,6 +311,7 @@ fn case_result(
         reason,
         failure,
         observed: Vec::new(),
+        trail: Default::default(),
         leftovers: Vec::new(),
         took_s,
     }

@@ -55,6 +55,7 @@ fn indeterminate(case: &Case, reason: String) -> CaseResult {
         reason: Some(reason),
         failure: None,
         observed: Vec::new(),
+        trail: Default::default(),
         leftovers: Vec::new(),
         took_s: 0.0,
     }

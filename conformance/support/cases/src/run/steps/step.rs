@@ -6,7 +6,7 @@ use futures::future::BoxFuture;
 
 use crate::case::generated::WRITE;
 use crate::case::{CallStep, Step, WaitStep};
-use crate::finding::StepKind;
+use crate::finding::{Finding, Got, StepKind, Wanted};
 use crate::judge::response;
 use crate::run::observe::session::{Session, Stop};
 use crate::transcript::writes::writes_items;
@@ -47,8 +47,15 @@ impl Session<'_> {
                 let outcome = self.run_step(step).await;
                 self.after_step(step);
                 shared.current_steps().remove(id);
+                self.note_on_trail(&outcome);
                 let outcome = match outcome {
-                    Err(stop) => self.past_write(step, stop).await,
+                    Err(stop) => {
+                        let outcome = self.past_write(step, stop.clone()).await;
+                        if let (Ok(()), Stop::Fail(findings)) = (&outcome, stop) {
+                            self.trail.refusals.extend(findings.0);
+                        }
+                        outcome
+                    }
                     done => done,
                 };
                 match outcome {
@@ -61,7 +68,11 @@ impl Session<'_> {
                             return Err(Stop::Fail(findings));
                         }
                         self.explain_by_import(step, &mut findings).await;
-                        self.handle_step_failure(step, findings)?
+                        let was_sent = self.missing_variable.is_none();
+                        self.handle_step_failure(step, findings)?;
+                        if was_sent {
+                            self.trail.steps.insert(self.step_id().position, false);
+                        }
                     }
                     outcome => outcome?,
                 }
@@ -70,6 +81,27 @@ impl Session<'_> {
             }
             Ok(())
         })
+    }
+
+    /// Notes that the current step has passed, or has ended the case without failing it although the service is the cause.
+    pub(in crate::run) fn note_on_trail(&mut self, outcome: &Result<(), Stop>) {
+        let (wanted, got) = match (outcome, &self.last_exchange) {
+            (Ok(()), _) => {
+                self.trail.steps.insert(self.step_id().position, true);
+                return;
+            }
+            (Err(Stop::Unsupported(_)), Some((request, Some(answer)))) if !answer.is_ok() => (
+                Wanted::Success(request.operation.to_string()),
+                answer.into(),
+            ),
+            (Err(Stop::NotPromised(_)), Some((_, Some(answer)))) => (
+                Wanted::words("the response that DynamoDB is seen to give"),
+                Got::Words(answer.shown()),
+            ),
+            _ => return,
+        };
+        let refusal = self.findings(vec![Finding::at("", wanted, got)]);
+        self.trail.refusals.extend(refusal.0);
     }
 
     async fn run_step(&mut self, step: &Step) -> Result<(), Stop> {

@@ -144,6 +144,7 @@ pub(in crate::run) fn pending(id: &str, waiting: &Waiting, started: Instant) -> 
         reason: Some(reason),
         failure: None,
         observed: Vec::new(),
+        trail: Default::default(),
         leftovers: Vec::new(),
         took_s: (started.elapsed().as_secs_f64() * 1000.0).round() / 1000.0,
     }

@@ -8,7 +8,9 @@ use serde_json::{Value, json};
 
 use crate::case::CallStep;
 use crate::case::generated::WriteInput;
-use crate::finding::{Finding, Place, Wanted};
+use crate::finding::{Finding, Place, Wanted, WrongPart};
+use crate::judge::generated::key_json;
+use crate::judge::parts::key_text;
 use crate::run::Answer;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::{Session, Stop};
@@ -40,6 +42,7 @@ impl Session<'_> {
             diverged_keys: BTreeSet::new(),
             repeated_transaction: None,
             failure: None,
+            misanswered: Vec::new(),
         };
         for write in self.datasets.next_writes(&dataset, activity) {
             // In a randomly generated (`Mixed`) dataset, the result of a write depends on the earlier writes of its key. Once one
@@ -83,8 +86,14 @@ impl Session<'_> {
             Some(_) => unexpected_count < round.effect_count.max(1),
             None => unexpected_count * 4 <= round.effect_count,
         };
+        let diverged_keys = round.diverged_keys.iter();
+        let diverged_keys = diverged_keys.map(|it| key_text(&key_json(&round.schema, it)));
+        self.trail.diverged_keys.extend(diverged_keys);
         match round.failure {
-            Some(Stop::Fail(failure)) if goes_on && self.case.unspecified.is_none() => {
+            Some(Stop::Fail(mut failure)) if goes_on && self.case.unspecified.is_none() => {
+                if let Some(first) = failure.0.first_mut() {
+                    first.parts = round.misanswered.into();
+                }
                 self.record_mismatch(failure)
             }
             Some(stop) => return Err(stop),
@@ -185,6 +194,8 @@ struct Round {
     repeated_transaction: Option<Stop>,
     /// The first write that did not get the expected response.
     failure: Option<Stop>,
+    /// All such writes, each under its first key.
+    misanswered: Vec<WrongPart>,
 }
 
 impl Round {
@@ -267,6 +278,13 @@ impl Round {
             Expected::ConditionFails => Wanted::FailedCondition(operation),
             _ => Wanted::Success(operation),
         };
+        let key = write.effects.first().map(|(key, _)| key);
+        self.misanswered.push(WrongPart {
+            key: key.map(|it| key_text(&key_json(&self.schema, it))),
+            within: vec![write.operation.to_owned()],
+            wanted: wanted.clone(),
+            got: (&answer).into(),
+        });
         let failure = session.fail(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
         // Other operations may mean the item by this error, which must not keep a path from being judged.
         let table_is_gone = write.operation == "PutItem" || session.controls.transcript.is_none();

@@ -1,0 +1,120 @@
+//! Takes wrong items apart, so that one more wrong attribute shows in an item that was wrong already.
+
+use std::sync::Arc;
+
+use serde_json::{Map, Value};
+
+use super::generated::format_brief;
+use super::wrong::{Compared, Found, Wrong};
+use crate::finding::{Got, Mismatch, Place, Wanted, WrongPart, mask_volatile};
+use crate::pattern::item::{canonical_item, differing_names};
+
+/// A text that is the same for equal keys.
+pub fn key_text(key: &Value) -> String {
+    format!("{:?}", canonical_item(key))
+}
+
+impl Compared {
+    /// The parts of some of this read's wrong items.
+    pub(super) fn parts<'w>(&self, wrongs: impl Iterator<Item = &'w Wrong>) -> Arc<[WrongPart]> {
+        let is_lack = |it: &Wrong| matches!(it.mismatch, Mismatch::Missing | Mismatch::Unreadable);
+        // A read that returns nothing is not right about the items that have to be absent.
+        if self.is_aborted || (self.is_all_missing() && self.wrongs.iter().all(is_lack)) {
+            return wrongs.take(1).map(|it| it.part(None, &[])).collect();
+        }
+        let mut parts = Vec::from_iter(wrongs.flat_map(Wrong::parts));
+        // Listed keys may hold the names of a run.
+        if !matches!(self.place, Place::Read(_)) {
+            for key in parts.iter_mut().filter_map(|it| it.key.as_mut()) {
+                *key = mask_volatile(key);
+            }
+        }
+        parts.into()
+    }
+}
+
+impl Wrong {
+    fn part(&self, key: Option<&Value>, within: &[&str]) -> WrongPart {
+        WrongPart {
+            key: key.map(key_text),
+            within: within.iter().map(|it| (*it).to_owned()).collect(),
+            wanted: self.wanted.clone(),
+            got: self.got.clone(),
+        }
+    }
+
+    fn parts(&self) -> Vec<WrongPart> {
+        let key = Some(&self.key);
+        let parts = match (self.mismatch, &self.expected, &self.found) {
+            (Mismatch::Unreadable, ..) => vec![self.part(None, &["readable"])],
+            (Mismatch::Misordered, ..) => vec![self.part(None, &["order"])],
+            (Mismatch::Repeated, ..) => vec![self.part(key, &["once"])],
+            // One pattern of `lack` can rule out several items.
+            (Mismatch::Extra, _, Found::Items(items)) => {
+                let keys = items.iter().map(|it| self.key_of(it));
+                keys.map(|it| self.part(Some(&it), &[])).collect()
+            }
+            (_, Found::Items(expected), Found::Items(found)) => {
+                self.of_item("item", expected.first(), found.first())
+            }
+            (_, Found::Record { .. }, Found::Record { .. }) => {
+                let images = self.expected.images().into_iter().zip(self.found.images());
+                let named = ["OldImage", "NewImage"].into_iter().zip(images);
+                named
+                    .flat_map(|(name, (expected, found))| self.of_item(name, expected, found))
+                    .collect()
+            }
+            _ => Vec::new(),
+        };
+        match parts.is_empty() {
+            true => vec![self.part(key, &[])],
+            false => parts,
+        }
+    }
+
+    fn key_of(&self, item: &Value) -> Value {
+        let names = self.key.as_object().into_iter().flat_map(Map::keys);
+        Value::from_iter(names.filter_map(|name| Some((name, item.get(name)?.clone()))))
+    }
+
+    /// A part for each attribute that differs, or one for the whole if only one side has the item or image.
+    fn of_item(
+        &self,
+        noun: &str,
+        expected: Option<&Value>,
+        found: Option<&Value>,
+    ) -> Vec<WrongPart> {
+        let label = || format!("the {noun} {}", format_brief(&self.key));
+        let worded =
+            |within: &[&str], wanted: String, got: Option<&Value>, absent: &str| WrongPart {
+                wanted: Wanted::Words(wanted),
+                got: Got::Words(got.map_or_else(|| absent.to_owned(), format_brief)),
+                ..self.part(Some(&self.key), within)
+            };
+        let (expected, found) = match (expected, found) {
+            (Some(expected), Some(found)) => (expected, found),
+            (None, None) => return Vec::new(),
+            (Some(_), None) => return vec![worded(&[noun], label(), None, "nothing")],
+            (None, found) => return vec![worded(&[noun], format!("not {}", label()), found, "")],
+        };
+        let names = Vec::from_iter(differing_names(Some(expected), found));
+        let parts = names.iter().map(|name| {
+            // The words of a wrong item are about its first attribute, and lead into a long or nested value.
+            if names.len() == 1 && noun == "item" {
+                return self.part(Some(&self.key), &[noun, name]);
+            }
+            let value = expected.get(name).map(format_brief);
+            let (value, shown) = (
+                value.as_deref().unwrap_or("nothing"),
+                Value::from(name.as_str()),
+            );
+            let wanted = format!(
+                "{value} in the attribute {} of {}",
+                format_brief(&shown),
+                label()
+            );
+            worded(&[noun, name], wanted, found.get(name), "no such attribute")
+        });
+        parts.collect()
+    }
+}

@@ -1,0 +1,45 @@
+//! What GitHub Actions shows of a step: annotations, and a job summary in Markdown.
+
+use std::env;
+use std::fs::OpenOptions;
+use std::io::Write as _;
+
+use lookback_command::{CommandError, sanitised};
+
+/// How many annotations a step may have; GitHub drops the rest silently.
+pub const ANNOTATIONS_MAX: usize = 10;
+/// The size limit of a summary, in bytes: GitHub drops a summary above 1 MiB.
+pub const SUMMARY_BYTES_MAX: usize = 900 << 10;
+
+pub fn is_in_github_actions() -> bool {
+    env::var_os("GITHUB_ACTIONS").is_some()
+}
+
+/// The line of a log that annotates the step with an error.
+pub fn annotation(title: &str, message: &str) -> String {
+    let title = escape_workflow_command(title)
+        .replace(':', "%3A")
+        .replace(',', "%2C");
+    let message = escape_workflow_command(message);
+    format!("::error title={title}::{message}\n")
+}
+
+pub fn escape_workflow_command(text: &str) -> String {
+    sanitised(text)
+        .replace('%', "%25")
+        .replace('\r', "%0D")
+        .replace('\n', "%0A")
+}
+
+/// Appends to the job summary, if there is one.
+///
+/// # Errors
+/// Its file cannot be written.
+pub fn append_job_summary(text: &str) -> Result<(), CommandError> {
+    let Some(path) = env::var_os("GITHUB_STEP_SUMMARY") else {
+        return Ok(());
+    };
+    let file = OpenOptions::new().create(true).append(true).open(&path);
+    file.and_then(|mut file| file.write_all(text.as_bytes()))
+        .map_err(|error| CommandError(format!("GITHUB_STEP_SUMMARY: {error}")))
+}

@@ -1,0 +1,225 @@
+//! The gate of a change against its baseline: the change is worse if it gets something wrong that the baseline gets right.
+//!
+//! A command finds *suspects*, which were wrong on the change and right on the baseline. It repeats them on both builds until
+//! [`Turns`] decides, and lists the results in a [`Comparison`], from which the exit status and every report follow.
+
+mod page;
+mod text;
+mod turns;
+
+use std::path::PathBuf;
+
+use lookback_command::{CommandError, counted, print_verbatim};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::junit::{self, Status, Test};
+use crate::outcome::{FAILED, NOT_JUDGED};
+use crate::{actions, files};
+pub use turns::Turns;
+
+/// What a difference between the builds means, the most important first.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(rename = "BaselineStanding")]
+pub enum Standing {
+    /// The change gets it wrong, and the baseline right.
+    Worse,
+    /// It may be worse, or the change could not be judged where the baseline could.
+    Undecided,
+    /// It goes wrong at times, and not more surely on the change.
+    Unsteady,
+    /// The change gets it wrong, and the baseline never got that far.
+    NewlyVisible,
+    /// Neither build was judged on it.
+    LeftOut,
+}
+
+impl Standing {
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Worse => "got worse",
+            Self::Undecided => "not judged",
+            Self::Unsteady => "unsteady",
+            Self::NewlyVisible => "newly visible",
+            Self::LeftOut => "left out",
+        }
+    }
+}
+
+/// One thing, as it should be and as each build has it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Sides {
+    pub expected: String,
+    pub baseline: String,
+    pub change: String,
+}
+
+/// One cause, with an example.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "BaselineEntry")]
+pub struct Entry {
+    pub standing: Standing,
+    /// The cause in one line, without names or times.
+    pub title: String,
+    /// Labels and texts that say where the example is, and what the evidence is.
+    pub facts: Vec<(String, String)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sides: Option<Sides>,
+    /// The command that shows it again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeat: Option<String>,
+}
+
+impl Entry {
+    pub fn new(standing: Standing, title: impl Into<String>) -> Self {
+        Self {
+            standing,
+            title: title.into(),
+            facts: Vec::new(),
+            sides: None,
+            repeat: None,
+        }
+    }
+
+    #[must_use]
+    pub fn with(mut self, label: &str, text: impl Into<String>) -> Self {
+        self.facts.push((label.to_owned(), text.into()));
+        self
+    }
+}
+
+/// How a change compares with its baseline. A command that has compared nothing adds an entry that is undecided.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "BaselineComparison")]
+pub struct Comparison {
+    /// The command or the URL of the baseline.
+    pub baseline: String,
+    pub change: String,
+    /// How much was compared, such as `212 cases in 61 s`.
+    pub extent: String,
+    /// Within one standing, the most important first.
+    pub entries: Vec<Entry>,
+}
+
+/// The files that a user has asked for.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Files<'a> {
+    pub junit: Option<&'a PathBuf>,
+    pub html: Option<&'a PathBuf>,
+}
+
+impl Comparison {
+    fn with(&self, standing: Standing) -> Vec<&Entry> {
+        let entries = self.entries.iter();
+        entries.filter(|it| it.standing == standing).collect()
+    }
+
+    /// The entries that keep the gate from passing, the worst first.
+    fn failing(&self) -> Vec<&Entry> {
+        [self.with(Standing::Worse), self.with(Standing::Undecided)].concat()
+    }
+
+    /// The other entries, by standing.
+    fn passing(&self) -> impl Iterator<Item = (Standing, Vec<&Entry>)> {
+        [
+            Standing::Unsteady,
+            Standing::NewlyVisible,
+            Standing::LeftOut,
+        ]
+        .into_iter()
+        .map(|standing| (standing, self.with(standing)))
+        .filter(|(_, entries)| !entries.is_empty())
+    }
+
+    pub fn exit_status(&self) -> u8 {
+        match self.entries.iter().map(|it| it.standing).min() {
+            Some(Standing::Worse) => FAILED,
+            Some(Standing::Undecided) => NOT_JUDGED,
+            _ => 0,
+        }
+    }
+
+    /// The verdict in one line.
+    pub fn conclusion(&self) -> String {
+        match self.exit_status() {
+            0 => "passed: the change gets nothing wrong that the baseline gets right".to_owned(),
+            FAILED => format!(
+                "WORSE: the change has {} that the baseline does not have",
+                counted(self.with(Standing::Worse).len(), "defect")
+            ),
+            _ => "NOT JUDGED: the change may be worse than the baseline".to_owned(),
+        }
+    }
+
+    /// A test for each entry. What passes although it is wrong appears as skipped.
+    pub fn tests(&self, command: &str) -> Vec<Test> {
+        let passing = self.passing().flat_map(|(_, entries)| entries);
+        let tests = self.failing().into_iter().chain(passing).map(|entry| Test {
+            suite: "against the baseline".to_owned(),
+            class: format!("{command}/baseline"),
+            name: format!("{}: {}", entry.standing.label(), entry.title),
+            status: match entry.standing {
+                Standing::Worse => Status::Unexpected,
+                Standing::Undecided => Status::NotJudged,
+                _ => Status::Expected,
+            },
+            kind: entry.standing.label().to_owned(),
+            message: entry.title.clone(),
+            details: entry.details(None),
+            took_s: 0.0,
+        });
+        let passed = (self.exit_status() == 0).then(|| Test {
+            suite: "against the baseline".to_owned(),
+            class: format!("{command}/baseline"),
+            name: "nothing got worse".to_owned(),
+            status: Status::Passed,
+            ..Test::default()
+        });
+        passed.into_iter().chain(tests).collect()
+    }
+
+    /// In GitHub Actions, annotates the step and writes the job summary.
+    ///
+    /// # Errors
+    /// The summary cannot be written.
+    pub fn tell_github(&self, command: &str) -> Result<(), CommandError> {
+        if !actions::is_in_github_actions() {
+            return Ok(());
+        }
+        for entry in self.failing().into_iter().take(actions::ANNOTATIONS_MAX) {
+            let title = format!("{}: {}", entry.standing.label(), entry.title);
+            print_verbatim(&actions::annotation(&title, &entry.details(None)));
+        }
+        actions::append_job_summary(&self.summary(command))
+    }
+
+    /// Prints the comparison, writes it wherever it is wanted, and returns the exit status. `columns` is the width of a line.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn publish(
+        &self,
+        command: &str,
+        wanted: Files<'_>,
+        columns: Option<usize>,
+        took_s: f64,
+    ) -> Result<u8, CommandError> {
+        let status = self.exit_status();
+        print_verbatim(&self.text(columns));
+        if let Some(path) = wanted.junit {
+            let xml = junit::render(command, took_s, self.tests(command), (status, ""));
+            files::write_junit(path, xml)?;
+        }
+        if let Some(path) = wanted.html {
+            files::write_report(path, &self.page(command))?;
+        }
+        self.tell_github(command)?;
+        Ok(status)
+    }
+}
+
+#[cfg(test)]
+mod tests;

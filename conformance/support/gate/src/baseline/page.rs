@@ -1,0 +1,87 @@
+//! A comparison as HTML, for a page and for the job summary of GitHub Actions.
+
+use lookback_command::sanitised;
+use maud::{Markup, html};
+
+use super::{Comparison, Entry};
+use crate::actions::SUMMARY_BYTES_MAX;
+
+impl Entry {
+    fn markup(&self) -> Markup {
+        html! {
+            @if let Some(sides) = &self.sides {
+                p { "Expected: " code { (sides.expected) } }
+                table.sides {
+                    thead { tr { th scope="col" { "baseline" } th scope="col" { "change" } } }
+                    tbody { tr { td { code { (sides.baseline) } } td { code { (sides.change) } } } }
+                }
+            }
+            dl.facts {
+                @for (label, text) in &self.facts {
+                    dt { (label) }
+                    dd { @if text.contains('\n') { pre { code { (text) } } } @else { (text) } }
+                }
+            }
+            @if let Some(command) = &self.repeat { pre tabindex="0" { code { (command) } } }
+        }
+    }
+
+    fn card(&self) -> Markup {
+        html! { article { h3 { (self.standing.label()) ": " (self.title) } (self.markup()) } }
+    }
+}
+
+impl Comparison {
+    /// The verdict and the entries, as the first part of a page.
+    pub fn section(&self) -> Markup {
+        let class = if self.exit_status() == 0 {
+            "good"
+        } else {
+            "bad"
+        };
+        html! {
+            section.against {
+                h1 class=(class) { (self.conclusion()) }
+                @for entry in self.failing() { (entry.card()) }
+                @for (standing, entries) in self.passing() {
+                    h2 { (standing.label()) }
+                    @for entry in entries { details { summary { (entry.title) } (entry.markup()) } }
+                }
+                dl.facts.quiet {
+                    dt { "baseline" } dd { code { (self.baseline) } }
+                    dt { "change" } dd { code { (self.change) } }
+                    dt { "compared" } dd { (self.extent) }
+                }
+            }
+        }
+    }
+
+    /// A self-contained page with nothing else.
+    pub fn page(&self, command: &str) -> String {
+        let title = format!("Lookback {command}: {}", self.conclusion());
+        lookback_page::document(&title, "", &html! { main { (self.section()) } })
+    }
+
+    /// Markdown. Foreign text stands in blocks of HTML without line breaks, where Markdown has no meaning.
+    pub(super) fn summary(&self, command: &str) -> String {
+        let mut text = format!("### Lookback {command}\n\n**{}**\n\n", self.conclusion());
+        let passing = self.passing().map(|(standing, entries)| {
+            html! {
+                details {
+                    summary { (standing.label()) ": " (entries.len()) }
+                    ul { @for entry in entries { li { (entry.title) } } }
+                }
+            }
+        });
+        let cards = self.failing().into_iter().map(Entry::card);
+        let extent = html! { p { "Compared: " (self.extent) } };
+        for block in cards.chain(passing).chain([extent]) {
+            let block = sanitised(&block.0).replace('\n', "&#10;");
+            if text.len() + block.len() > SUMMARY_BYTES_MAX {
+                return text + "The page of `--html` has the rest.\n\n";
+            }
+            text += &format!("<div>{block}</div>\n\n");
+        }
+        text
+    }
+}

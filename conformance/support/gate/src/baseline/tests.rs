@@ -1,0 +1,61 @@
+use super::*;
+
+fn comparison(standings: &[Standing]) -> Comparison {
+    let entry = |standing: &Standing| Entry {
+        sides: Some(Sides {
+            expected: "the item a".to_owned(),
+            baseline: "the item a".to_owned(),
+            change: "<b>none</b>\n\n# at all".to_owned(),
+        }),
+        repeat: Some("lookback check --case a".to_owned()),
+        ..Entry::new(*standing, format!("cause {standing:?}")).with("case", "a")
+    };
+    Comparison {
+        extent: "3 cases".to_owned(),
+        entries: standings.iter().map(entry).collect(),
+        ..Comparison::default()
+    }
+}
+
+#[test]
+fn only_what_is_worse_or_undecided_keeps_the_gate_from_passing() {
+    use Standing::*;
+    for (standings, status) in [
+        (&[][..], 0),
+        (&[Unsteady, NewlyVisible, LeftOut], 0),
+        (&[Unsteady, Undecided], 3),
+        (&[Undecided, Worse], 1),
+    ] {
+        assert_eq!(comparison(standings).exit_status(), status, "{standings:?}");
+    }
+}
+
+#[test]
+fn every_report_begins_with_what_got_worse() {
+    let comparison = comparison(&[Standing::Unsteady, Standing::Worse]);
+    let junit = junit::render("check", 0.0, comparison.tests("check"), (1, "")).unwrap();
+    let others = [
+        comparison.text(None),
+        comparison.section().0,
+        comparison.summary("check"),
+    ];
+    for report in others.iter().chain([&junit]) {
+        let [worse, unsteady] =
+            ["cause Worse", "cause Unsteady"].map(|it| report.find(it).unwrap());
+        assert!(worse < unsteady, "{report}");
+    }
+    for report in others {
+        let verdict = report.find("WORSE: the change has 1 defect").unwrap();
+        assert!(verdict < report.find("cause Worse").unwrap(), "{report}");
+    }
+}
+
+#[test]
+fn a_response_stays_text_in_the_page_and_the_summary() {
+    let comparison = comparison(&[Standing::Worse]);
+    let summary = comparison.summary("check");
+    for report in [&comparison.page("check"), &summary] {
+        assert!(report.contains("&lt;b&gt;none") && !report.contains("<b>none"));
+    }
+    assert!(!summary.contains("\n# at all"), "{summary}");
+}
