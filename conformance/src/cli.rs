@@ -6,7 +6,6 @@
 
 pub mod args;
 mod aws;
-#[allow(dead_code)]
 mod baseline;
 mod bench;
 mod cases;

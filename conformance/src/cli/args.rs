@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
+use clap::{ArgGroup, Args, CommandFactory, Parser, Subcommand, ValueEnum};
 use lookback_command::with_short_help;
 
 pub use super::aws::args::{AwsArgs, BudgetArgs};
+use super::baseline::BaselineArgs;
 use super::bench::args::{BenchArgs, EXAMPLES as BENCH_EXAMPLES};
 use super::compare::{CompareArgs, EXAMPLES as COMPARE_EXAMPLES};
 use super::connection::At;
@@ -131,6 +132,8 @@ pub enum Command {
 const CHECK_EXAMPLES: &str = "\
 Examples:
   lookback check --start-cmd 'moto_server -p {port}' --profile smoke
+  lookback check --baseline-cmd 'main/emulator --port {port}' \\
+    --start-cmd './emulator --port {port}' --profile quick
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
   lookback check --endpoint http://127.0.0.1:8000 --filter 'restore/*' \\
     --html report.html
@@ -143,6 +146,8 @@ is missing, or nothing was judged.";
 const MORE_CHECK_EXAMPLES: &str = "\
 Examples:
   lookback check --start-cmd 'moto_server -p {port}' --profile smoke
+  lookback check --baseline-cmd 'main/emulator --port {port}' \\
+    --start-cmd './emulator --port {port}' --profile quick
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
   lookback check --endpoint http://127.0.0.1:8000 --filter 'restore/*' \\
     --json report.json
@@ -177,6 +182,9 @@ const MODEL: &str = "Reference model, where no endpoint is given";
 
 /// The options of `lookback check`.
 #[derive(Clone, Debug, Default, Args)]
+#[command(group(ArgGroup::new("without_baseline").multiple(true).conflicts_with("baseline_build").args([
+    "expectations", "update_expectations", "target", "baseline", "gate_on_level", "aws", "resume", "record", "replay",
+])))]
 pub struct CheckArgs {
     /// Where the target listens
     #[command(flatten)]
@@ -185,6 +193,9 @@ pub struct CheckArgs {
     #[arg(long, value_name = "COMMAND", value_parser = start_command, display_order = 0)]
     #[arg(conflicts_with_all = ["endpoint", "clock_url", "aws", "resume", "replay", "in_process", "choices", "seed"])]
     pub start_cmd: Option<String>,
+    /// The build to compare with
+    #[command(flatten)]
+    pub against: BaselineArgs,
     /// Run this case; may be repeated
     #[arg(long = "case", value_name = "ID")]
     pub cases: Vec<String>,
@@ -204,7 +215,7 @@ pub struct CheckArgs {
         hide_possible_values = true
     )]
     pub profile: Profile,
-    /// Fail only where a verdict differs from those in this file (docs/ci.md)
+    /// Without a baseline: fail only where a verdict differs from those in this file (docs/ci.md)
     #[arg(long, value_name = "FILE")]
     pub expectations: Option<PathBuf>,
     /// Write the verdicts of this run into the file of --expectations, else into corpus/targets/NAME.json
@@ -225,7 +236,7 @@ pub struct CheckArgs {
     /// Run the cases in these files, or in the JSON files of a folder and its subfolders
     #[arg(long = "case-file", value_name = "FILE", num_args = 1.., help_heading = CASES)]
     pub case_files: Vec<PathBuf>,
-    /// Run the cases that fail in this report of --json
+    /// Run the cases that fail in this report of --json; of a red gate, only those that got worse
     #[arg(long, value_name = "FILE", help_heading = CASES)]
     pub failed: Option<PathBuf>,
     /// The service of --start-cmd keeps its data through a crash: kill and start it again within the cases (docs/services.md)

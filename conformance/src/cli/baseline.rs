@@ -63,14 +63,9 @@ impl BaselineArgs {
                 "--clock-url is that of one service; let each build offer its clock at its endpoint, or give --baseline-cmd and --start-cmd"
             }
             _ => {
-                let endpoint = self.baseline_endpoint.clone();
-                return Ok((
-                    self.baseline_cmd.clone(),
-                    At {
-                        endpoint,
-                        ..at.clone()
-                    },
-                ));
+                let (endpoint, mut at) = (self.baseline_endpoint.clone(), at.clone());
+                at.forget_environment_keys();
+                return Ok((self.baseline_cmd.clone(), At { endpoint, ..at }));
             }
         };
         Err(CommandError(problem.to_owned()))

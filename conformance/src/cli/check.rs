@@ -1,10 +1,12 @@
 //! `lookback check`: runs the selected cases, prints the report, and returns its exit status.
 
+mod against;
 mod case_files;
 mod clock;
 mod execute;
 mod options;
 pub(super) mod output;
+mod recount;
 mod replay;
 mod rerun;
 
@@ -18,12 +20,14 @@ use lookback_runner::specification;
 
 use super::args::CheckArgs;
 use super::owned::Completion;
+use super::progress::Progress;
 use super::setup::TargetSetup;
 use super::{
     CommandError, EXIT_ERROR, INTERRUPTED, aws, listen, load_corpus, print, profile, setup,
 };
 use crate::case::Case;
 use crate::corpus::{Corpus, Source};
+use crate::expectations::Standing;
 use crate::report::paths::TableOfPaths;
 use crate::report::{Judged, TargetReport};
 use crate::resume::{ResumeStore, invocation};
@@ -55,6 +59,9 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
     }
 
     let mut check = Check::prepare(args, &corpus_source, &corpus, &selection, &case_files)?;
+    if args.against.name().is_some() {
+        return Box::pin(check.run_against_baseline()).await;
+    }
     if let Some(status) = check.report_if_complete()? {
         return Ok(status);
     }
@@ -243,8 +250,12 @@ impl<'a> Check<'a> {
         let question = is_first_look.then_some(&table as &dyn PathQuestion);
 
         let started = Instant::now();
+        let watch = execute::Watch {
+            question,
+            ..execute::Watch::of(Progress::of(Some("cases"), cases.len(), &options))
+        };
         let (mut runs, completion) =
-            execute::run_cases(args, setup, &cases, question, &options, signals).await?;
+            execute::run_cases(args, setup, &cases, &options, watch, signals).await?;
         let took_s = started.elapsed().as_secs_f64();
         if let Some(store) = &self.resume_store {
             runs = invocation::with_earlier_results(store, runs);
@@ -260,12 +271,21 @@ impl<'a> Check<'a> {
     }
 
     /// Adds the checks that go beyond the cases, prints and writes the report, and returns the exit status.
-    async fn report(&mut self, setup: &TargetSetup, results: Results) -> Result<u8, CommandError> {
+    async fn report(
+        &mut self,
+        setup: &TargetSetup,
+        mut results: Results,
+    ) -> Result<u8, CommandError> {
         let update_message = match results.completion.is_complete() {
             true => self.update_expectations(&results.runs, &results.options)?,
             false => String::new(),
         };
-        let mut report = self.report_of(&results.runs, Some(setup), results.took_s);
+        let unsteady = self.recount(setup, &mut results).await?;
+        let report = self.report_of(&results.runs, Some(setup), results.took_s);
+        let mut report = report.edited(|it| {
+            let cases = it.cases.iter_mut().filter(|it| unsteady.contains(&it.id));
+            cases.for_each(|it| it.standing = Standing::Expected);
+        });
         // Some conformance levels also require a passing soak.
         let mut soak_status = Ok(0);
         if let Some(level) = self.selection.level.filter(|level| level.soak) {
@@ -315,6 +335,11 @@ impl<'a> Check<'a> {
             );
         }
         self.output.print(&report, &outcome, self.corpus);
+        for id in unsteady {
+            print(&format!(
+                "unsteady    {id}: its known loss varies from run to run\n"
+            ));
+        }
         self.print_hints(&report, &results);
         print(&update_message);
         self.output.write(&report, &outcome, self.corpus)?;

@@ -51,7 +51,10 @@ pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
     ));
     if let Some(path) = &args.html {
         let (_, corpus) = load_corpus(args.corpus.as_deref())?;
-        lookback_command::write(path, &page::render(&newer, &corpus, Some(&older), &outcome))?;
+        lookback_command::write(
+            path,
+            &page::render(&newer, &corpus, Some(&older), &outcome, page::Gate::None),
+        )?;
         print(&format!("wrote {}\n", path.display()));
     }
     Ok(outcome.status)

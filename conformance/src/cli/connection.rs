@@ -129,6 +129,14 @@ impl At {
             .filter(|key| !key.is_empty() && *key != ACCESS_KEY && !self.has_environment_keys)
     }
 
+    /// Goes back to the dummy keys, for another endpoint than the one that the environment's keys belong to.
+    pub(super) fn forget_environment_keys(&mut self) {
+        if std::mem::take(&mut self.has_environment_keys) {
+            (self.access_key, self.secret_key) = (ACCESS_KEY.to_owned(), SECRET_KEY.to_owned());
+            self.session_token = None;
+        }
+    }
+
     fn use_environment_keys(&mut self, environment: &Environment) {
         let Some(keys) = environment.keys() else {
             return;

@@ -28,9 +28,14 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Starts the display for a run of `cases` cases.
-    pub fn new(cases: usize, options: &Options) -> Self {
-        let bar = Bar::new(cases as u64, "cases", "0 fail");
+    /// Starts the display for a run of `cases` cases, which it calls `unit`. Without that, it shows nothing.
+    pub fn of(unit: Option<&'static str>, cases: usize, options: &Options) -> Self {
+        let bar = Bar::new(cases as u64, unit.unwrap_or_default(), "0 fail");
+        if unit.is_none() {
+            bar.finish();
+            bar.progress_bar
+                .set_draw_target(ProgressDrawTarget::hidden());
+        }
         let (progress_bar, shared) = (bar.progress_bar.clone(), options.shared.clone());
         let long_steps = tokio::spawn(async move {
             loop {
@@ -158,7 +163,7 @@ mod tests {
 
     #[tokio::test]
     async fn progress_is_logged_even_when_no_case_finishes() {
-        let progress = Progress::new(3, &Options::new());
+        let progress = Progress::of(Some("cases"), 3, &Options::new());
         progress.bar.progress_bar.inc(1);
         let (send, mut lines) = tokio::sync::mpsc::unbounded_channel();
         tokio::spawn(log_periodically(

@@ -48,8 +48,12 @@ def follow(page: str, folder: Path) -> int:
     original = service.read_text(encoding="utf-8")
     place = original.index("    public = ", original.index("def _delete_backup("))
     compared, wrong = 0, 0
-    for step in re.finditer(f"```python\n([^`]*)```|```sh\n([^`]*)```\n\n```text\n([^`]*)```|{UNDO}", page):
-        fix, command, shown = step.groups()
+    steps = f"```python\n([^`]*)```|```sh\n([^`]*)```\n\n```text\n([^`]*)```|{UNDO}|(mkdir main.*)"
+    for step in re.finditer(steps, page):
+        fix, command, shown, copy = step.groups()
+        if copy:
+            subprocess.run(["sh", "-c", copy], cwd=folder, env=environment, check=True)
+            continue
         if command is None:
             service.write_text(original[:place] + (fix or "") + original[place:], encoding="utf-8")
             continue

@@ -9,6 +9,7 @@
 #[cfg(unix)]
 mod action;
 mod asynchronous_service;
+mod baseline;
 mod bench;
 mod broken_buckets;
 mod buckets;

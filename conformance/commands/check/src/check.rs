@@ -1,11 +1,13 @@
-//! The parts of `lookback check` around the running of cases: selecting them, dividing them between two embedded servers, and
-//! reading and updating the file of known failures.
+//! The parts of `lookback check` around the running of cases: selecting them, dividing them between two embedded servers,
+//! comparing them with those of a baseline, and reading and updating the file of known failures.
 
 mod expectation_file;
 #[cfg(feature = "embedded")]
 mod parallel;
+mod recount;
 mod selection;
 mod smoke;
+mod trial;
 
 pub use expectation_file::{ExpectationFile, ExpectationFileError, ensure_writable};
 #[cfg(feature = "embedded")]
@@ -13,9 +15,13 @@ pub use expectation_file::{ExpectationFile, ExpectationFileError, ensure_writabl
 pub use parallel::judge_on_two_servers;
 #[cfg(feature = "embedded")]
 pub use parallel::run_on_two_servers;
+#[doc(hidden)]
+pub use recount::{RECOUNTS, needs_recount, varies_by_chance};
 pub use selection::{
     Selection, SelectionError, add_case_file, add_case_file_as, case_file_id, filter_matches,
     find_case,
 };
 #[doc(hidden)]
 pub use smoke::SmokeProfile;
+#[doc(hidden)]
+pub use trial::{Sighting, Suspect, Trial, Turn};

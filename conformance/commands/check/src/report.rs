@@ -10,6 +10,8 @@
 //! - [`changes`]: changes between two runs of one target; [`table`]: tables of several targets.
 
 pub mod actions;
+#[doc(hidden)]
+pub mod against;
 pub mod causes;
 pub mod changes;
 mod evidence;

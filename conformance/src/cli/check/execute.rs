@@ -21,13 +21,31 @@ use crate::run::{CaseResult, Options, PathQuestion, judge_many, run_on_instances
 use crate::signals::Signals;
 use crate::target::Target;
 
+/// Who follows the results as they come.
+pub struct Watch<'a> {
+    pub progress: Progress,
+    /// Spares the cases that cannot change its answer.
+    pub question: Option<&'a dyn PathQuestion>,
+    pub on_result: &'a dyn Fn(&CaseResult),
+}
+
+impl Watch<'_> {
+    pub fn of(progress: Progress) -> Self {
+        Self {
+            progress,
+            question: None,
+            on_result: &|_| {},
+        }
+    }
+}
+
 /// Runs the cases and cleans up. After a signal the cases stop; a second signal ends the process.
 pub async fn run_cases(
     args: &CheckArgs,
     setup: &TargetSetup,
     cases: &[&Case],
-    question: Option<&dyn PathQuestion>,
     options: &Options,
+    watch: Watch<'_>,
     (signals, supervisor_signals): (Signals, Signals),
 ) -> Result<(Vec<CaseResult>, Completion), CommandError> {
     let owned = match (&setup.aws, &args.at.endpoint) {
@@ -48,7 +66,7 @@ pub async fn run_cases(
     let guarded = owned
         .as_ref()
         .map(|it| it.target.clone() as Arc<dyn Target>);
-    let work = run_until_signal(args, setup, guarded, cases, question, options, signals);
+    let work = run_until_signal(args, setup, guarded, cases, options, watch, signals);
     let (result, mut completion) =
         supervise(&Vec::from_iter(&owned), supervisor_signals, work).await;
     let Some((mut runs, run_end)) = result else {
@@ -72,8 +90,12 @@ async fn run_until_signal(
     setup: &TargetSetup,
     guarded: Option<Arc<dyn Target>>,
     cases: &[&Case],
-    question: Option<&dyn PathQuestion>,
     options: &Options,
+    Watch {
+        mut progress,
+        question,
+        on_result,
+    }: Watch<'_>,
     mut signals: Signals,
 ) -> (Vec<CaseResult>, RunEnd) {
     let target = || guarded.clone().unwrap_or_else(|| setup.target());
@@ -83,8 +105,10 @@ async fn run_until_signal(
     } else {
         args.job_count(setup.description.movable_clock)
     };
-    let mut progress = Progress::new(cases.len(), options);
-    let on_case_done = |run: &CaseResult| progress.record_finished_case(run);
+    let on_case_done = |run: &CaseResult| {
+        progress.record_finished_case(run);
+        on_result(run);
+    };
     if let Some(aws) = &setup.aws {
         let (runs, run_end) = run_through(
             target(),

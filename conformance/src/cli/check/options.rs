@@ -19,12 +19,12 @@ use crate::cli::args::CheckArgs;
 use crate::cli::aws::Location;
 use crate::cli::setup::{TargetSetup, model_settings};
 use crate::corpus::{Corpus, Source};
-use crate::expectations::Policy;
 use crate::expectations::standing::Rules;
+use crate::expectations::{Policy, Standing};
 use crate::report::file::ReportFile;
 use crate::report::{RunInfo, TargetReport};
 use crate::resume::{ResumeStore, TargetIdentity};
-use crate::run::{Options, UnsupportedCapabilities, Verdict};
+use crate::run::{Options, RerunPolicy, Shared, Summons, UnsupportedCapabilities, Verdict};
 use crate::serve::ChoiceMode;
 
 /// The default number of concurrent cases on a real clock.
@@ -49,9 +49,15 @@ impl CheckArgs {
             return Ok(Vec::new());
         };
         let (path_text, mut ids) = (path.display(), Vec::new());
-        for case in ReportFile::read(path)?.report.cases {
+        let mut cases = ReportFile::read(path)?.report.cases;
+        cases.retain(|it| it.verdict != Verdict::Pass);
+        // A red gate is about what got worse, and not about the known failures beside it.
+        match cases.iter().any(|it| it.standing == Standing::Unexpected) {
+            true => cases.retain(|it| matches!(it.standing, Standing::Unexpected | Standing::Weak)),
+            false => cases.retain(|it| it.verdict == Verdict::Fail),
+        }
+        for case in cases {
             match corpus.cases.iter().any(|it| it.id == case.id) {
-                _ if case.verdict != Verdict::Fail => {}
                 true => ids.push(case.id),
                 false => {
                     return Err(CommandError(format!(
@@ -271,6 +277,29 @@ impl CheckArgs {
             expecting: Some(policy.into_rerun_policy(self.update_expectations)),
             ..store.map_or_else(Options::new, |store| Options::resumable(store, wait_s_max))
         }
+    }
+
+    /// For runs that are compared with each other. A second run that replaces the first would hide what strikes by chance.
+    pub(super) fn options_without_reruns(
+        &self,
+        corpus: &Corpus,
+        setup: &TargetSetup,
+        summons: Option<Arc<Summons>>,
+    ) -> Result<Options, CommandError> {
+        let lacks = UnsupportedCapabilities::declare(&self.lacks, &corpus.cases);
+        let shared = Shared::with_unsupported(lacks.map_err(CommandError)?)
+            .with_started_service(setup.started.is_some())
+            .with_summons(summons);
+        Ok(Options {
+            wait_s_max: self.wait_s_max(),
+            poll_s_max: self.poll_s_max(),
+            shared: Arc::new(shared),
+            expecting: Some(RerunPolicy {
+                expects: Arc::new(|_| true),
+                proofs: usize::MAX,
+            }),
+            ..Options::new()
+        })
     }
 
     /// The header of the report.

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use lookback_command::{counted, print_verbatim};
 use lookback_gate::actions::{append_job_summary, is_in_github_actions};
+use lookback_gate::baseline::{Comparison, Files};
 use lookback_gate::files::{check_report_paths, write_junit, write_report};
 
 use crate::cli::aws::Location;
@@ -151,21 +152,10 @@ impl Output {
                 changes::render(baseline, report)
             ));
         }
-        if let Some(path) = &self.json {
-            let location = self.location.as_ref();
-            let region = location.map(|it| it.region.as_str());
-            let account = location.and_then(|it| it.account.as_deref());
-            write_report(path, &json::render(report, outcome, region, account))?;
-        }
+        self.write_files(report, outcome, corpus, None)?;
         let report = &self.located(report);
         if let Some(path) = &self.junit {
             write_junit(path, junit::render(report, outcome))?;
-        }
-        if let Some(path) = &self.html {
-            write_report(path, &page::render(report, corpus, baseline, outcome))?;
-        }
-        if let Some(path) = &self.badge {
-            write_report(path, &levels::badge(&report.levels))?;
         }
         if is_in_github_actions() {
             print_verbatim(&actions::render_annotations(report));
@@ -175,6 +165,57 @@ impl Output {
                 changes.as_deref(),
                 outcome,
             ))?;
+        }
+        Ok(())
+    }
+
+    /// Prints how the service compares with the build of its baseline, and writes the report files.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn publish(
+        &self,
+        comparison: &Comparison,
+        report: &Judged,
+        outcome: &Outcome,
+        corpus: &Corpus,
+    ) -> Result<(), CommandError> {
+        let files = Files {
+            junit: self.junit.as_ref(),
+            html: None,
+        };
+        comparison.publish("check", files, columns(), report.took_s)?;
+        self.write_files(report, outcome, corpus, Some(comparison))
+    }
+
+    /// Writes the files that have every case: the JSON, the page and the badge.
+    fn write_files(
+        &self,
+        report: &Judged,
+        outcome: &Outcome,
+        corpus: &Corpus,
+        comparison: Option<&Comparison>,
+    ) -> Result<(), CommandError> {
+        if let Some(path) = &self.json {
+            let location = self.location.as_ref();
+            let region = location.map(|it| it.region.as_str());
+            let account = location.and_then(|it| it.account.as_deref());
+            write_report(
+                path,
+                &json::render(report, outcome, region, account, comparison),
+            )?;
+        }
+        if let Some(path) = &self.html {
+            let gate = match comparison {
+                Some(comparison) => page::Gate::Baseline(comparison),
+                None if self.has_expectations => page::Gate::Expectations,
+                None => page::Gate::None,
+            };
+            let (report, earlier) = (self.located(report), self.baseline.as_ref());
+            write_report(path, &page::render(&report, corpus, earlier, outcome, gate))?;
+        }
+        if let Some(path) = &self.badge {
+            write_report(path, &levels::badge(&report.levels))?;
         }
         Ok(())
     }

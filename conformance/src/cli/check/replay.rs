@@ -44,7 +44,7 @@ pub async fn run(
     });
 
     let (started, options) = (Instant::now(), Options::new());
-    let mut progress = Progress::new(cases.len(), &options);
+    let mut progress = Progress::of(Some("cases"), cases.len(), &options);
     let replay = recording
         .replay(&cases, |run| progress.record_finished_case(&run.into()))
         .await;

@@ -15,6 +15,7 @@ use crate::tier::Tier;
 /// The command line that reruns a case, without the option that selects the case.
 pub fn command(args: &CheckArgs) -> String {
     let mut arguments = vec![program(), "check".to_owned()];
+    arguments.extend(args.against.option());
     let mut option = |name: &str, value: Option<&str>| {
         if let Some(value) = value {
             arguments.push(format!("--{name} {}", quote(value)));

@@ -34,6 +34,11 @@ impl Defect {
         self.finding.parts.get(self.part?)
     }
 
+    /// The canonical key of its item, if it is about one.
+    pub fn key(&self) -> Option<&String> {
+        self.part()?.key.as_ref()
+    }
+
     fn got(&self) -> &Got {
         self.part().map_or(&self.finding.got, |it| &it.got)
     }
@@ -129,9 +134,11 @@ impl Examined {
 
     fn has_checked(&self, other: &Self, address: &[String], defect: &Defect) -> bool {
         let (trail, step) = (&self.run.trail, &defect.finding.step);
-        let key = defect.part().and_then(|it| it.key.as_ref());
         // The two runs have not expected the same of such an item.
-        if key.is_some_and(|it| trail.diverged_keys.contains(it)) {
+        if defect
+            .key()
+            .is_some_and(|it| trail.diverged_keys.contains(it))
+        {
             return false;
         }
         // Any step may have led to it.

@@ -95,4 +95,4 @@ pub(crate) fn name_path(case: &Case, index: usize, step: &Step, findings: &mut F
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

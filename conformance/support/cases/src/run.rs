@@ -37,6 +37,8 @@ pub use schedule::instances::{PathQuestion, run_on_instances};
 pub use schedule::many::judge_many;
 pub use schedule::many::{TargetLost, run_many};
 #[doc(hidden)]
+pub use schedule::summons::Summons;
+#[doc(hidden)]
 pub use steps::call::CALL_WITHIN_S;
 #[doc(hidden)]
 pub use steps::export::EXPORT_WITHIN_S;
@@ -118,6 +120,8 @@ pub struct Shared {
     /// The capabilities that the target is declared not to offer.
     lacks: UnsupportedCapabilities,
     recorder: Option<Arc<Recorder>>,
+    /// If set, only the cases that it asks for run.
+    summons: Option<Arc<Summons>>,
     /// Whether Lookback has started the service, and will stop it.
     service_ends_with_run: bool,
     /// If set, a prefix that overrides [`Options::prefix`], and the counter that numbers the cases.
@@ -147,6 +151,12 @@ impl Shared {
             service_ends_with_run,
             ..self
         }
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_summons(self, summons: Option<Arc<Summons>>) -> Self {
+        Self { summons, ..self }
     }
 
     /// Names the resources of all cases with this prefix and a shared counter, instead of [`Options::prefix`], so that one

@@ -162,9 +162,9 @@ pub fn wanted_at_place(finding: &Finding) -> String {
     }
 }
 
-/// What came back, with the counts of wrong items.
-pub fn got(finding: &Finding) -> String {
-    let text = match (&finding.got, &finding.kind) {
+/// What came back.
+pub fn got_alone(finding: &Finding) -> String {
+    match (&finding.got, &finding.kind) {
         (Got::Nothing, Kind::Generated { .. } | Kind::Listed { .. }) => "no such item".to_owned(),
         (Got::Nothing, _) => "nothing".to_owned(),
         (Got::Value(Shown { json, length }), _) => match length {
@@ -186,7 +186,12 @@ pub fn got(finding: &Finding) -> String {
         (Got::UnreadableFile, _) => "a data file that is missing or cannot be parsed".to_owned(),
         (Got::Words(why), Kind::NotReturned) => format!("no items, because {why}"),
         (Got::Status(text) | Got::Words(text) | Got::Phrase(text), _) => text.clone(),
-    };
+    }
+}
+
+/// What came back, with the counts of wrong items.
+pub fn got(finding: &Finding) -> String {
+    let text = got_alone(finding);
     match &finding.kind {
         Kind::Generated { .. } if finding.got.is_error() => text,
         Kind::Generated {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_gate::baseline::Comparison;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -23,6 +24,9 @@ struct Document<'a> {
     account: Option<&'a str>,
     /// How the run ended. Reports of earlier releases lack it.
     outcome: Option<&'a Outcome>,
+    /// With `--baseline-cmd` or `--baseline-endpoint`: what got worse.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    against_baseline: Option<&'a Comparison>,
     /// The failures by cause, in the order in which to fix them.
     #[serde(default)]
     causes: Vec<Cause>,
@@ -38,11 +42,13 @@ pub fn render(
     outcome: &Outcome,
     region: Option<&str>,
     account: Option<&str>,
+    against_baseline: Option<&Comparison>,
 ) -> String {
     let document = Document {
         report,
         region,
         account,
+        against_baseline,
         outcome: Some(outcome),
         causes: causes::of(&report.cases),
         found: report.found(),

@@ -166,19 +166,19 @@ impl LevelReport {
     /// Describes the progress, such as `reached` or `2 fail`.
     pub fn distance(&self) -> String {
         let not_attempted = self.cases.saturating_sub(self.passed + self.failed);
-        match (self.failed, not_attempted) {
-            _ if !self.is_measured() => "not measured".to_owned(),
-            (0, 0) if !self.needs_levels.is_empty() => {
-                format!(
-                    "its cases pass, but it needs {}",
-                    self.needs_levels.join(", ")
-                )
-            }
+        let own = match (self.failed, not_attempted) {
+            _ if !self.is_measured() => return "not measured".to_owned(),
+            (0, 0) if !self.needs_levels.is_empty() => "its cases pass".to_owned(),
             (0, 0) if self.needs_soak => "all cases pass, no soak yet".to_owned(),
             (0, 0) => "reached".to_owned(),
             (0, not_attempted) => format!("{not_attempted} not attempted"),
             (failed, 0) => format!("{failed} fail"),
             (failed, not_attempted) => format!("{failed} fail, {not_attempted} not attempted"),
+        };
+        match self.needs_levels.join(", ") {
+            needed if needed.is_empty() => own,
+            needed if self.passed == self.cases => format!("{own}, but it needs {needed}"),
+            needed => format!("{own}, and it needs {needed}"),
         }
     }
 

@@ -11,6 +11,7 @@ mod head;
 pub mod history;
 mod matrix;
 
+use lookback_gate::baseline::Comparison;
 pub use lookback_page::document;
 use maud::{PreEscaped, html};
 
@@ -20,6 +21,15 @@ pub use super::released::page::{text, with_outcome};
 use super::{Judged, Outcome, causes};
 use crate::corpus::Corpus;
 
+/// What has decided the outcome of a run, besides its cases.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub enum Gate<'a> {
+    None,
+    Expectations,
+    Baseline(&'a Comparison),
+}
+
 /// Renders the page. `before` is an earlier report of the same target.
 #[doc(hidden)]
 pub fn render(
@@ -27,12 +37,18 @@ pub fn render(
     corpus: &Corpus,
     before: Option<&Judged>,
     outcome: &Outcome,
+    gate: Gate<'_>,
 ) -> String {
     let causes = causes::of(&report.cases);
     let changes = before.map(|before| between(before, report));
     let body = html! {
         a.skip href="#cases" { "Skip to the cases" }
         main {
+            @match gate {
+                Gate::None => {}
+                Gate::Expectations => { (head::against_expectations(report, outcome)) }
+                Gate::Baseline(comparison) => { (comparison.section()) }
+            }
             (head::header(report, &Row::of_judged(corpus, report), outcome, before, changes.as_deref()))
             (head::levels(&report.levels))
             @if let Some(changes) = &changes { (head::baseline_changes(changes, report)) }

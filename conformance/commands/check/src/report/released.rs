@@ -146,7 +146,7 @@ pub mod json {
 
     /// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
     pub fn with_outcome(report: &Report, outcome: &Outcome) -> String {
-        crate::report::json::render(&report.into(), outcome, None, None)
+        crate::report::json::render(&report.into(), outcome, None, None, None)
     }
 }
 
@@ -189,7 +189,13 @@ pub mod page {
         outcome: &Outcome,
     ) -> String {
         let before = before.map(Judged::from);
-        crate::report::page::render(&report.into(), corpus, before.as_ref(), outcome)
+        crate::report::page::render(
+            &report.into(),
+            corpus,
+            before.as_ref(),
+            outcome,
+            crate::report::page::Gate::None,
+        )
     }
 }
 

@@ -26,7 +26,7 @@ fn items(text: &str) -> Vec<Value> {
     items.collect()
 }
 
-fn compared(expected: &str, found: &str) -> Compared {
+pub(crate) fn compared(expected: &str, found: &str) -> Compared {
     let text = r#"{"title": "t", "clauses": ["X-1"], "tables": {"t": {}}, "steps": [{"call": "ListTables"}]}"#;
     let case = crate::case::load::parse("own/a", "a.json", text).unwrap();
     let (are, contain, lack) = (items(expected).into(), Value::Null, Value::Null);

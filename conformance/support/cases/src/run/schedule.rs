@@ -12,3 +12,4 @@ pub(super) mod many;
 pub(super) mod moved_clock;
 pub(super) mod rerun;
 pub(super) mod slots;
+pub(super) mod summons;

@@ -6,11 +6,12 @@ use maud::{Markup, html};
 
 use super::percent;
 use crate::expectations::Standing;
-use crate::report::causes::{Cause, failure_counts_by_tier};
+use crate::report::causes::{Cause, failure_counts_by_tier, group_by, most_important};
 use crate::report::changes::{self, CaseChange};
-use crate::report::levels::LevelReport;
+use crate::report::levels::{Level, LevelReport};
 use crate::report::paths::Row;
-use crate::report::{Figures, Judged, Outcome, TargetReport};
+use crate::report::{Figures, Judged, JudgedCase, Outcome, TargetReport};
+use crate::words;
 
 /// How many causes or changed cases are visible; the rest are collapsed.
 const LISTED_MAX: usize = 8;
@@ -88,6 +89,34 @@ pub fn header(
     }
 }
 
+/// The verdict of a run against expectations, and the causes of what got worse.
+pub fn against_expectations(report: &Judged, outcome: &Outcome) -> Markup {
+    let worse = || {
+        report
+            .cases
+            .iter()
+            .filter(|it| it.standing == Standing::Unexpected && !it.is_repair())
+    };
+    let causes = group_by(worse(), JudgedCase::new_findings);
+    let example = |cause: &Cause| worse().find(|it| cause.cases.first() == Some(&it.id));
+    let without_findings = worse().filter(|it| !causes.iter().any(|of| of.cases.contains(&it.id)));
+    html! {
+        section.against {
+            h1 class=(if outcome.status == 0 { "good" } else { "bad" }) { (outcome.text) }
+            @for (cause, case) in causes.iter().filter_map(|it| Some((it, example(it)?))) {
+                article {
+                    h3 { "got worse: " (cause.title) }
+                    @if let Some(finding) = most_important(&case.new_findings()) { p { code { (words::difference(finding)) } } }
+                    p { a href={ "#" (case.id) } { (case.title) } " (" (cause.count_summary()) ")" }
+                }
+            }
+            @for case in without_findings.take(LISTED_MAX) {
+                article { h3 { "got worse: " a href={ "#" (case.id) } { (case.title) } } p { (case.why().unwrap_or_default()) } }
+            }
+        }
+    }
+}
+
 fn what_comes_back(report: &Judged, paths: &Row) -> Markup {
     let cells = paths.cells_to_show(report);
     html! {
@@ -119,11 +148,15 @@ fn change_counts(changes: &[CaseChange], now: &Judged) -> Markup {
 
 /// The progress towards each conformance level. `distance` describes it in words, such as `reached` or `2 fail`.
 pub fn levels(levels: &[LevelReport]) -> Markup {
-    let bar_width = |count: usize, level: &LevelReport| {
-        format!(
-            "width:{:.1}%",
-            count as f64 * 100.0 / level.cases.max(1) as f64
-        )
+    // A level stands or falls with those that it builds on, so its bar has their cases too.
+    let bar_width = |count: fn(&LevelReport) -> usize, level: &LevelReport| {
+        let builds_on =
+            |it: &LevelReport| Level::named(&level.name).is_some_and(|own| own.builds_on(&it.name));
+        let parts = levels
+            .iter()
+            .filter(|it| it.name == level.name || builds_on(it));
+        let (counted, all) = parts.fold((0, 0), |sums, it| (sums.0 + count(it), sums.1 + it.cases));
+        format!("width:{:.1}%", counted as f64 * 100.0 / all.max(1) as f64)
     };
     html! {
         section aria-labelledby="levels" {
@@ -140,7 +173,7 @@ pub fn levels(levels: &[LevelReport]) -> Markup {
                             } @else { (level.distance()) }
                         }
                         div.bar aria-hidden="true" {
-                            i.pass style=(bar_width(level.passed, level)) {} i.fail style=(bar_width(level.failed, level)) {}
+                            i.pass style=(bar_width(|it| it.passed, level)) {} i.fail style=(bar_width(|it| it.failed, level)) {}
                         }
                         p { (level.about) }
                     }

@@ -1,16 +1,17 @@
 //! Gets past a way of writing or reading that the service rejects, so that its recovery paths are judged all the same.
 //!
-//! The rejection is reported once. The case then reaches the same state with PutItem and DeleteItem.
+//! The rejection is reported once. The case then reaches the same state with PutItem and DeleteItem, or by waiting.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::poll::{Poll, is_item_operation};
 use super::scratch_model::ScratchModel;
 use super::session::{Session, Stop};
 use crate::case::paths::is_data_case_id;
 use crate::case::{CallStep, Step};
-use crate::finding::{Finding, Place, StepId, Wanted};
+use crate::finding::{Finding, Place, StepId, StepKind, Wanted};
 use crate::judge::response::statement_errors;
 use crate::run::Answer;
 use crate::target::Request;
@@ -25,6 +26,9 @@ const ERRORS_OF_THE_WRITE: [&str; 4] = [
     "ValidationException",
 ];
 
+/// How long a request waits for a table that calls itself busy, in seconds.
+const BUSY_S_MAX: f64 = 60.0;
+
 /// The detours that a case has taken.
 #[derive(Default)]
 pub(in crate::run) struct Detours {
@@ -34,6 +38,9 @@ pub(in crate::run) struct Detours {
     pub unsupported: Option<String>,
     /// Whether the service has rejected a consistent Scan or Query, and accepted it without that member.
     omits_consistent_read: bool,
+    /// Whether a request has met a table that calls itself busy, and whether one has waited for it in vain.
+    has_met_busy_table: bool,
+    stays_busy: bool,
 }
 
 impl Session<'_> {
@@ -138,6 +145,43 @@ impl Session<'_> {
             self.try_write(request).await?;
         }
         Ok(true)
+    }
+
+    /// Waits if a read of all items or a generated write finds its table busy, as during an UpdateTable. Returns whether to send
+    /// the request again. Which requests meet that status depends on the speed of the machine, so the finding names no step.
+    pub(in crate::run) async fn waits_for_busy_table(
+        &mut self,
+        request: &Request,
+        answer: &Answer,
+        poll: &mut Option<Poll>,
+    ) -> Result<bool, Stop> {
+        let is_busy = answer.error() == Some("ResourceInUseException")
+            && is_item_operation(&request.operation)
+            && matches!(
+                self.step_kind,
+                StepKind::GeneratedWrites | StepKind::Items { .. }
+            )
+            && self.case.unspecified.is_none();
+        // Recordings of earlier releases lack the further requests.
+        if !is_busy
+            || self.detours.stays_busy
+            || !self.attempt.tape.flag("waits_for_busy_table", true)
+        {
+            return Ok(false);
+        }
+        let poll = poll.get_or_insert_with(|| Poll::new(self, BUSY_S_MAX, None));
+        self.detours.stays_busy = !Box::pin(poll.pause(self)).await?;
+        if !self.detours.stays_busy
+            && !std::mem::replace(&mut self.detours.has_met_busy_table, true)
+        {
+            let (wanted, step) = (
+                Wanted::Success(request.operation.to_string()),
+                StepId::of_any_call("steps/any", &request.operation),
+            );
+            let rejection = self.findings(vec![Finding::new(Place::Error, wanted, answer.into())]);
+            self.record_mismatch(rejection.in_step(&step));
+        }
+        Ok(!self.detours.stays_busy)
     }
 
     /// Sends one page's request of a Scan or a Query.

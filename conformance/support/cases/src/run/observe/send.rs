@@ -66,7 +66,7 @@ impl Session<'_> {
                 Some(_) => Event::Step(CONTROL_STEP.to_owned()),
                 None => Event::Step(self.step()),
             });
-        let mut quota_waited_s = 0.0;
+        let (mut quota_waited_s, mut busy_poll) = (0.0, None);
         let mut backoff = self.options.backoff();
         // The failure and HTTP status of the last 5xx response to a non-idempotent write, which may have taken effect.
         let mut server_error = None;
@@ -80,6 +80,12 @@ impl Session<'_> {
             }
             if answer.is_ok() || expected(&answer) {
                 break answer;
+            }
+            if self
+                .waits_for_busy_table(request, &answer, &mut busy_poll)
+                .await?
+            {
+                continue;
             }
             if answer.is_expired_token() && request.headers.is_empty() {
                 return Err(Stop::TargetLost(format!(

@@ -106,7 +106,11 @@ pub(in crate::run) async fn run_attempt(
     let (verdict, reason, failure) = verdict(case, outcome, session.late_s);
     let run = CaseResult {
         observed: std::mem::take(&mut session.observed),
-        trail: std::mem::take(&mut session.trail),
+        // Where the right response is not known, no build can be worse than another.
+        trail: match case.unspecified {
+            Some(_) => Default::default(),
+            None => std::mem::take(&mut session.trail),
+        },
         ..case_result(case, verdict, reason, failure, started)
     };
     let run = session.conclude(run);

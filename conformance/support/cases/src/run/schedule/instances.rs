@@ -136,7 +136,7 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
         let slots = &Slots::new(core_count() + 1);
         let instances = &Semaphore::new(jobs.max(1));
         let runs = cases.into_iter().map(|(number, case)| async move {
-            if !rounds.is_needed(case).await {
+            if !self.options.is_asked_for(case).await || !rounds.is_needed(case).await {
                 return Ok(());
             }
             let _instance_permit = instances.acquire().await;

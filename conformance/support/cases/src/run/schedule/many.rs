@@ -88,13 +88,18 @@ pub(in crate::run) async fn run_concurrently(
     let mut runs: FuturesUnordered<_> = cases
         .into_iter()
         .map(|(number, case)| async move {
+            if !options.is_asked_for(case).await {
+                return None;
+            }
             let slot = slots.acquire_new().await;
-            run_in_slot(target().as_ref(), case, number, options, &slot, health).await
+            Some(run_in_slot(target().as_ref(), case, number, options, &slot, health).await)
         })
         .collect();
     let mut results = Vec::with_capacity(runs.len());
     while let Some(run) = runs.next().await {
-        let run = run?;
+        let Some(run) = run.transpose()? else {
+            continue;
+        };
         on_result(&run);
         results.push(run);
     }

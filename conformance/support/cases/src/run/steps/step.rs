@@ -11,6 +11,9 @@ use crate::judge::response;
 use crate::run::observe::session::{Session, Stop};
 use crate::transcript::writes::writes_items;
 
+/// The longest response that the trail of a case keeps.
+const KEPT_BYTES_MAX: usize = 4_096;
+
 impl Session<'_> {
     /// Runs the steps. If one ends the case, `step_location` and `step_path` still point to it.
     pub(in crate::run) fn run_steps<'s>(
@@ -85,6 +88,15 @@ impl Session<'_> {
 
     /// Notes that the current step has passed, or has ended the case without failing it although the service is the cause.
     pub(in crate::run) fn note_on_trail(&mut self, outcome: &Result<(), Stop>) {
+        if let (StepKind::Call(_), Some((_, Some(answer)))) = (&self.step_kind, &self.last_exchange)
+            && let Some(body) = answer
+                .json
+                .as_ref()
+                .filter(|_| answer.raw.body.len() <= KEPT_BYTES_MAX)
+        {
+            let (position, response) = (self.step_id().position, (answer.raw.status, body.clone()));
+            self.trail.responses.insert(position, response);
+        }
         let (wanted, got) = match (outcome, &self.last_exchange) {
             (Ok(()), _) => {
                 self.trail.steps.insert(self.step_id().position, true);

@@ -1,0 +1,107 @@
+//! Tells a known loss whose size varies by chance from one that has grown or is gone. Nothing here does I/O.
+//!
+//! Expectations hold one sample of such a loss. So a case that differs from them only in how much it loses runs again, and the
+//! difference counts if it is the same each time, or is far beyond the spread of the runs.
+
+use crate::expectations::changes::Change;
+use crate::expectations::{Policy, Standing};
+use crate::finding::Tier;
+use crate::run::{CaseResult, Verdict};
+
+/// How often such a case runs again.
+pub const RECOUNTS: usize = 5;
+/// How many times the spread a loss has to grow by, if it varies.
+const SPREADS_MIN: u64 = 2;
+
+/// How the wrong items of a run differ from the known ones.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Deviation {
+    /// How many more there are, at places that had some.
+    excess: u64,
+    /// Which they are, where that is known.
+    items: Vec<u32>,
+    /// How many of the known differences are gone.
+    gone_count: usize,
+}
+
+/// `None` if the run differs from the expectations in any other way.
+fn deviation(policy: &Policy, run: &CaseResult) -> Option<Deviation> {
+    let known = policy.rules.known_differences(&run.id)?;
+    let data_count = known
+        .entries()
+        .filter(|it| it.tier == Some(Tier::Data))
+        .count();
+    let mut deviation = Deviation::default();
+    let Some((_, changes)) = policy.rules.compare_failure(run, policy.tier) else {
+        deviation.gone_count = data_count;
+        return (run.verdict == Verdict::Pass && data_count > 0).then_some(deviation);
+    };
+    for change in changes {
+        match change {
+            Change::New { position, counts } => {
+                let counts = counts.filter(|it| it.before > 0)?;
+                let finding = run.failure.as_ref()?.0.get(position)?;
+                deviation.excess += counts.now.saturating_sub(counts.before);
+                deviation
+                    .items
+                    .extend(finding.items.iter().map(|it| it.checksum));
+            }
+            Change::Gone { .. } => deviation.gone_count += 1,
+        }
+    }
+    Some(deviation)
+}
+
+/// Whether a run is unexpected only because of how many items are wrong, or which, where some are known to be.
+pub fn needs_recount(policy: &Policy, run: &CaseResult) -> bool {
+    policy.standing_of(run) == Standing::Unexpected && deviation(policy, run).is_some()
+}
+
+/// Whether the runs of one case differ from the expectations only by chance.
+pub fn varies_by_chance(policy: &Policy, runs: &[CaseResult]) -> bool {
+    let deviations = runs.iter().map(|it| deviation(policy, it));
+    deviations
+        .collect::<Option<Vec<_>>>()
+        .is_some_and(|it| are_of_chance(&it))
+}
+
+fn are_of_chance(deviations: &[Deviation]) -> bool {
+    let excesses = || deviations.iter().map(|it| it.excess);
+    let [least, most] = [excesses().min(), excesses().max()].map(Option::unwrap_or_default);
+    let is_steady = deviations.iter().all(|it| Some(it) == deviations.first());
+    !is_steady && least <= SPREADS_MIN * (most - least)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_loss_counts_if_it_is_steady_or_far_beyond_its_spread() {
+        for (excesses, is_of_chance) in [
+            ([1, 1, 1], false),
+            ([2, 0, 3], true),
+            ([4, 6, 9], true),
+            ([44, 50, 53], false),
+        ] {
+            let deviations = excesses.map(|excess| Deviation {
+                excess,
+                ..Deviation::default()
+            });
+            assert_eq!(are_of_chance(&deviations), is_of_chance, "{excesses:?}");
+        }
+    }
+
+    #[test]
+    fn one_more_item_counts_even_if_it_is_another_each_time() {
+        let deviations = |excess| {
+            [7, 8].map(|item| Deviation {
+                excess,
+                items: vec![item],
+                gone_count: 0,
+            })
+        };
+        assert!(!are_of_chance(&deviations(1)));
+        assert!(are_of_chance(&deviations(0)));
+    }
+}

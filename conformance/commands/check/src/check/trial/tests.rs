@@ -1,0 +1,148 @@
+//! Builds whose restores lose items, for certain or by chance.
+
+use super::*;
+use crate::finding::{
+    Blamed, Finding, Findings, Got, Kind, Mismatch, Place, Read, RecoveryPath, StepId, StepKind,
+    Wanted, WrongPart,
+};
+use crate::verdict::Trail;
+
+/// Draws a number below its argument.
+type Draw<'a> = &'a mut dyn FnMut(u64) -> u64;
+/// The keys that one restore loses; `None` for a time-out.
+type Build = fn(Draw<'_>) -> Option<Vec<u64>>;
+
+const RIGHT: Build = |_| Some(Vec::new());
+const LOSES_TWO: Build = |_| Some(vec![1, 2]);
+const LOSES_ANY_AT_TIMES: Build = |draw| Some(Vec::from_iter((draw(3) == 0).then(|| draw(1_000))));
+const LOSES_HALF: Build = |draw| Some((0..40).filter(|_| draw(2) == 0).collect());
+
+fn result(id: &str, lost: Option<Vec<u64>>) -> CaseResult {
+    let position = "steps/0".to_owned();
+    let parts = lost.iter().flatten().map(|key| WrongPart {
+        key: Some(key.to_string()),
+        within: Vec::new(),
+        wanted: Wanted::Items,
+        got: Got::Nothing,
+    });
+    let finding = Finding {
+        step: StepId {
+            position: position.clone(),
+            index: Some(0),
+            label: String::new(),
+            kind: StepKind::Items { reads_index: false },
+        },
+        kind: Kind::Generated {
+            mismatch: Mismatch::Missing,
+            count: 1,
+            count_blamed_elsewhere: 0,
+            expected_count: 1_000,
+        },
+        blamed: Blamed::Path(RecoveryPath::Backup),
+        parts: parts.collect(),
+        ..Finding::new(Place::Read(Read::default()), Wanted::Items, Got::Nothing)
+    };
+    let is_right = finding.parts.is_empty();
+    CaseResult {
+        id: id.to_owned(),
+        verdict: match (&lost, is_right) {
+            (None, _) => Verdict::Indeterminate,
+            (_, true) => Verdict::Pass,
+            (_, false) => Verdict::Fail,
+        },
+        reason: lost.is_none().then(|| "time-out".to_owned()),
+        failure: (!is_right).then(|| Findings(vec![finding])),
+        observed: Vec::new(),
+        leftovers: Vec::new(),
+        took_s: 0.1,
+        trail: Trail {
+            steps: lost.iter().map(|_| (position.clone(), is_right)).collect(),
+            ..Trail::default()
+        },
+    }
+}
+
+/// The most important standing of a trial with 20 cases. Each build behaves in one way in the first run, and in another later.
+fn standing(baseline: [Build; 2], change: [Build; 2], seed: u64) -> Option<Standing> {
+    let mut state = seed;
+    let mut draw = |bound: u64| {
+        state = state
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1_442_695_040_888_963_407);
+        (state >> 33) % bound
+    };
+    let mut run = |build: Build, ids: &[String]| {
+        Vec::from_iter(ids.iter().map(|id| result(id, build(&mut draw))))
+    };
+    let mut first = run(change[0], &Vec::from_iter((0..20).map(|it| it.to_string())));
+    first.retain(|it| it.verdict != Verdict::Pass);
+    let ids = Vec::from_iter(first.iter().map(|it| it.id.clone()));
+    let mut trial = Trial::new(Tier::Wording, run(baseline[0], &ids), first);
+    while let Some(turn) = trial.next_turn() {
+        let [on_baseline, on_change] = [baseline[1], change[1]].map(|it| run(it, &turn.ids));
+        trial.note(turn, on_baseline, on_change);
+    }
+    let unfinished = trial.unfinished().map(|_| Standing::Undecided);
+    let suspects = trial.suspects().into_iter().filter_map(|it| it.standing);
+    suspects.chain(unfinished).min()
+}
+
+fn standings(baseline: Build, change: Build) -> BTreeSet<Option<Standing>> {
+    (0..5)
+        .map(|seed| standing([baseline; 2], [change; 2], seed))
+        .collect()
+}
+
+#[test]
+fn a_build_is_not_worse_than_itself() {
+    assert_eq!(standings(LOSES_TWO, LOSES_TWO), [None].into());
+    for build in [LOSES_ANY_AT_TIMES, LOSES_HALF] {
+        assert_eq!(standings(build, build), [Some(Standing::Unsteady)].into());
+    }
+}
+
+#[test]
+fn a_new_loss_is_worse_whatever_else_is_lost() {
+    let pairs: [(Build, Build); 5] = [
+        (RIGHT, LOSES_ANY_AT_TIMES),
+        (LOSES_TWO, |_| Some(vec![1, 3])),
+        (LOSES_TWO, |draw| {
+            Some([vec![1, 2], LOSES_ANY_AT_TIMES(draw)?].concat())
+        }),
+        (LOSES_ANY_AT_TIMES, |draw| {
+            Some([vec![1_001], LOSES_ANY_AT_TIMES(draw)?].concat())
+        }),
+        (LOSES_HALF, |draw| {
+            Some([vec![1_001], LOSES_HALF(draw)?].concat())
+        }),
+    ];
+    for (number, (baseline, change)) in pairs.into_iter().enumerate() {
+        assert_eq!(
+            standings(baseline, change),
+            [Some(Standing::Worse)].into(),
+            "{number}"
+        );
+    }
+}
+
+#[test]
+fn wrong_data_that_never_shows_again_is_undecided() {
+    assert_eq!(
+        standing([RIGHT; 2], [LOSES_TWO, RIGHT], 0),
+        Some(Standing::Undecided)
+    );
+}
+
+#[test]
+fn a_time_out_decides_nothing() {
+    const TIMES_OUT: Build = |_| None;
+    for (baseline, change, expected) in [
+        ([TIMES_OUT, RIGHT], [LOSES_TWO; 2], Some(Standing::Worse)),
+        ([TIMES_OUT; 2], [LOSES_TWO; 2], Some(Standing::NewlyVisible)),
+        ([RIGHT; 2], [TIMES_OUT, RIGHT], None),
+        ([RIGHT; 2], [TIMES_OUT, LOSES_TWO], Some(Standing::Worse)),
+        ([RIGHT; 2], [TIMES_OUT; 2], Some(Standing::Undecided)),
+    ] {
+        assert_eq!(standing(baseline, change, 0), expected);
+    }
+}

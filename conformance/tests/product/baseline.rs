@@ -1,0 +1,197 @@
+//! `check` beside a baseline, and a file of expectations beside defects that strike by chance.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use axum::response::Response;
+use lookback_conformance::server::clock::ClockKind;
+use lookback_conformance::server::{Config, Running};
+use serde_json::{Value, json};
+
+use crate::hooks::proxy::{self, Incoming};
+use crate::program::{CommandOutput, program, run_to_end};
+
+const RESTORE: &str = "--case backup-create/later-writes-do-not-change-it";
+
+/// Changes a response, and may return another error instead. It is given the request, and how often it has struck.
+type Defect = fn(&str, &Value, &mut Value, &AtomicUsize) -> Option<&'static str>;
+
+/// Takes items out of each Scan of a restored table.
+fn lose(
+    request: &Value,
+    response: &mut Value,
+    keys: impl FnOnce() -> &'static [&'static str],
+) -> Option<&'static str> {
+    request["TableName"]
+        .as_str()
+        .filter(|it| it.ends_with("-restored"))?;
+    let (items, keys) = (response.get_mut("Items")?.as_array_mut()?, keys());
+    items.retain(|it| !keys.contains(&it["pk"]["S"].as_str().unwrap()));
+    None
+}
+
+const LOSES_ONE: Defect = |_, request, response, _| lose(request, response, || &["changed"]);
+const LOSES_TWO: Defect =
+    |_, request, response, _| lose(request, response, || &["changed", "kept"]);
+const LOSES_ONE_OR_TWO: Defect = |_, request, response, count| {
+    lose(request, response, || {
+        match count.fetch_add(1, Ordering::Relaxed) % 3 {
+            0 => &["changed"],
+            _ => &["changed", "kept"],
+        }
+    })
+};
+const LACKS_RESTORES: Defect = |operation, _, _, _| {
+    (operation == "RestoreTableFromBackup").then_some("UnknownOperationException")
+};
+
+async fn service(defect: Defect) -> (Running, String) {
+    let hook = |state: Arc<(Defect, AtomicUsize)>, request: Incoming| async move {
+        let mut response = request.forward(request.headers()).await.unwrap();
+        let (input, mut error) = (
+            serde_json::from_slice(&request.body).unwrap_or_default(),
+            None,
+        );
+        if let Some(operation) = request.operation().filter(|_| response.status == 200) {
+            proxy::edit_json(&mut response, |body| {
+                error = state.0(operation, &input, body, &state.1)
+            });
+        }
+        match error.map(|it| json!({ "__type": it }).to_string()) {
+            Some(error) => Response::builder().status(400).body(error.into()).unwrap(),
+            None => proxy::relay(response),
+        }
+    };
+    let config = Config {
+        clock: ClockKind::Manual,
+        ..Config::default()
+    };
+    proxy::start(config, Arc::new((defect, AtomicUsize::new(0))), hook).await
+}
+
+async fn check(folder: &Path, words: String) -> CommandOutput {
+    let mut command = program();
+    command
+        .current_dir(folder)
+        .arg("check")
+        .args(words.split(' '));
+    tokio::task::spawn_blocking(move || run_to_end(&mut command))
+        .await
+        .unwrap()
+}
+
+async fn against(baseline: Defect, change: Defect, folder: &Path, options: &str) -> CommandOutput {
+    let ((_first, baseline), (_second, change)) = (service(baseline).await, service(change).await);
+    check(
+        folder,
+        format!("--baseline-endpoint {baseline} --endpoint {change} {options}"),
+    )
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_more_lost_item_leads_every_report_and_is_all_that_runs_again() {
+    let folder = tempfile::tempdir().unwrap();
+    let other = "--case backup-create/second-backup-is-full-again";
+    let options = format!("{RESTORE} {other} --json r.json --html r.html --junit r.xml");
+    let CommandOutput { status, out, err } =
+        against(LOSES_ONE, LOSES_TWO, folder.path(), &options).await;
+    assert_eq!(status, Some(1), "{out}{err}");
+    assert!(out.starts_with("WORSE: the change has 1 defect"), "{out}");
+    assert!(
+        out.contains(r#"{"S":"kept"}"#) && !out.contains(r#"{"S":"changed"}"#),
+        "{out}"
+    );
+    let read = |name| std::fs::read_to_string(folder.path().join(name)).unwrap();
+    assert!(read("r.xml").contains(r#"<failure message="backup: wrong items""#));
+    let page = read("r.html");
+    assert!(page.find("got worse: backup").unwrap() < page.find("Fix first").unwrap());
+    let again = against(LOSES_TWO, LOSES_ONE, folder.path(), "--failed r.json").await;
+    assert_eq!(again.status, Some(0), "{}", again.out);
+    assert!(again.out.contains(" 1 case in "), "{}", again.out);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_operation_that_goes_is_worse_and_one_that_comes_shows_its_defects() {
+    let folder = tempfile::tempdir().unwrap();
+    let gone = against(LOSES_ONE, LACKS_RESTORES, folder.path(), RESTORE).await;
+    assert_eq!(gone.status, Some(1), "{}", gone.out);
+    assert!(
+        gone.out
+            .contains("got worse: RestoreTableFromBackup rejects"),
+        "{}",
+        gone.out
+    );
+    let new = against(LACKS_RESTORES, LOSES_ONE, folder.path(), RESTORE).await;
+    assert_eq!(new.status, Some(0), "{}", new.out);
+    assert!(
+        new.out.contains("newly visible  backup: wrong items"),
+        "{}",
+        new.out
+    );
+    let nothing = against(LACKS_RESTORES, LACKS_RESTORES, folder.path(), RESTORE).await;
+    assert_eq!(nothing.status, Some(3), "{}", nothing.out);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn builds_that_would_not_be_treated_alike_are_rejected() {
+    let (folder, url) = (tempfile::tempdir().unwrap(), crate::closed_port::url());
+    for (options, advice) in [
+        (
+            format!("--baseline-cmd a{{port}} --endpoint {url}"),
+            "needs --start-cmd",
+        ),
+        (
+            format!("--baseline-endpoint {url} --endpoint {url}"),
+            "the same service",
+        ),
+        (
+            "--baseline-cmd a{port} --start-cmd a{port} --expectations a".to_owned(),
+            "cannot be used with",
+        ),
+    ] {
+        let CommandOutput { status, err, .. } = check(folder.path(), options).await;
+        assert!(status == Some(2) && err.contains(advice), "{err}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_tells_a_loss_that_varies_from_one_that_has_grown() {
+    let folder = tempfile::tempdir().unwrap();
+    let gate = |url: &str| format!("--endpoint {url} {RESTORE} --expectations known.json");
+    let (_server, url) = service(LOSES_ONE_OR_TWO).await;
+    check(folder.path(), gate(&url) + " --update-expectations").await;
+    let varying = check(folder.path(), gate(&url)).await;
+    assert_eq!(varying.status, Some(0), "{}", varying.out);
+    assert!(varying.out.contains("unsteady"), "{}", varying.out);
+    let (_server, url) = service(LOSES_TWO).await;
+    let grown = check(folder.path(), gate(&url) + " --html r.html").await;
+    assert_eq!(grown.status, Some(1), "{}", grown.out);
+    let page = std::fs::read_to_string(folder.path().join("r.html")).unwrap();
+    assert!(page.contains("got worse: backup: wrong items"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_does_not_depend_on_how_many_writes_meet_a_busy_table() {
+    fn busy_for(request_count: usize, operation: &str, left: &AtomicUsize) -> Option<&'static str> {
+        if operation == "UpdateTable" {
+            left.store(request_count, Ordering::Relaxed);
+        }
+        let takes_one =
+            || left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(1));
+        (operation.contains("Item") && takes_one().is_ok()).then_some("ResourceInUseException")
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let gate = |url| {
+        format!("--endpoint {url} --case data-backup/situation-indexes --expectations known.json")
+    };
+    let (_slow, url) = service(|operation, _, _, left| busy_for(1, operation, left)).await;
+    check(folder.path(), gate(url) + " --update-expectations").await;
+    let (_fast, url) = service(|operation, _, _, left| busy_for(9, operation, left)).await;
+    let CommandOutput { status, out, .. } = check(folder.path(), gate(url)).await;
+    assert!(
+        status == Some(0) && out.contains("1 verdict other than pass"),
+        "{out}"
+    );
+}
