@@ -21,8 +21,11 @@ use lookback_bench::{table, usage};
 use lookback_client::ledger::Resource;
 use lookback_command::replace_section;
 use lookback_command::{INTERRUPTED, Signals, read, write};
+use lookback_gate::baseline::Files;
+use lookback_gate::causes;
 use lookback_gate::files::check_report_paths;
 
+use super::check::output::columns;
 use super::connection::{At, REGION};
 use super::owned::{OwnedRun, supervise};
 use super::{CommandError, listen, print};
@@ -39,25 +42,48 @@ const HEADLINE_MARKERS: (&str, &str) = ("<!-- speed:begin -->\n", "<!-- speed:en
 /// # Errors
 /// There is nothing to compare, a service does not respond, or a file cannot be read or written.
 pub async fn run(args: &BenchArgs) -> Result<u8, CommandError> {
-    check_report_paths(args.json.iter().chain(&args.html), None)?;
-    check_report_paths(args.html.iter(), args.report.as_ref())?;
+    let options = causes::Options {
+        command: "bench",
+        expectations: None,
+        update_expectations: false,
+        junit: args.junit.as_ref(),
+    };
+    check_report_paths(args.html.iter().chain(&args.junit), args.report.as_ref())?;
+    let files = causes::Gate::open(options, &[&args.json, &args.html])?;
+    match measure_and_report(args).await {
+        // No comparison has written the JUnit report, and that of an earlier run must not stand for this one.
+        ended @ (Err(_) | Ok(INTERRUPTED)) => files.close(ended),
+        ended => ended,
+    }
+}
+
+async fn measure_and_report(args: &BenchArgs) -> Result<u8, CommandError> {
     for path in &args.into {
         with_tables(path, "", "")?;
         check_report_paths([path].into_iter(), None)?;
     }
-    let outcome = match &args.report {
-        Some(path) => read_report(path)?,
+    let saved = args.report.as_deref().map(read_report).transpose()?;
+    let is_gate = args.max_slowdown.is_some() || matches!(saved, Some(Outcome::Gate(_)));
+    if args.junit.is_some() && !is_gate {
+        return Err(CommandError(
+            "--junit needs a gate; give --baseline-cmd or --baseline-endpoint".to_owned(),
+        ));
+    }
+    let outcome = match saved {
+        Some(outcome) => outcome,
         None => match run_benchmark(args).await? {
             Some(outcome) => outcome,
             None => return Ok(INTERRUPTED),
         },
     };
-    let (json, html, text, status) = match &outcome {
-        Outcome::Figures(report) => (report.json(), report.html(), text(report), 0),
-        Outcome::Gate(it) => (it.json(), it.html(), gate_text(it), it.gate.exit_status()),
-    };
     // Minutes of measuring are not lost if a file cannot be written after all.
-    print(&text);
+    let (json, html, status) = match &outcome {
+        Outcome::Figures(report) => {
+            print(&text(report));
+            (report.json(), report.html(), 0)
+        }
+        Outcome::Gate(it) => (it.json(), it.html(), publish_gate(it, args)?),
+    };
     for (path, content) in [(&args.json, json), (&args.html, html)] {
         path.iter().try_for_each(|path| write(path, &content))?;
     }
@@ -252,7 +278,7 @@ fn command_line() -> String {
     let mut kept_arguments = vec!["lookback".to_owned()];
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
-            "--json" | "--html" | "--into" => drop(arguments.next()),
+            "--json" | "--html" | "--junit" | "--into" => drop(arguments.next()),
             _ => kept_arguments.push(lookback_command::quote(&argument).to_string()),
         }
     }
@@ -284,16 +310,17 @@ fn text(report: &Report) -> String {
     )
 }
 
-/// The report of a gate for the terminal, which begins with its conclusion.
-fn gate_text(report: &GateReport) -> String {
-    let problems = report.problems().into_iter().map(|it| format!("  {it}\n"));
-    format!(
-        "{}\n{}\n{}{}\n",
-        report.conclusion(),
-        String::from_iter(problems),
-        section_text(report.section()),
-        table::measured(&report.conditions)
-    )
+/// Prints the verdict of a gate and then its table, and returns the exit status.
+fn publish_gate(report: &GateReport, args: &BenchArgs) -> Result<u8, CommandError> {
+    let files = Files {
+        junit: args.junit.as_ref(),
+        html: None,
+    };
+    let (comparison, conditions) = (report.against_baseline(), &report.conditions);
+    let status = comparison.publish("bench", files, columns(), conditions.took_s);
+    let table = section_text(report.section());
+    print(&format!("\n{table}{}\n", table::measured(conditions)));
+    status
 }
 
 fn section_text(section: Section) -> String {

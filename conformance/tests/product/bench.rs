@@ -120,6 +120,24 @@ fn errors_say_what_to_do() {
             ],
             "the baseline first",
         ),
+        (
+            &[
+                "--baseline-cmd",
+                "false {port}",
+                "--endpoint",
+                &unreachable_url,
+            ],
+            "needs one --start-cmd",
+        ),
+        (
+            &[
+                "--baseline-endpoint",
+                &unreachable_url,
+                "--endpoint",
+                &unreachable_url,
+            ],
+            "the same service",
+        ),
         // The files are tried before the service.
         (
             &["--endpoint", &unreachable_url, "--json", "Cargo.toml/a"],
@@ -147,15 +165,15 @@ fn a_gate_starts_two_builds_and_judges_each_operation() {
     let json = folder.path().join("gate.json").display().to_string();
     let serve = format!("'{LOOKBACK}' serve --port {{port}} --backup-ms 0 --restore-ms 0");
     let options = "--max-slowdown 1e9% --only Backup --only GetItem --json".split(' ');
-    let services = ["--start-cmd", &serve, "--start-cmd", &serve];
+    let services = ["--baseline-cmd", &serve, "--start-cmd", &serve];
     let out = bench(&Vec::from_iter(
         services.into_iter().chain(options).chain([&*json]),
     ));
     assert_eq!(out.status, Some(0), "{}{}", out.out, out.err);
-    let conclusion = out.out.lines().next().unwrap();
     assert!(
-        conclusion.starts_with("passed: ") && conclusion.ends_with("3 of 3 operations"),
-        "{conclusion}"
+        out.out.starts_with("passed: ") && out.out.contains(" 3 operations, "),
+        "{}",
+        out.out
     );
     assert_eq!(bench(&["--report", &json]).out, out.out);
 }
@@ -163,8 +181,8 @@ fn a_gate_starts_two_builds_and_judges_each_operation() {
 #[test]
 fn the_status_the_terminal_and_the_page_of_a_gate_follow_from_its_intervals() {
     let folder = tempfile::tempdir().unwrap();
-    let [json, html] =
-        ["gate.json", "gate.html"].map(|it| folder.path().join(it).display().to_string());
+    let [json, html, junit] = ["gate.json", "gate.html", "gate.xml"]
+        .map(|it| folder.path().join(it).display().to_string());
     let mut report: Value =
         serde_json::from_str(include_str!("../compatibility/08a0cc1c/bench.json")).unwrap();
     let comparison = |operation: &str, [low, ratio, high]: [f64; 3]| json!({ "operation": operation, "rounds": 20, "low": low, "ratio": ratio, "high": high, "is_left_out": false });
@@ -172,17 +190,17 @@ fn the_status_the_terminal_and_the_page_of_a_gate_follow_from_its_intervals() {
         (
             [0.9, 1.0, 1.1],
             0,
-            "passed: the candidate is at most 10 % slower than the baseline in 2 of 2 operations",
+            "passed: the change gets nothing wrong that the baseline gets right",
         ),
         (
             [1.05, 1.3, 1.5],
             3,
-            "NOT JUDGED: the candidate may be more than 10 % slower than the baseline in 1 of 2 operations",
+            "NOT JUDGED: the change may be worse than the baseline",
         ),
         (
             [1.11, 1.3, 1.5],
             1,
-            "SLOWER: the candidate is more than 10 % slower than the baseline in 1 of 2 operations",
+            "WORSE: the change has 1 defect that the baseline does not have",
         ),
     ] {
         let comparisons = [
@@ -191,7 +209,7 @@ fn the_status_the_terminal_and_the_page_of_a_gate_follow_from_its_intervals() {
         ];
         report["gate"] = json!({ "slowdown_pct_max": 10, "comparisons": comparisons });
         std::fs::write(&json, report.to_string()).unwrap();
-        let out = bench(&["--report", &json, "--html", &html]);
+        let out = bench(&["--report", &json, "--html", &html, "--junit", &junit]);
         assert_eq!(
             (out.status, out.out.lines().next()),
             (Some(status), Some(conclusion)),
@@ -201,6 +219,12 @@ fn the_status_the_terminal_and_the_page_of_a_gate_follow_from_its_intervals() {
         let page = std::fs::read_to_string(&html).unwrap();
         assert!(page.contains(&format!(">{conclusion}</h1>")) && !page.contains("<b>"));
         assert_eq!(page.matches(r#"<line class="interval""#).count(), 2);
+        let xml = std::fs::read_to_string(&junit).unwrap();
+        assert_eq!(
+            [xml.contains("<failure"), xml.contains("<error")],
+            [status == 1, status == 3],
+            "{xml}"
+        );
     }
 }
 
@@ -229,13 +253,18 @@ async fn a_gate_fails_on_more_errors_and_leaves_out_what_the_baseline_cannot_do(
         config.settings.choices.exact_restore_us = 0;
         proxy::start(config, Arc::new((failing_of_three, 0.into())), hook).await
     };
-    for (failing, status, text) in [
-        ([0, 2], 1, "MORE ERRORS: "),
-        ([1, 1], 0, "passed, although"),
+    for (failing, status, text, option) in [
+        (
+            [0, 2],
+            1,
+            "got worse: RestoreTableFromBackup (1000 items): more errors",
+            "--baseline-endpoint",
+        ),
+        ([1, 1], 0, "passed, although", "--endpoint"),
     ] {
         let (baseline, candidate) = (service(failing[0]).await, service(failing[1]).await);
         let words = format!(
-            "--endpoint {} --endpoint {} --max-slowdown 1e9% --only Restore",
+            "{option} {} --endpoint {} --max-slowdown 1e9% --only Restore",
             baseline.1, candidate.1
         );
         let run = move || bench(&Vec::from_iter(words.split(' ')));
@@ -243,7 +272,7 @@ async fn a_gate_fails_on_more_errors_and_leaves_out_what_the_baseline_cannot_do(
         assert_eq!(out.status, Some(status), "{}{}", out.out, out.err);
         for text in [
             text,
-            "left out, since it fails in the baseline: RestoreTableToPointInTime: crashed",
+            "it fails in the baseline: RestoreTableToPointInTime: crashed",
             " ms ",
         ] {
             assert!(out.out.contains(text), "{}", out.out);

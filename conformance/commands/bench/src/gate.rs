@@ -153,7 +153,17 @@ impl Gate {
 impl GateReport {
     /// Serialises the report, as `--json` writes it.
     pub fn json(&self) -> String {
-        serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
+        #[derive(Serialize)]
+        struct Document<'a> {
+            #[serde(flatten)]
+            report: &'a GateReport,
+            against_baseline: lookback_gate::baseline::Comparison,
+        }
+        let document = Document {
+            report: self,
+            against_baseline: self.against_baseline(),
+        };
+        serde_json::to_string_pretty(&document).unwrap_or_default() + "\n"
     }
 
     /// Parses the output of [`Self::json`]. `None` if the text is the report of a comparison without a gate.

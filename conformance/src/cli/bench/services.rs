@@ -35,24 +35,19 @@ pub async fn services(
     progress: &mut dyn FnMut(&str),
 ) -> Result<Vec<Service>, CommandError> {
     let is_gate = args.max_slowdown.is_some();
-    // The order of two different options is not known here.
-    if is_gate && !matches!((args.endpoints.len(), args.commands.len()), (2, 0) | (0, 2)) {
-        return Err(CommandError(
-            "--max-slowdown compares two services: give --start-cmd twice or --endpoint twice, the baseline first".to_owned(),
-        ));
-    }
+    let [endpoints, commands] = args.endpoints_and_commands()?;
     let mut launch_specs = Vec::new();
     if args.peers {
         launch_specs.push(reference_launch_spec()?);
         launch_specs.extend(emulator_launch_specs(&args.peer)?);
     }
     launch_specs.extend(
-        args.commands
+        commands
             .iter()
             .map(|command| LaunchSpec::of_shell_command(command)),
     );
     let mut services = Vec::new();
-    for url in &args.endpoints {
+    for url in endpoints {
         services.push(Service::at(url).await?);
     }
     for spec in launch_specs {

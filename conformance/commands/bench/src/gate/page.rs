@@ -1,4 +1,4 @@
-//! Renders a gate as a self-contained page: the conclusion, and then each operation's ratio with its interval.
+//! Renders a gate as a self-contained page: what got worse, and then each operation's ratio with its interval.
 
 use lookback_page::document;
 use maud::{Markup, html};
@@ -70,13 +70,10 @@ impl GateReport {
     /// The report as a self-contained HTML page.
     pub fn html(&self) -> String {
         let (axis, ratio_max) = (Axis::of(&self.gate), self.gate.ratio_max());
-        let (section, conclusion) = (self.section(), self.conclusion());
+        let (section, comparison) = (self.section(), self.against_baseline());
         let body = html! {
             main.gate {
-                header {
-                    h1 class=(self.gate.verdict().class()) { (conclusion) }
-                    @for problem in self.problems() { p { (problem) } }
-                }
+                (comparison.section())
                 section {
                     h2 { (section.title) }
                     p { (section.about) " The dashed line is the limit. An interval that reaches the edge goes on beyond it." }
@@ -107,7 +104,7 @@ impl GateReport {
                 p.quiet { (table::measured(&self.conditions)) }
             }
         };
-        let title = format!("Lookback bench: {conclusion}");
+        let title = format!("Lookback bench: {}", comparison.conclusion());
         document(&title, include_str!("../page.css"), &body)
     }
 }

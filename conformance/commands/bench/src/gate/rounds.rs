@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use lookback_client::retry::Backoff;
 use lookback_command::counted;
 use oorandom::Rand32;
 
@@ -26,9 +27,7 @@ const BACKED_UP_TABLE: &str = "1000";
 const DELETING_TABLES_MAX: usize = 16;
 /// The time between two lines of progress.
 const PROGRESS_PERIOD: Duration = Duration::from_secs(15);
-/// How often a step of the preparation is tried, so that an occasional error does not decide for the whole run.
-const PREPARATION_TRIES: usize = 8;
-/// No further try begins after this time.
+/// No further try of a step of the preparation begins after this time.
 const PREPARATION_RETRY_TIME: Duration = Duration::from_secs(10);
 /// Seeds the order of the turns within each round.
 const SEED: u64 = 19;
@@ -181,15 +180,17 @@ impl<'p> Side<'p> {
     }
 }
 
+/// Repeats a step of the preparation like a request after HTTP 500, so that an occasional error does not decide for the whole run.
 async fn retried<T>(mut step: impl AsyncFnMut() -> Result<T, Failure>) -> Result<T, Failure> {
-    let begun = Instant::now();
-    for _ in 1..PREPARATION_TRIES {
-        match step().await {
-            Err(Failure::Other(_)) if begun.elapsed() < PREPARATION_RETRY_TIME => {}
-            result => return result,
+    let (begun, mut backoff) = (Instant::now(), Backoff::default());
+    loop {
+        match (step().await, backoff.server_error()) {
+            (Err(Failure::Other(_)), Some(pause)) if begun.elapsed() < PREPARATION_RETRY_TIME => {
+                tokio::time::sleep(pause).await;
+            }
+            (result, _) => return result,
         }
     }
-    step().await
 }
 
 async fn fill(participant: &mut Participant, name: &str, size: usize) -> Result<(), Failure> {

@@ -1,15 +1,16 @@
 //! The words of a gate's report, which the terminal and the page share.
 
 use lookback_command::counted;
+use lookback_gate::baseline::{self, Entry, Sides, Standing};
 
-use super::{Comparison, Excess, GateReport, Totals, Verdict};
+use super::{Comparison, Excess, Gate, GateReport, Totals, Verdict};
 use crate::table::Section;
 
 /// Takes the place of the label of [`Verdict::Slower`] where errors are the reason.
 const MORE_ERRORS: &str = "MORE ERRORS";
 
 impl Verdict {
-    pub(super) fn label(self) -> &'static str {
+    fn label(self) -> &'static str {
         match self {
             Self::LeftOut => "left out",
             Self::Within => "passed",
@@ -28,6 +29,14 @@ pub(super) fn change(ratio: f64) -> String {
 }
 
 impl Totals {
+    fn text(self) -> String {
+        let failures = format!("{} of {} tries failed", self.failures, self.tries);
+        match self.mean_s() {
+            Some(_) => format!("{} on average; {failures}", self.mean_text()),
+            None => failures,
+        }
+    }
+
     fn mean_text(self) -> String {
         match self.mean_s().map(|seconds| seconds * 1e3) {
             Some(ms) if ms < 10.0 => format!("{ms:.2} ms"),
@@ -64,11 +73,9 @@ impl Comparison {
     /// What the reader has to know of an operation that keeps the gate from passing, is left out, or has had errors.
     fn problem(&self, verdict: Verdict, ratio_max: f64) -> Option<String> {
         let problem = match (verdict, &self.failure, self.interval_text().as_str()) {
-            (Verdict::LeftOut, None, _) => {
-                "left out, since the baseline does not offer it".to_owned()
-            }
+            (Verdict::LeftOut, None, _) => "the baseline does not offer it".to_owned(),
             (Verdict::LeftOut, Some(failure), _) => {
-                format!("left out, since it fails in {failure}")
+                format!("it fails in {failure}")
             }
             (Verdict::Within, ..) if self.baseline.failures + self.candidate.failures == 0 => {
                 return None;
@@ -79,65 +86,87 @@ impl Comparison {
                 format!("its time is {} ({interval})", change(self.ratio?))
             }
             (Verdict::Slower, ..) => self.pauses_text(),
-            _ if self.errors == Excess::Likely => format!(
-                "not judged, but {}; give more --minutes",
-                self.errors_text()
-            ),
-            _ if self.pauses == Excess::Likely => format!(
-                "not judged, but {}; give more --minutes",
-                self.pauses_text()
-            ),
-            (_, Some(failure), _) => format!("not judged, and a round failed in {failure}"),
+            _ if self.errors == Excess::Likely => {
+                format!("{}; give more --minutes", self.errors_text())
+            }
+            _ if self.pauses == Excess::Likely => {
+                format!("{}; give more --minutes", self.pauses_text())
+            }
+            (_, Some(failure), _) => format!("a round failed in {failure}"),
             (_, None, "") => format!(
-                "not judged after only {}; give more --minutes, or fewer operations by --only",
+                "it had only {}; give more --minutes, or fewer operations by --only",
                 counted(self.rounds, "round")
             ),
-            (_, None, interval) => format!(
-                "not judged, since its time is {interval}; give more --minutes, or use a quieter machine"
-            ),
+            (_, None, interval) => {
+                format!("its time is {interval}; give more --minutes, or use a quieter machine")
+            }
         };
-        Some(format!("{}: {problem}", self.operation))
+        Some(problem)
+    }
+
+    fn entry(&self, verdict: Verdict, gate: &Gate) -> Option<Entry> {
+        let problem = self.problem(verdict, gate.ratio_max())?;
+        let (standing, kind) = match verdict {
+            Verdict::LeftOut => (Standing::LeftOut, None),
+            Verdict::Within => (Standing::Unsteady, None),
+            Verdict::NotJudged => (Standing::Undecided, Some("no verdict")),
+            Verdict::Slower if self.errors == Excess::Sure => {
+                (Standing::Worse, Some("more errors"))
+            }
+            Verdict::Slower => (Standing::Worse, Some("slower")),
+        };
+        let title = format!("{}: {}", self.operation, kind.unwrap_or(&problem));
+        let entry = Entry::new(standing, title);
+        if kind.is_none() {
+            return Some(entry);
+        }
+        let sides = Sides {
+            expected: format!(
+                "at most {} % longer, and no more errors",
+                gate.slowdown_pct_max
+            ),
+            baseline: self.baseline.text(),
+            change: self.candidate.text(),
+        };
+        Some(Entry {
+            sides: Some(sides),
+            ..entry.with("evidence", problem)
+        })
     }
 }
 
 impl GateReport {
-    /// The verdict in one line.
-    pub fn conclusion(&self) -> String {
-        let (verdict, ranked) = (self.gate.verdict(), self.gate.ranked());
-        let count = |wanted| ranked.iter().filter(|(it, _)| *it == wanted).count();
-        let compared = ranked.len() - count(Verdict::LeftOut);
-        let share = format!("{} of {}", count(verdict), counted(compared, "operation"));
-        let limit = format!("{} % slower than the baseline", self.gate.slowdown_pct_max);
-        let failing = ranked.iter().filter(|(_, it)| it.errors == Excess::Sure);
-        if let failing @ 1.. = failing.count() {
-            let all = counted(compared, "operation");
-            return format!(
-                "{MORE_ERRORS}: the candidate fails more often than the baseline in {failing} of {all}"
-            );
+    /// The verdict, and an entry for each operation that has not simply passed.
+    pub fn against_baseline(&self) -> baseline::Comparison {
+        let ranked = self.gate.ranked();
+        let entries = ranked
+            .iter()
+            .map(|(verdict, it)| it.entry(*verdict, &self.gate));
+        let mut entries = Vec::from_iter(entries.flatten());
+        let compared = ranked.iter().filter(|it| it.0 != Verdict::LeftOut).count();
+        if compared == 0 {
+            let title = "none of the operations works on the baseline";
+            entries.push(Entry::new(Standing::Undecided, title));
         }
-        let summary = match verdict {
-            _ if compared == 0 => "none of the operations works on the baseline".to_owned(),
-            Verdict::Slower => format!("the candidate is more than {limit} in {share}"),
-            Verdict::Within => format!("the candidate is at most {limit} in {share}"),
-            _ => format!("the candidate may be more than {limit} in {share}"),
-        };
-        format!("{}: {summary}", verdict.label())
+        baseline::Comparison {
+            baseline: self.name(0).to_owned(),
+            change: self.name(1).to_owned(),
+            extent: format!(
+                "{}, each of which may take {} % longer",
+                counted(compared, "operation"),
+                self.gate.slowdown_pct_max
+            ),
+            entries,
+        }
     }
 
-    /// A line for each operation that has not simply passed, the worst first.
-    pub fn problems(&self) -> Vec<String> {
-        let ranked = self.gate.ranked().into_iter();
-        ranked
-            .filter_map(|(verdict, it)| it.problem(verdict, self.gate.ratio_max()))
-            .collect()
+    fn name(&self, index: usize) -> &str {
+        let service = self.conditions.services.get(index);
+        service.map_or("", |it| it.name.as_str())
     }
 
     /// The table of all operations, the worst first.
     pub fn section(&self) -> Section {
-        let name = |index: usize| {
-            let service = self.conditions.services.get(index);
-            service.map_or("", |it| it.name.as_str())
-        };
         let row = |(verdict, it): (Verdict, &Comparison)| {
             vec![
                 it.operation.clone(),
@@ -155,7 +184,7 @@ impl GateReport {
             ]
         };
         Section {
-            title: format!("The candidate {} against the baseline {}", name(1), name(0)),
+            title: format!("The candidate {} against the baseline {}", self.name(1), self.name(0)),
             about: "The mean time of each operation on each service, and the median change of its time in the rounds."
                 .to_owned(),
             head: ["operation", "verdict", "baseline", "candidate", "change", "interval", "rounds"].map(str::to_owned).into(),
