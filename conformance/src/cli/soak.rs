@@ -2,37 +2,38 @@
 //! recorded history, and prints the report.
 
 pub mod args;
+mod baseline;
 mod command;
 mod gate;
+mod progress;
+mod record;
 mod report;
 mod saved;
 mod sql;
 mod target;
 
 use std::path::Path;
-use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
 
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use lookback_checker::Contract;
 use lookback_checker::conclusion::VIOLATION;
-use lookback_checker::history::{Header, VERSION};
-use lookback_command::{counted, print_diagnostic};
+use lookback_checker::history::Header;
+use lookback_command::print_diagnostic;
 use lookback_gate::files::write_report;
 use lookback_traffic::Profile;
 use serde_json::{Value, json};
 
 use super::aws::{Location, confirm_cost};
 use super::history::check::contract;
-use super::owned::supervise;
-use super::{CommandError, INTERRUPTED, listen, print};
+use super::{CommandError, INTERRUPTED, print};
 use crate::aws::plan;
 use crate::serve::ChoiceMode;
 use crate::signals::Signals;
 use crate::soak::run::Progress;
-use crate::soak::{MissingCapabilities, Options, Plan, Recorded, Report, soak_with};
+use crate::soak::{MissingCapabilities, Report};
 use args::SoakArgs;
 use gate::SoakGate;
+use progress::with_progress;
+use record::{Started, Unrecorded};
 use saved::SavedRun;
 use target::SoakTarget;
 
@@ -42,6 +43,11 @@ use target::SoakTarget;
 /// An option is invalid, or the run cannot start.
 pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
     let mut gate = SoakGate::open(args)?;
+    if args.baseline.name().is_some() {
+        // The comparison writes its own JUnit report, unless it cannot be made.
+        let compared = baseline::run(args, gate.seed).await;
+        return compared.or_else(|error| gate.close(Err(error)));
+    }
     let ended = match &args.sql {
         Some(profile) => sql::run(args, profile, &mut gate).await,
         None => run_loads(args, &mut gate).await,
@@ -52,20 +58,9 @@ pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
 /// Repeats the saved runs, and then makes the requested one.
 async fn run_loads(args: &SoakArgs, gate: &mut SoakGate<'_>) -> Result<u8, CommandError> {
     let requested_contract = args.contract.as_deref();
-    let contract = contract(
-        Some(requested_contract.unwrap_or(default_contract(args))),
-        &Header::default(),
-    )?;
+    let contract = chosen_contract(args)?;
     let seed = gate.seed;
-    let requested_load = LoadSettings {
-        seed,
-        clients: args.clients,
-        seconds: args.load_s(false),
-        faults: args.faults,
-        choices: args.choices,
-        profile: profile(&args.profile, seed)?,
-        profile_name: args.profile.clone(),
-    };
+    let requested_load = LoadSettings::requested(args, seed)?;
     let regressions = match &args.regressions {
         Some(folder) => saved::load(folder)?,
         None => Vec::new(),
@@ -112,6 +107,11 @@ async fn run_loads(args: &SoakArgs, gate: &mut SoakGate<'_>) -> Result<u8, Comma
     }
     let outcome = requested_load.run(args, &contract, None, gate).await?;
     Ok(worse_status(worst_status, outcome.status))
+}
+
+fn chosen_contract(args: &SoakArgs) -> Result<Contract, CommandError> {
+    let name = args.contract.as_deref().unwrap_or(default_contract(args));
+    contract(Some(name), &Header::default())
 }
 
 /// The guarantees that are checked unless `--contract` names others. A service that the run has started gets no other requests.
@@ -184,6 +184,18 @@ struct RunOutcome {
 }
 
 impl LoadSettings {
+    fn requested(args: &SoakArgs, seed: u64) -> Result<Self, CommandError> {
+        Ok(Self {
+            seed,
+            clients: args.clients,
+            seconds: args.load_s(false),
+            faults: args.faults,
+            choices: args.choices,
+            profile: profile(&args.profile, seed)?,
+            profile_name: args.profile.clone(),
+        })
+    }
+
     fn from_saved(saved: &SavedRun, path: &Path, choices: ChoiceMode) -> Self {
         Self {
             seed: saved.seed,
@@ -204,102 +216,44 @@ impl LoadSettings {
         regression_file: Option<&Path>,
         gate: &mut SoakGate<'_>,
     ) -> Result<RunOutcome, CommandError> {
-        let mut options = Options::default();
-        options.lacks = MissingCapabilities::declare(&args.lacks)
-            .map_err(|error| CommandError(format!("--lacks: {error}")))?;
-        options.contract = Some(contract.clone());
-        let (mut signals, supervisor_signals) = (listen()?, listen()?);
-        let soak_target = SoakTarget::start(args, &self).await?;
+        let started = Started::new(args, &self, &mut None).await?;
         if regression_file.is_none() {
-            let has_movable_clock = soak_target.target.describe().movable_clock;
-            let is_declined = args.lacks.iter().any(|name| name == "movable-clock");
-            self.seconds = args.load_s(has_movable_clock && !is_declined);
+            self.seconds = args.load_s(started.moves_clock(args));
         }
-        options.needs_real_time = !soak_target.is_embedded;
-        options.restarts = soak_target
-            .instance
-            .clone()
-            .filter(|_| args.persistent && self.faults);
-        let command = command::repeat_command(args, &self, contract);
-        let plan = Plan {
-            seed: self.seed,
-            profile: self.profile.clone(),
-            clients: self.clients,
-            seconds: self.seconds,
-            wait_s_max: args.max_wait,
-            prefix: soak_target.owned.as_ref().map_or_else(
-                || crate::run::Options::new().prefix,
-                |run| run.prefix.clone(),
-            ),
-            restart: args.restart_cmd.clone(),
-            header: Header {
-                version: VERSION,
-                lookback: Some(env!("CARGO_PKG_VERSION").to_owned()),
-                target: Some(soak_target.name.clone()),
-                seed: Some(self.seed),
-                contract: Some(contract.name.clone()),
-                command: Some(command.clone()),
-            },
-            file: args.history.clone(),
+        let progress = Progress::default();
+        let recording = started.record(args, &self, contract, &progress);
+        let recording = with_progress(self.seconds, args.max_wait, &progress, recording).await?;
+        let (completion, soak_target) = (recording.completion, &recording.soak_target);
+        let mut report = match recording.run {
+            Ok(run) => run.judge(contract, args.search_steps),
+            Err(Unrecorded::Abandoned) => {
+                return Ok(RunOutcome {
+                    status: INTERRUPTED,
+                    interrupted: true,
+                });
+            }
+            Err(Unrecorded::Clock(why)) => {
+                print_diagnostic(&format!("not judged: {why}"));
+                gate.set_incomplete(&format!("the clock: {why}"));
+                return Ok(RunOutcome {
+                    status: crate::report::outcome::NOT_JUDGED,
+                    interrupted: false,
+                });
+            }
         };
-        if args.at.endpoint.is_some() && !args.aws.aws {
-            print_diagnostic(&format!(
-                "every name of this run starts with {}",
-                plan.prefix
-            ));
-        }
-        let started = Instant::now();
-        let work = async {
-            let recorded = run_plan(&plan, &options, &soak_target, &mut signals).await;
-            (recorded, started.elapsed().as_secs_f64())
-        };
-        let (result, completion) = supervise(
-            &Vec::from_iter(&soak_target.owned),
-            supervisor_signals,
-            work,
-        )
-        .await;
-        let Some((recorded, took_s)) = result else {
-            return Ok(RunOutcome {
-                status: INTERRUPTED,
-                interrupted: true,
-            });
-        };
-        let ended_instance = soak_target.instance.as_ref().filter(|it| it.has_ended());
-        if let Some(instance) = ended_instance {
-            print_diagnostic(&format!(
-                "{} has ended. Its output ends with:\n{}",
-                soak_target.name,
-                instance.output_tail()
-            ));
-        }
-        if let Some(instance) = &soak_target.instance
-            && let Err(why) = instance.prove_clock_again().await
-        {
-            print_diagnostic(&format!("not judged: {why}"));
-            gate.set_incomplete(&format!("the clock: {why}"));
-            return Ok(RunOutcome {
-                status: crate::report::outcome::NOT_JUDGED,
-                interrupted: false,
-            });
-        }
-        let mut report = Report::judge(recorded?, contract, args.search_steps);
-        let owned = soak_target.owned.as_ref();
-        let location = owned.and_then(|it| it.location.as_ref());
-        let about = self.description(&soak_target, &plan.profile);
-        report.about = Location::add_to_text(location, &about);
-        report.command = command;
-        report.took_s = took_s;
-        report.has_crashed = ended_instance.is_some() && report.recorded.interrupted;
+        let location = soak_target
+            .owned
+            .as_ref()
+            .and_then(|it| it.location.as_ref());
         gate.compare(&mut report);
-        let status = write_reports(args, &mut report, &json!(plan.profile), location)?;
+        let status = write_reports(args, &mut report, &json!(self.profile), location)?;
         if let Some(worst) = report.worst()
             && let (Some(folder), None) = (&args.regressions, regression_file)
         {
             let violation = report.verdict.violations.first();
             let violation = violation.filter(|it| it.witness.headline() == worst);
             let found = violation.map_or(&worst, |it| &it.witness.summary);
-            let saved = self.to_saved_run(&soak_target, &plan.profile, contract, found);
+            let saved = self.to_saved_run(soak_target, &self.profile, contract, found);
             let path = saved::save(folder, &saved, violation)?;
             print_diagnostic(&format!("saved as {}", path.display()));
         }
@@ -311,19 +265,6 @@ impl LoadSettings {
             },
             interrupted: report.recorded.interrupted || !completion.is_complete(),
         })
-    }
-
-    /// The one-line description of the run.
-    fn description(&self, soak_target: &SoakTarget, profile: &Profile) -> String {
-        format!(
-            "{}, seed {}: {} on {} for {} s{}",
-            soak_target.name,
-            self.seed,
-            counted(self.clients, "client"),
-            counted(profile.tables.len(), "table"),
-            self.seconds,
-            if self.faults { ", with faults" } else { "" }
-        )
     }
 
     fn to_saved_run(
@@ -356,7 +297,7 @@ fn write_reports(
 ) -> Result<u8, CommandError> {
     // Programs get the names of the history.
     let json = args.json.as_ref();
-    let json = json.map(|path| (path, report::json(report, profile)));
+    let json = json.map(|path| (path, report::json(report, profile, None)));
     if args.sql.is_some() {
         sql::name_statements(report);
     }
@@ -372,81 +313,8 @@ fn write_reports(
     Ok(report.conclusion().status())
 }
 
-/// Runs the plan. The first signal, the end of a started service, or the expiry of the AWS credentials ends it early.
-async fn run_plan(
-    plan: &Plan,
-    options: &Options,
-    soak_target: &SoakTarget,
-    signals: &mut Signals,
-) -> Result<Recorded, CommandError> {
-    let progress = Progress::default();
-    let fault_proxy = soak_target
-        .fault_proxy
-        .as_ref()
-        .map(|(target, proxy)| (target.clone(), proxy));
-    let credentials_expired = async { Some(soak_target.owned.as_ref()?.until_expired().await) };
-    // Unless the run restarts the service, nothing does.
-    let instance = soak_target
-        .instance
-        .as_ref()
-        .filter(|_| options.restarts.is_none() && plan.restart.is_none());
-    let service_ended = async {
-        while !instance?.has_ended() {
-            tokio::time::sleep(Duration::from_millis(200)).await;
-        }
-        Some(())
-    };
-    let stop = async {
-        tokio::select! {
-            () = signals.next() => {}
-            Some(()) = service_ended => {}
-            Some(_) = credentials_expired => {}
-        }
-    };
-    let soak_run = soak_with(
-        plan,
-        options,
-        soak_target.target.clone(),
-        fault_proxy,
-        &progress,
-        stop,
-    );
-    with_progress_bar(plan.seconds, &progress, soak_run).await
-}
-
 /// Completes at the first signal.
 async fn until_interrupted(signals: &mut Signals) {
     signals.next().await;
     print_diagnostic("interrupted: cleaning up; a second Ctrl-C stops at once");
-}
-
-/// Shows a progress bar until the run completes.
-async fn with_progress_bar<E: std::fmt::Display>(
-    seconds: f64,
-    progress: &Progress,
-    soak_run: impl Future<Output = Result<Recorded, E>>,
-) -> Result<Recorded, CommandError> {
-    let bar = ProgressBar::with_draw_target(Some(seconds as u64), ProgressDrawTarget::stderr());
-    if let Ok(style) = ProgressStyle::with_template("{bar:30} {pos}/{len} s, {elapsed}, {msg}") {
-        bar.set_style(style);
-    }
-    let refresh_bar = async {
-        loop {
-            bar.set_position(progress.passed_s.load(Ordering::Relaxed));
-            let calls = progress.calls.load(Ordering::Relaxed);
-            // Backups, restores and exports.
-            let recoveries = progress.artefacts.load(Ordering::Relaxed);
-            bar.set_message(format!(
-                "{}; backups, restores and exports: {recoveries}",
-                counted(calls, "call")
-            ));
-            tokio::time::sleep(Duration::from_millis(200)).await;
-        }
-    };
-    let result = tokio::select! {
-        result = soak_run => result,
-        () = refresh_bar => return Err(CommandError("the progress bar ended".to_owned())),
-    };
-    bar.finish_and_clear();
-    result.map_err(|error| CommandError(error.to_string()))
 }

@@ -1,6 +1,7 @@
 //! Soak runs against the reference server, with and without injected defects. The server's clock is advanced artificially,
 //! so minutes take seconds.
 
+mod baseline;
 mod command;
 mod defective;
 mod expectations;

@@ -48,7 +48,8 @@ pub struct Decided {
 
 impl Decided {
     /// Whether backups, restores or exports were read, and none of their items had to be present or absent.
-    pub(crate) fn is_nothing(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_nothing(&self) -> bool {
         self.artefacts > 0 && self.one_value + self.present + self.absent == 0
     }
 

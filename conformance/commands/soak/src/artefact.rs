@@ -351,8 +351,12 @@ impl Driver {
 
     /// Prevents the run from deleting a table while the guard is held.
     async fn prevent_deletion(&self, table: &str) -> Option<RwLockReadGuard<'_, ()>> {
+        Some(self.source(table)?.lock.read().await)
+    }
+
+    fn source(&self, table: &str) -> Option<&SourceTable> {
         let index = self.traffic.names().iter().position(|name| name == table)?;
-        Some(self.tables.get(index)?.lock.read().await)
+        self.tables.get(index)
     }
 
     /// Sends a request that is not recorded in the history.

@@ -6,7 +6,11 @@ use std::path::Path;
 use lookback_command::CommandError;
 use serde::{Deserialize, Serialize};
 
+use crate::report::causes::WRONG_ITEMS;
+
 const VERSION: u32 = 1;
+/// The kinds into which earlier releases split the wrong items of a path.
+const FORMER_KINDS: [&str; 3] = ["missing items", "extra items", "changed items"];
 
 /// The contents of the file. Each cause is exact text, never a pattern.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -23,6 +27,15 @@ pub struct Expectations {
     intermittent: BTreeSet<String>,
 }
 
+/// The causes by their present names.
+fn renamed(causes: &BTreeSet<String>) -> BTreeSet<String> {
+    let renamed = |cause: &String| match cause.rsplit_once(": ") {
+        Some((path, kind)) if FORMER_KINDS.contains(&kind) => format!("{path}: {WRONG_ITEMS}"),
+        _ => cause.clone(),
+    };
+    causes.iter().map(renamed).collect()
+}
+
 impl Expectations {
     /// Reads the file.
     ///
@@ -37,12 +50,12 @@ impl Expectations {
 
     /// Every cause that does not fail a run.
     pub fn all(&self) -> BTreeSet<String> {
-        &self.causes | &self.intermittent
+        renamed(&(&self.causes | &self.intermittent))
     }
 
     /// The causes that every run should show, and that are not among those `seen`.
     pub fn unseen(&self, seen: &BTreeSet<String>) -> BTreeSet<String> {
-        &self.causes - seen
+        &renamed(&self.causes) - seen
     }
 
     /// The expectations after a run of `seed`.
@@ -51,8 +64,8 @@ impl Expectations {
         Self {
             version: VERSION,
             seed,
-            causes: seen - &self.intermittent,
-            intermittent: self.intermittent.clone(),
+            causes: seen - &renamed(&self.intermittent),
+            intermittent: renamed(&self.intermittent),
         }
     }
 

@@ -7,9 +7,11 @@
 //!
 //! The other modules are the parts of a run. [`client`] reads and writes items, and [`artefact`] takes backups, restores
 //! and exports. Both send requests through a [`caller`], and the [`recorder`] logs them. [`time`], [`pacer`] and
-//! [`estimate`] handle the clocks, and [`faults`] injects faults.
+//! [`estimate`] handle the clocks, and [`faults`] injects faults. `baseline` compares the reports of two builds.
 
 pub mod artefact;
+#[doc(hidden)]
+pub mod baseline;
 pub mod caller;
 pub mod client;
 mod compat;

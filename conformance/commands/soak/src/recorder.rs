@@ -141,6 +141,13 @@ impl Recorder {
         self.lock().artefact_kinds.get(kind).copied()
     }
 
+    /// The kinds of artefacts that have held an item.
+    pub(crate) fn kinds_with_items(&self) -> Vec<String> {
+        let inner = self.lock();
+        let kinds = inner.artefact_kinds.iter().filter(|it| *it.1);
+        kinds.map(|it| it.0.clone()).collect()
+    }
+
     /// Records an injected fault.
     pub fn fault(&self, kind: &str, call: Option<u64>, note: Option<String>) {
         let mut inner = self.lock();

@@ -3,6 +3,7 @@
 pub(crate) mod causes;
 mod harm;
 mod page;
+pub(crate) mod shown;
 mod timeline;
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ use lookback_checker::differences::Differences;
 use lookback_checker::history::{Entry, Kinds, Stats};
 use lookback_checker::{Contract, Options, Verdict, judge};
 use lookback_command::counted;
+use lookback_gate::baseline::Comparison;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -207,6 +209,12 @@ impl Report {
 
     /// The report as a self-contained page. `history_file` is where the history was saved.
     pub fn html(&self, history_file: Option<&str>) -> String {
-        page::render(self, history_file)
+        page::render(self, history_file, None)
+    }
+
+    /// Like [`Self::html`], below the comparison with a baseline.
+    #[doc(hidden)]
+    pub fn html_below(&self, comparison: &Comparison, history_file: Option<&str>) -> String {
+        page::render(self, history_file, Some(comparison))
     }
 }

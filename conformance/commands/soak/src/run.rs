@@ -71,6 +71,9 @@ pub struct Options {
     /// Whether the target may work in threads and on real timers, which a moved clock does not speed up.
     #[doc(hidden)]
     pub needs_real_time: bool,
+    /// Whether the run ends by taking every path even if its profile is not the built-in one of its seed.
+    #[doc(hidden)]
+    pub takes_every_path: bool,
 }
 
 /// Counters for a progress display.
@@ -82,6 +85,9 @@ pub struct Progress {
     pub artefacts: AtomicU64,
     /// Seconds elapsed since the run began, including advances of a movable clock.
     pub passed_s: AtomicU64,
+    /// The paths on which items have come back.
+    #[doc(hidden)]
+    pub paths: Mutex<Vec<String>>,
 }
 
 /// The result of a soak, before it is checked.
@@ -228,6 +234,9 @@ async fn update_progress(recorder: &Recorder, time: &Time, progress: &Progress) 
         let (calls, artefacts) = recorder.counts();
         progress.calls.store(calls, Ordering::Relaxed);
         progress.artefacts.store(artefacts, Ordering::Relaxed);
+        if let Ok(mut paths) = progress.paths.lock() {
+            *paths = recorder.kinds_with_items();
+        }
         let passed_s = u64::try_from(time.now_us() / SECOND_US).unwrap_or(0);
         progress.passed_s.store(passed_s, Ordering::Relaxed);
         tokio::time::sleep(Duration::from_millis(100)).await;
@@ -326,7 +335,8 @@ impl Run<'_> {
         if lost_tables.is_empty() {
             // A profile from a file takes only the paths that it lists.
             let built_in = [Profile::drawn(self.plan.seed), Profile::steady()];
-            let listed = Some(&self.plan.profile).filter(|it| !built_in.contains(it));
+            let listed = Some(&self.plan.profile)
+                .filter(|it| !built_in.contains(it) && !self.options.takes_every_path);
             driver.take_every_path(listed, drain_us).await;
         }
         driver.remove_bucket().await;

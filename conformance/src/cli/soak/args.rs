@@ -6,6 +6,7 @@ use clap::Args;
 use clap::builder::ArgPredicate::IsPresent;
 
 use crate::cli::args::{AwsArgs, BudgetArgs, start_command};
+use crate::cli::baseline::BaselineArgs;
 use crate::cli::connection::At;
 use crate::serve::ChoiceMode;
 
@@ -17,13 +18,15 @@ Examples:
   lookback soak --start-cmd 'moto_server -p {port}'
   lookback soak --endpoint http://127.0.0.1:8000 --seconds 300 \\
     --history run.jsonl --html run.html
+  lookback soak --baseline-cmd 'main/db -p {port}' \\
+    --start-cmd './db -p {port}'                fail only on what got worse
   lookback soak --aws --region eu-west-1        the plan for AWS, and its cost
   lookback soak --sql postgres                  a PostgreSQL of its own
   lookback soak --sql ours.toml --url postgresql://db/empty    your own commands
 
 A violation is reported with the fewest facts that contradict each other (docs/soak.md).
 
-Exit status: 0 no violation was found, 1 a violation, 2 the run could not be made, 3 no violation was found, \
+Exit status: 0 no violation was found, 1 a violation (with a baseline: of the change alone), 2 the run could not be made, 3 no violation was found, \
 but something could not be judged.";
 
 pub(super) const DEFAULT_MAX_WAIT_S: &str = "120";
@@ -39,6 +42,7 @@ const MODEL_HEADING: &str = "Reference model, where no endpoint is given";
 #[derive(Clone, Debug, Args)]
 #[group(skip)]
 #[command(mut_arg("aws", |arg| arg.conflicts_with_all(["sql", "faults", "restart_cmd", "choices"])))]
+#[command(mut_group("baseline_build", |group| group.conflicts_with_all(["aws", "sql", "choices", "expectations", "update_expectations", "regressions", "restart_cmd"])))]
 pub struct SoakArgs {
     /// Where the target listens
     #[command(flatten)]
@@ -47,6 +51,8 @@ pub struct SoakArgs {
     #[arg(long, value_name = "COMMAND", value_parser = start_command, display_order = 0)]
     #[arg(conflicts_with_all = ["endpoint", "clock_url", "aws", "sql", "choices", "restart_cmd"])]
     pub start_cmd: Option<String>,
+    #[command(flatten)]
+    pub(crate) baseline: BaselineArgs,
     #[command(flatten)]
     pub aws: AwsArgs,
     #[command(flatten)]

@@ -16,6 +16,8 @@ pub fn repeat_command(args: &SoakArgs, load: &LoadSettings, contract: &Contract)
             arguments.push(format!("--{name} {}", quote(&value)));
         }
     };
+    option("baseline-cmd", args.baseline.baseline_cmd.clone());
+    option("baseline-endpoint", args.baseline.baseline_endpoint.clone());
     option("endpoint", args.at.endpoint.clone());
     option("start-cmd", args.start_cmd.clone());
     option("clock-url", args.at.clock_url.clone());

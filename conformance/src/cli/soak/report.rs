@@ -6,6 +6,7 @@ use std::fmt::Write;
 use comfy_table::{CellAlignment, Table, presets};
 use lookback_checker::history::{Header, Stats};
 use lookback_command::counted;
+use lookback_gate::baseline::Comparison;
 use serde_json::{Value, json};
 
 use crate::cli::history::check::CheckedHistory;
@@ -161,12 +162,12 @@ fn latency_table(stats: &Stats) -> String {
 }
 
 /// The report for `--json`.
-pub fn json(report: &Report, profile: &Value) -> String {
+pub fn json(report: &Report, profile: &Value, comparison: Option<&Comparison>) -> String {
     let conclusion = report.conclusion();
     let verdict: Value =
         serde_json::from_str(&verdict::json(&checked_history(report), &conclusion))
             .unwrap_or_default();
-    let document = json!({
+    let mut document = json!({
         "version": 1,
         "outcome": conclusion.word(),
         "about": report.about,
@@ -185,6 +186,9 @@ pub fn json(report: &Report, profile: &Value) -> String {
         "stats": report.stats,
         "verdict": verdict,
     });
+    if let Some((members, comparison)) = document.as_object_mut().zip(comparison) {
+        members.insert("against_baseline".to_owned(), json!(comparison));
+    }
     format!("{document:#}\n")
 }
 
@@ -300,7 +304,7 @@ pub(super) mod tests {
     #[test]
     fn the_json_holds_the_profile_and_the_verdict() {
         let profile = json!(lookback_traffic::Profile::steady());
-        let json: Value = serde_json::from_str(&json(&example(), &profile)).unwrap();
+        let json: Value = serde_json::from_str(&json(&example(), &profile, None)).unwrap();
         assert_eq!(json["lost"][0], "lb-t");
         assert_eq!(json["left_out"]["ListBackups: HTTP 500"], 2);
         assert!(json["verdict"]["outcome"].is_string());

@@ -40,7 +40,11 @@ impl SoakTarget {
     ///
     /// # Errors
     /// The service does not respond, or cannot be reached through a proxy.
-    pub async fn start(args: &SoakArgs, load: &LoadSettings) -> Result<Self, CommandError> {
+    pub async fn start(
+        args: &SoakArgs,
+        load: &LoadSettings,
+        launcher: &mut Option<Launcher>,
+    ) -> Result<Self, CommandError> {
         if args.aws.aws {
             if load.faults {
                 return Err(CommandError("a saved run with faults cannot be repeated with --aws; leave out --regressions".to_owned()));
@@ -59,12 +63,11 @@ impl SoakTarget {
         let options = args.at.connect_options();
         let mut instance = None;
         let lacks = UnsupportedCapabilities::declare(&args.lacks, &[]).map_err(CommandError)?;
-        if let Some(command) = &args.start_cmd {
-            instance = Some(
-                Launcher::start_first(command, options.clone(), lacks.needs().collect())
-                    .await?
-                    .1,
-            );
+        if let Some(launcher) = launcher {
+            instance = Some(launcher.start().await?);
+        } else if let Some(command) = &args.start_cmd {
+            let first = Launcher::start_first(command, options.clone(), lacks.needs().collect());
+            (*launcher, instance) = Some(first.await?).unzip();
         }
         let started = instance.as_ref().map(|it| it.describe());
         let (url, server, name) = match started.map_or(&args.at.endpoint, |it| &it.url) {

@@ -51,6 +51,8 @@ pub enum Defect {
     ManifestUnnamed,
     /// The indexes of a restored table cannot be read.
     IndexesUnreadable,
+    /// Both ends of the recovery window are always the present.
+    WindowNeverOpens,
 }
 
 pub fn backend(model: Service, defect: Defect) -> ModifiedBackend {
@@ -132,8 +134,21 @@ fn answer(mut call: Call<'_>, defect: Defect, trigger_count: &mut u64) -> Answer
         }
         _ => {}
     }
+    let now_s = call.now_us / 1_000_000;
     let mut answer = call.forward();
     match (defect, operation) {
+        (Defect::WindowNeverOpens, "DescribeContinuousBackups") => {
+            edit_response(&mut answer, |output| {
+                for end in ["Earliest", "Latest"] {
+                    let pointer = format!(
+                        "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/{end}RestorableDateTime"
+                    );
+                    if let Some(time) = output.pointer_mut(&pointer) {
+                        *time = now_s.into();
+                    }
+                }
+            })
+        }
         (Defect::KeysSanitised, "Scan") if is_restored_table => {
             edit_response(&mut answer, |output| {
                 for item in output["Items"].as_array_mut().unwrap() {

@@ -62,15 +62,15 @@ pub fn status(mut report: Report, expected: &BTreeSet<String>) -> u8 {
 }
 
 #[test]
-fn a_known_loss_hides_no_other_kind_and_no_other_path() {
+fn known_wrong_items_hide_no_duplicate_and_no_other_path() {
     let known = run("ab", &[(RESTORE, "a")]).causes();
     assert_eq!(
         Vec::from_iter(&known),
-        ["point-in-time-restore: missing items"]
+        ["point-in-time-restore: wrong items"]
     );
     for (restore, backup, expected) in [
         ("b", "ab", 0),
-        ("ac", "ab", 1),
+        ("ac", "ab", 0),
         ("aa", "ab", 1),
         ("a", "a", 1),
     ] {

@@ -38,6 +38,8 @@ pub(super) struct AdminClient<'a> {
     pub is_incremental: AtomicBool,
     /// Whether that export lists a key twice.
     pub has_duplicates: AtomicBool,
+    /// The time of a restore whose response does not report one.
+    pub default_anchor_us: Option<i64>,
 }
 
 impl Deref for AdminClient<'_> {
@@ -132,7 +134,8 @@ impl Admin for AdminClient<'_> {
     }
 
     /// Records the items of a restored table in the history, then deletes the table.
-    async fn read(&self, restored: &str, artefact: Artefact) -> Result<(), AdminError> {
+    async fn read(&self, restored: &str, mut artefact: Artefact) -> Result<(), AdminError> {
+        artefact.anchor_us = artefact.anchor_us.or(self.default_anchor_us);
         self.driver.read(restored, artefact).await
     }
 
@@ -192,6 +195,7 @@ impl<'a> AdminClient<'a> {
             format: Format::DynamoDbJson,
             is_incremental: AtomicBool::new(false),
             has_duplicates: AtomicBool::new(false),
+            default_anchor_us: None,
         }
     }
 

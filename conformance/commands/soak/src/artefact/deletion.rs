@@ -106,7 +106,7 @@ impl AdminClient<'_> {
                 ..AdminResponse::default()
             })
         };
-        let (target, mut wait) = (self.caller.unrecorded(), self.visibility_wait());
+        let (target, mut wait) = (self.caller.unrecorded(), self.system_backup_wait());
         loop {
             if let Some(backup) = self
                 .system_backups(table)

@@ -58,7 +58,7 @@ impl AdminClient<'_> {
         let request = self.export_request(table).await?;
         let (mut from_us, mut to_us) = (None, None);
         // `draw` is the operation's random number. Its remainder modulo 3 selects the kind of export.
-        if !operation.draw.is_multiple_of(3) {
+        if !operation.draw.is_multiple_of(3) && self.can_window_open(table).await? {
             let begin_us = self.time_to_restore(operation, table).await?;
             from_us = Some(begin_us);
             // An incremental export covers at least 15 minutes, so it is only taken on a movable clock, where waiting is

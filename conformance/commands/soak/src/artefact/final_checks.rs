@@ -102,9 +102,10 @@ impl AdminClient<'_> {
     }
 
     /// Sends more reads and writes. Then, in each format, takes a full export of the state before those calls and an
-    /// incremental export of the period that contains them.
+    /// incremental export of the period that contains them. Without a recovery window, it exports the present.
     pub(super) async fn write_and_export_period(&self, table: &str) -> Result<(), AdminError> {
         let request = self.export_request(table).await?;
+        let has_window = self.can_window_open(table).await?;
         self.caller.time.sleep(BOUNDARY_MARGIN).await;
         let now_s = self.caller.target.now().await;
         let now_s = now_s.map_err(|error| format!("the target's clock: {error}"))?;
@@ -112,8 +113,13 @@ impl AdminClient<'_> {
         self.caller.time.sleep(BOUNDARY_MARGIN).await;
         self.send_more_calls().await?;
         let to_us = from_us + PERIOD_US_MIN;
-        self.wait_until_restorable(table, to_us).await?;
-        let period = (Some(from_us), Some(to_us));
+        let period = if has_window {
+            self.wait_until_restorable(table, to_us).await?;
+            (Some(from_us), Some(to_us))
+        } else {
+            self.caller.time.sleep(BOUNDARY_MARGIN).await;
+            (None, None)
+        };
         self.record_failure(
             self.export_as(Format::DynamoDbJson, table, request.clone(), period)
                 .await,

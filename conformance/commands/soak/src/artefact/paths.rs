@@ -121,6 +121,9 @@ impl AdminClient<'_> {
                 self.export(operation(Kind::RestoreToLatest, 0), table)
                     .await
             }
+            Path::PointInTime if !self.can_window_open(table).await? => {
+                self.restore_to_present(table).await
+            }
             Path::PointInTime => {
                 let has_items =
                     || self.caller.recorder.has_items("point-in-time-restore") == Some(true);

@@ -2,6 +2,8 @@
 //!
 //! The *recovery window* is the interval of times to which a table can be restored.
 
+use std::time::Duration;
+
 use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
 use lookback_protocol::wire::continuous_backups::{
     PointInTimeRecoverySpecification, UpdateContinuousBackupsInput,
@@ -10,9 +12,10 @@ use lookback_traffic::artefact::{Admin, restore_to_point_in_time};
 use lookback_traffic::{AdminOperation, AdminOperationKind};
 use serde_json::{Value, json};
 
-use super::{AdminClient, AdminError};
+use super::{AdminClient, AdminError, Cause};
 use crate::caller::micros;
 use crate::lacks::PITR;
+use crate::report::causes::{CONTROL_PLANE, RECOVERY_WINDOW};
 
 /// The restorable interval, on the target's clock.
 #[derive(Clone, Copy, Debug)]
@@ -23,6 +26,10 @@ struct Window {
 
 /// The maximum age of a restore time that counts as recent.
 const RECENT_US: i64 = 15 * SECOND_US;
+
+/// How long a window of a single instant is watched, and how far it must have moved then. Its times may be whole seconds.
+const WATCH_TIME: Duration = Duration::from_secs(5);
+const DRIFT_US_MIN: i64 = 3 * SECOND_US;
 
 /// The JSON pointer to the recovery status and window in a DescribeContinuousBackups response.
 const WINDOW_POINTER: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription";
@@ -64,6 +71,9 @@ impl AdminClient<'_> {
         self.require_capability("RestoreTableToPointInTime")?;
         // A re-created table starts with recovery disabled.
         self.set_recovery(table, true).await?;
+        if !self.can_window_open(table).await? {
+            return Ok(());
+        }
         let restore_time_us = if operation.kind == AdminOperationKind::RestoreToLatest {
             // Waiting is free on a movable clock, and needed on AWS, so wait until the window is not empty.
             if self.caller.time.is_movable() || self.is_on_aws() {
@@ -75,6 +85,48 @@ impl AdminClient<'_> {
             Some(self.time_to_restore(operation, table).await?)
         };
         restore_to_point_in_time(self, table, restore_time_us).await
+    }
+
+    /// Restores the latest time of a window that never opens. Which instant that is does not matter, because the caller has let
+    /// time pass since the last write.
+    pub(super) async fn restore_to_present(&self, table: &str) -> Result<(), AdminError> {
+        self.require_capability("RestoreTableToPointInTime")?;
+        let admin = AdminClient {
+            default_anchor_us: Some(self.poll_window(table, |_| true).await?.latest_us),
+            ..Self::new(self.driver, self.client)
+        };
+        restore_to_point_in_time(&admin, table, None).await
+    }
+
+    /// Whether the table's window is open or may yet open. A single instant that follows the clock never does, which is
+    /// recorded as a violation. No time can then be named.
+    ///
+    /// On a real clock nothing waits for a window to open, so it is not watched.
+    pub(super) async fn can_window_open(&self, table: &str) -> Result<bool, AdminError> {
+        let (Some(source), true) = (self.source(table), self.caller.time.is_movable()) else {
+            return Ok(true);
+        };
+        let resets = source.resets_ended();
+        let before = self.poll_window(table, |_| true).await?;
+        if before.latest_us > before.earliest_us {
+            return Ok(true);
+        }
+        self.caller.time.sleep(WATCH_TIME).await;
+        let after = self.poll_window(table, |_| true).await?;
+        if after.latest_us > after.earliest_us
+            || after.earliest_us - before.earliest_us < DRIFT_US_MIN
+        {
+            return Ok(true);
+        }
+        source.require_no_reset_since(resets)?;
+        self.record_failure(Err(AdminError::Violation(
+            Cause::new(RECOVERY_WINDOW, "never opens")
+                .instead_of(Cause::new(CONTROL_PLANE, "PITR-CFG-015")),
+            "the recovery window never opens, because its start follows the clock (PITR-CFG-015); restores and exports of \
+             a named time are left out"
+                .to_owned(),
+        )));
+        Ok(false)
     }
 
     /// On AWS, the window is a single instant for its first five minutes. That of an emulator may stay so for ever.

@@ -50,24 +50,37 @@ impl SourceTable {
         RecoveryWindowResetGuard(self)
     }
 
+    /// The mark for [`Self::require_no_reset_since`].
+    pub fn resets_ended(&self) -> u64 {
+        self.resets_ended.load(Ordering::SeqCst)
+    }
+
+    /// Fails with [`AdminError::Skipped`] if the run has discarded the window since the mark.
+    pub fn require_no_reset_since(&self, resets_ended: u64) -> Result<(), AdminError> {
+        match self.resets_begun.load(Ordering::SeqCst) > resets_ended {
+            true => Err(AdminError::Skipped(
+                "the run reset a recovery window that a restore or export needed".to_owned(),
+            )),
+            false => Ok(()),
+        }
+    }
+
     /// Runs `work`, which needs the recovery window. If the run discarded the window meanwhile, by deleting the table or
     /// disabling recovery, the errors that this can cause become [`AdminError::Skipped`].
     pub async fn skip_if_reset(
         &self,
         work: impl Future<Output = Result<(), AdminError>>,
     ) -> Result<(), AdminError> {
-        let resets_ended_before = self.resets_ended.load(Ordering::SeqCst);
+        let resets_ended_before = self.resets_ended();
         match work.await {
             Err(error)
-                if self.resets_begun.load(Ordering::SeqCst) > resets_ended_before
-                    && (matches!(
-                        error,
-                        AdminError::RecoveryDisabled | AdminError::ExportFailed(_)
-                    ) || RESET_ERRORS.iter().any(|name| error.is_rejection(name))) =>
+                if matches!(
+                    error,
+                    AdminError::RecoveryDisabled | AdminError::ExportFailed(_)
+                ) || RESET_ERRORS.iter().any(|name| error.is_rejection(name)) =>
             {
-                Err(AdminError::Skipped(
-                    "the run reset a recovery window that a restore or export needed".to_owned(),
-                ))
+                self.require_no_reset_since(resets_ended_before)
+                    .and(Err(error))
             }
             result => result,
         }

@@ -89,6 +89,17 @@ impl Driver {
         })
     }
 
+    /// Like [`Self::visibility_wait`]. Once a SYSTEM backup has stayed missing, the verdict stands, and a further one gets no
+    /// real time on a movable clock.
+    pub(super) fn system_backup_wait(&self) -> Wait {
+        let missing = AdminError::NoSystemBackup.to_string();
+        let is_settled = self.lock_notes().contradictions.contains_key(&missing);
+        match is_settled && self.caller.time.is_movable() {
+            true => self.paced(Wait::new(Duration::ZERO).with_virtual_limit(VISIBILITY_MOVABLE.0)),
+            false => self.visibility_wait(),
+        }
+    }
+
     /// A wait that lasts until the deadline. On a movable clock it then continues in real time: briefly, if that has been in vain
     /// for this operation before.
     fn wait_for_deadline(&self, operation: &str) -> Wait {

@@ -16,7 +16,10 @@ use lookback_gate::junit::Status;
 use super::{Harm, Report, checker_options};
 
 pub(crate) const LIVE_TABLE: &str = "live table";
-const CONTROL_PLANE: &str = "control plane";
+pub(crate) const CONTROL_PLANE: &str = "control plane";
+pub(crate) const RECOVERY_WINDOW: &str = "recovery window";
+/// The kind of missing, extra and changed items. Which of them one defect produces is chance.
+pub(crate) const WRONG_ITEMS: &str = "wrong items";
 /// The clause against an item that comes back twice, which [`Differences`] does not count.
 const DUPLICATE_CLAUSE: &str = "ITEM-021";
 
@@ -37,10 +40,10 @@ pub(crate) fn export_path(kind: &str, format: &str) -> String {
 }
 
 /// The path of each artefact, and its wrong items, by its id.
-struct Paths(BTreeMap<u64, (String, Differences)>);
+pub(super) struct Paths(pub BTreeMap<u64, (String, Differences)>);
 
 impl Paths {
-    fn of(report: &Report) -> Self {
+    pub fn of(report: &Report) -> Self {
         let paths = report.artefacts().into_iter().map(|it| {
             let path = match it.is_export {
                 true => export_path(
@@ -54,24 +57,14 @@ impl Paths {
         Self(paths.collect())
     }
 
-    /// One cause for each kind of wrong item in an artefact, so that a known kind cannot hide another.
-    fn causes_of_items(&self, id: u64) -> Vec<String> {
-        let Some((path, counts)) = self.0.get(&id) else {
-            return Vec::new();
-        };
-        let kinds = [
-            ("missing", counts.missing),
-            ("extra", counts.extra),
-            ("changed", counts.changed),
-        ];
-        let found = kinds.into_iter().filter(|(_, count)| *count > 0);
-        found
-            .map(|(kind, _)| format!("{path}: {kind} items"))
-            .collect()
+    /// The cause of an artefact's wrong items, if it has any.
+    pub fn causes_of_items(&self, id: u64) -> Vec<String> {
+        let wrong = self.0.get(&id).filter(|it| it.1 != Differences::default());
+        Vec::from_iter(wrong.map(|(path, _)| format!("{path}: {WRONG_ITEMS}")))
     }
 
     /// The paths of the artefacts in a witness.
-    fn in_witness(&self, violation: &Violation) -> BTreeSet<&str> {
+    pub fn in_witness(&self, violation: &Violation) -> BTreeSet<&str> {
         let artefacts = artefact_ids(violation).filter_map(|id| self.0.get(&id));
         artefacts.map(|(path, _)| path.as_str()).collect()
     }
@@ -86,11 +79,11 @@ impl Paths {
     }
 
     /// The causes of a violation: at least one.
-    fn causes(&self, violation: &Violation) -> Vec<String> {
+    pub fn causes(&self, violation: &Violation) -> Vec<String> {
         let paths = self.in_witness(violation);
         let is_duplicate = violation.clauses == [DUPLICATE_CLAUSE];
         let is_wrong_data = Harm::of(violation) == Harm::WrongData;
-        if is_wrong_data && !is_duplicate && violation.rule != Rule::IndexEntries {
+        if is_hidden_by_wrong_items(violation) {
             // A path that returns wrong items also breaks the rules across items and artefacts, but which of them is chance.
             for ids in [artefact_ids(violation).collect(), self.ids_on(&paths)] {
                 let causes =
@@ -115,6 +108,13 @@ impl Paths {
             _ => paths.iter().map(|path| format!("{path}: {kind}")).collect(),
         }
     }
+}
+
+/// Whether the violation has the cause of wrong items if its path has any.
+pub(super) fn is_hidden_by_wrong_items(violation: &Violation) -> bool {
+    Harm::of(violation) == Harm::WrongData
+        && violation.clauses != [DUPLICATE_CLAUSE]
+        && violation.rule != Rule::IndexEntries
 }
 
 /// If the violation is a wrong description of a live table, the clauses that its copies break by repeating it.
@@ -169,7 +169,7 @@ impl Report {
     }
 
     /// The causes of the violations, each with an example.
-    fn violated_causes(&self) -> BTreeMap<String, String> {
+    pub(super) fn violated_causes(&self) -> BTreeMap<String, String> {
         let (paths, mut examples) = (Paths::of(self), BTreeMap::new());
         let mut add = |causes: Vec<String>, example: &str| {
             for cause in causes {

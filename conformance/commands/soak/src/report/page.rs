@@ -6,6 +6,7 @@ use lookback_checker::Outcome;
 use lookback_checker::picture;
 use lookback_checker::verdict::Violation;
 use lookback_command::counted;
+use lookback_gate::baseline::Comparison;
 use lookback_page::document;
 use maud::{Markup, PreEscaped, html};
 
@@ -17,7 +18,11 @@ const VIOLATIONS_MAX: usize = 10;
 /// How many inconclusive checks, and how many backups, restores and exports with wrong items, are listed.
 const LISTED_MAX: usize = 20;
 
-pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
+pub(super) fn render(
+    report: &Report,
+    history_file: Option<&str>,
+    comparison: Option<&Comparison>,
+) -> String {
     let verdict = &report.verdict;
     let (stats, violations) = (&report.stats, &verdict.violations);
     let wrong_items = report.wrong_items();
@@ -39,8 +44,13 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
     );
     let body = html! {
         main {
+            @if let Some(comparison) = comparison { (comparison.section()) }
             header {
-                h1 { (headline(report)) }
+                @if comparison.is_some() {
+                    h2 { "The first run of the change, with the defects that the baseline has too" }
+                } @else {
+                    h1 { (headline(report)) }
+                }
                 p { (conclusion.sentence()) (report.not_counted()) }
                 @if verdict.decided.artefacts > 0 { p { "Decided: " (verdict.decided) "." } }
                 p.quiet { (report.about) ", by the contract " (report.contract.name) }
@@ -85,7 +95,8 @@ pub(super) fn render(report: &Report, history_file: Option<&str>) -> String {
             }
         }
     };
-    let title = format!("Lookback soak: {}", report.about);
+    let subject = comparison.map_or_else(|| report.about.clone(), Comparison::conclusion);
+    let title = format!("Lookback soak: {subject}");
     document(&title, include_str!("page.css"), &body)
 }
 

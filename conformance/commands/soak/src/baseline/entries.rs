@@ -1,0 +1,154 @@
+//! The result of a trial, as the entries of a comparison.
+
+use std::cmp::Reverse;
+
+use lookback_command::counted;
+use lookback_gate::baseline::{Entry, Sides, Standing};
+
+use super::{Defect, Shown, Subject, Suspect, Trial};
+use crate::report::shown::{NAMED_TIME, PATHS};
+
+impl Subject {
+    pub(super) fn title(&self) -> String {
+        match self {
+            Self::Cause(cause) => cause.clone(),
+            Self::Path(path) => format!("{path}: the change brings back no item"),
+            Self::Unjudged => "checks of the change are not completed".to_owned(),
+        }
+    }
+}
+
+/// What a run of the baseline did where the change has this defect.
+pub(super) fn what_went_right(baseline: &Shown, defect: &Defect) -> String {
+    let mut paths = baseline.paths.iter();
+    match paths.find(|(path, _)| defect.needs.contains(*path)) {
+        Some((path, count)) => {
+            format!(
+                "{path} was read {}, without this defect",
+                counted(*count, "time")
+            )
+        }
+        None => "the same load, without this defect".to_owned(),
+    }
+}
+
+impl Suspect {
+    fn entry(&self, subject: &Subject, standing: Standing) -> Entry {
+        let (rule, facts) = self.defect.witness.clone().unzip();
+        let turns = match subject {
+            Subject::Path(_) => format!(
+                "the baseline showed it in {} of {}",
+                self.turns.wrong_on_change,
+                counted(self.turns.count, "repetition")
+            ),
+            _ => self.turns.words(),
+        };
+        let mut entry = Entry::new(standing, subject.title()).with("turns", turns);
+        entry
+            .facts
+            .extend(facts.map(|it| ("witness".to_owned(), it)));
+        Entry {
+            sides: Some(Sides {
+                expected: rule.unwrap_or_else(|| "the same as on the baseline".to_owned()),
+                baseline: self.baseline.clone(),
+                change: self.defect.example.clone(),
+            }),
+            ..entry
+        }
+    }
+}
+
+impl Trial {
+    /// How much was compared.
+    pub fn extent(&self) -> String {
+        let paths = self.common_paths();
+        let runs = counted(1 + self.turn_count, "run");
+        match paths.is_empty() {
+            true => format!("no path, in {runs} of each build"),
+            false => format!("{}, in {runs} of each build", paths.join(", ")),
+        }
+    }
+
+    fn common_paths(&self) -> Vec<String> {
+        let [baseline, change] = self.first.each_ref().map(Shown::routes);
+        baseline.intersection(&change).cloned().collect()
+    }
+
+    /// `None` for a suspect that is not worth a line.
+    fn standing(&self, subject: &Subject, suspect: &Suspect) -> Option<Standing> {
+        Some(match (subject, suspect.standing) {
+            (Subject::Cause(_), Some(standing)) => standing,
+            (Subject::Cause(_), None) if suspect.defect.is_wrong_data => Standing::Undecided,
+            (Subject::Cause(_), None) => Standing::Unsteady,
+            // What is missing or incomplete beside a sure defect is as a rule its consequence.
+            _ if self.is_worse() => return None,
+            (_, Some(Standing::Worse)) => Standing::Undecided,
+            (Subject::Path(_), Some(_)) => return None,
+            (Subject::Path(_), None) => Standing::Undecided,
+            (Subject::Unjudged, _) => Standing::Unsteady,
+        })
+    }
+
+    /// Every difference between the builds, and what could not be compared.
+    pub fn entries(&self) -> Vec<Entry> {
+        let [baseline, change] = &self.first;
+        let mut suspects = Vec::from_iter(&self.suspects);
+        suspects.sort_by_key(|(_, it)| Reverse(it.defect.is_wrong_data));
+        let mut entries = Vec::from_iter(
+            suspects
+                .into_iter()
+                .filter_map(|(subject, it)| Some(it.entry(subject, self.standing(subject, it)?))),
+        );
+        if self.common_paths().is_empty() && !self.is_worse() {
+            let title = "no path brought back an item on both builds";
+            entries.push(self.with_reasons(Entry::new(Standing::Undecided, title)));
+        }
+        let routes = baseline.routes();
+        for path in PATHS {
+            if !routes.iter().any(|it| it.contains(path)) {
+                let title = format!("{path}: the baseline brings back no item");
+                entries.push(Entry::new(Standing::LeftOut, title));
+            }
+        }
+        if !baseline.features.contains(NAMED_TIME) {
+            let title = "restores and exports of a named time: the baseline made none";
+            entries.push(Entry::new(Standing::LeftOut, title));
+        }
+        if !baseline.unjudged.is_empty() {
+            let title = "checks that were not completed on the baseline";
+            entries.push(self.with_reasons(Entry::new(Standing::LeftOut, title)));
+        }
+        let (mut shared, mut examples) = (Vec::new(), Vec::new());
+        for (cause, defect) in &change.defects {
+            if self.suspects.contains_key(&Subject::Cause(cause.clone())) {
+                continue;
+            }
+            if self.on_baseline.contains(cause) {
+                shared.push(cause.as_str());
+                examples.push(format!("{cause}: {}", defect.example.replace('\n', " ")));
+            } else {
+                let entry = Entry::new(Standing::NewlyVisible, cause);
+                entries.push(entry.with("change", &defect.example));
+            }
+        }
+        if !shared.is_empty() {
+            let title = format!("defects of both builds: {}", shared.join("; "));
+            let entry = Entry::new(Standing::LeftOut, title);
+            entries.push(
+                examples
+                    .iter()
+                    .fold(entry, |it, text| it.with("change", text)),
+            );
+        }
+        entries
+    }
+
+    fn with_reasons(&self, mut entry: Entry) -> Entry {
+        for (build, shown) in ["baseline", "change"].into_iter().zip(&self.first) {
+            if !shown.unjudged.is_empty() {
+                entry = entry.with(build, shown.unjudged.join("\n"));
+            }
+        }
+        entry
+    }
+}

@@ -1,0 +1,107 @@
+//! `lookback soak` against a baseline, and the defects that made its gates unsteady.
+
+use std::collections::BTreeSet;
+
+use lookback_checker::Contract;
+use lookback_conformance::server::Running;
+use lookback_conformance::server::clock::ClockKind;
+use lookback_conformance::soak::Report;
+use lookback_reference::Choices;
+use serde_json::Value;
+
+use super::defective::Defect;
+use super::expectations::STEPS;
+use super::{plan, record, serve, service, with_defect};
+use crate::program::{CommandOutput, program, run_to_end};
+
+async fn having(defect: Defect) -> Running {
+    serve(ClockKind::Real, Box::new(with_defect(defect))).await
+}
+
+async fn soak(words: String) -> CommandOutput {
+    let run = move || run_to_end(program().arg("soak").args(words.split(' ')));
+    tokio::task::spawn_blocking(run).await.unwrap()
+}
+
+async fn gate(baseline: &Running, change: &Running, options: &str) -> CommandOutput {
+    let (baseline, change) = (baseline.url(), change.url());
+    soak(format!(
+        "--baseline-endpoint {baseline} --endpoint {change} --seconds 1 --clients 1 --profile steady --seed 7 {options}"
+    ))
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_loss_heads_every_report_and_a_known_one_passes() {
+    let folder = tempfile::tempdir().unwrap();
+    let [json, html, junit] = ["json", "html", "xml"].map(|it| folder.path().join(it));
+    let options = format!(
+        "--lacks pitr,exports --json {} --html {} --junit {}",
+        json.display(),
+        html.display(),
+        junit.display()
+    );
+    let correct = serve(ClockKind::Real, service(Choices::exact())).await;
+    let (losing, also_losing) = (
+        having(Defect::ItemLost).await,
+        having(Defect::ItemLost).await,
+    );
+    let out = gate(&correct, &losing, &options).await;
+    assert_eq!(out.status, Some(1), "{}{}", out.out, out.err);
+    assert!(out.out.starts_with("WORSE: "), "{}", out.out);
+    let read = |path| std::fs::read_to_string(path).unwrap();
+    for report in [&out.out, &read(&html), &read(&junit)] {
+        let title = "got worse: on-demand-backup: wrong items";
+        assert!(report.contains(title), "{report}");
+    }
+    let json: Value = serde_json::from_str(&read(&json)).unwrap();
+    assert_eq!(json["against_baseline"]["entries"][0]["standing"], "worse");
+    let out = gate(&also_losing, &losing, &options).await;
+    assert_eq!(out.status, Some(0), "{}{}", out.out, out.err);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_repair_passes_although_it_shows_a_defect_that_the_baseline_never_reached() {
+    let closed = having(Defect::WindowNeverOpens).await;
+    let too_early = having(Defect::RestoreTooEarly).await;
+    let out = gate(&closed, &too_early, "--lacks backups,exports").await;
+    assert_eq!(out.status, Some(0), "{}{}", out.out, out.err);
+    assert!(out.out.contains("of a named time"), "{}", out.out);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_window_that_never_opens_is_a_violation_and_costs_no_wait() {
+    let mut plan = plan(3);
+    (plan.clients, plan.seconds, plan.wait_s_max) = (1, 15.0, 1.0);
+    let recorded = record(&plan, &having(Defect::WindowNeverOpens).await).await;
+    assert_eq!(recorded.notes.oddities, Default::default());
+    let report = Report::judge(recorded, &Contract::dynamodb(), STEPS);
+    assert!(report.stats.artefacts.contains_key("point-in-time-restore"));
+    assert!(report.causes().contains("recovery window: never opens"));
+}
+
+#[test]
+fn any_former_kind_of_wrong_items_stands_for_all() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let text = r#"{"version": 1, "seed": 7, "causes": ["a: extra items", "a: duplicate items"], "intermittent": ["b: changed items"]}"#;
+    std::fs::write(&file, text).unwrap();
+    let causes = lookback_soak::Expectations::read(file.path())
+        .unwrap()
+        .all();
+    let expected = ["a: duplicate items", "a: wrong items", "b: wrong items"];
+    assert_eq!(causes, BTreeSet::from(expected.map(str::to_owned)));
+}
+
+#[tokio::test]
+async fn a_baseline_excludes_what_belongs_to_one_service() {
+    for option in [
+        "--expectations a",
+        "--regressions a",
+        "--sql postgres",
+        "--aws",
+    ] {
+        let out = soak(format!("--baseline-cmd {{port}} {option}")).await;
+        assert_eq!(out.status, Some(2));
+        assert!(out.err.contains("cannot be used with"), "{}", out.err);
+    }
+}
