@@ -54,8 +54,8 @@ pub struct BenchArgs {
     #[arg(default_value_ifs(["baseline_cmd", "baseline_endpoint", "max_slowdown"].map(|it| (it, ArgPredicate::IsPresent, "8"))))]
     #[arg(long, value_name = "N,N", value_delimiter = ',', default_value = "1,8,64", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub connections: Vec<u16>,
-    /// Time budget, which slow services can exceed; 6 with a baseline, else 2 with --max-slowdown. A gate ends once it has its verdict
-    #[arg(default_value_ifs(["baseline_cmd", "baseline_endpoint"].map(|it| (it, ArgPredicate::IsPresent, "6"))))]
+    /// Time budget, which slow services can exceed; 10 with a baseline, else 2 with --max-slowdown. A gate ends once it has its verdict
+    #[arg(default_value_ifs(["baseline_cmd", "baseline_endpoint"].map(|it| (it, ArgPredicate::IsPresent, "10"))))]
     #[arg(default_value_if("max_slowdown", ArgPredicate::IsPresent, "2"))]
     #[arg(long, value_name = "N", default_value = "9", value_parser = minutes)]
     pub minutes: f64,

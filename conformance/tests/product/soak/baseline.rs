@@ -63,10 +63,15 @@ async fn a_new_loss_heads_every_report_and_a_known_one_passes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_repair_passes_although_it_shows_a_defect_that_the_baseline_never_reached() {
     let closed = having(Defect::WindowNeverOpens).await;
-    let too_early = having(Defect::RestoreTooEarly).await;
-    let out = gate(&closed, &too_early, "--lacks backups,exports").await;
+    let repaired = having(Defect::NamedTimeLosesItem).await;
+    let out = gate(&closed, &repaired, "--lacks backups,exports").await;
     assert_eq!(out.status, Some(0), "{}{}", out.out, out.err);
-    assert!(out.out.contains("of a named time"), "{}", out.out);
+    for line in [
+        "of a named time",
+        "newly visible  point-in-time-restore: wrong items",
+    ] {
+        assert!(out.out.contains(line), "{}", out.out);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

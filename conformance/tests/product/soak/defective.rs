@@ -53,6 +53,8 @@ pub enum Defect {
     IndexesUnreadable,
     /// Both ends of the recovery window are always the present.
     WindowNeverOpens,
+    /// A table lacks an item if the last restore to a point in time named its time.
+    NamedTimeLosesItem,
 }
 
 pub fn backend(model: Service, defect: Defect) -> ModifiedBackend {
@@ -60,7 +62,8 @@ pub fn backend(model: Service, defect: Defect) -> ModifiedBackend {
     ModifiedBackend::new(model, move |call| answer(call, defect, &mut trigger_count))
 }
 
-/// `trigger_count`: for `WriteLost`, the number of eligible puts so far; for `RestoresFlaky`, 1 once the first restore has failed.
+/// `trigger_count`: for `WriteLost`, the number of eligible puts so far; for `RestoresFlaky`, 1 once the first restore has failed;
+/// for `NamedTimeLosesItem`, 1 after a restore that named its time.
 fn answer(mut call: Call<'_>, defect: Defect, trigger_count: &mut u64) -> Answer {
     let (operation, input) = (call.operation, &mut call.input);
     let is_restored_table = input["TableName"]
@@ -122,6 +125,21 @@ fn answer(mut call: Call<'_>, defect: Defect, trigger_count: &mut u64) -> Answer
                 });
                 return answer;
             }
+        }
+        (Defect::NamedTimeLosesItem, "RestoreTableToPointInTime") => {
+            *trigger_count = input.get("RestoreDateTime").is_some().into();
+        }
+        (Defect::NamedTimeLosesItem, "Scan")
+            if *trigger_count == 1
+                && input["TableName"]
+                    .as_str()
+                    .is_some_and(|it| it.ends_with("-past")) =>
+        {
+            let mut answer = call.forward();
+            edit_response(&mut answer, |output| {
+                output["Items"].as_array_mut().and_then(Vec::pop);
+            });
+            return answer;
         }
         (Defect::WriteLost, "PutItem")
             if input.get("ConditionExpression").is_none()

@@ -44,9 +44,12 @@ impl Suspect {
             _ => self.turns.words(),
         };
         let mut entry = Entry::new(standing, subject.title()).with("turns", turns);
-        entry
-            .facts
-            .extend(facts.map(|it| ("witness".to_owned(), it)));
+        entry.facts.extend(
+            facts
+                .into_iter()
+                .flatten()
+                .map(|it| ("witness".to_owned(), it)),
+        );
         Entry {
             sides: Some(Sides {
                 expected: rule.unwrap_or_else(|| "the same as on the baseline".to_owned()),
@@ -84,6 +87,8 @@ impl Trial {
             _ if self.is_worse() => return None,
             (_, Some(Standing::Worse)) => Standing::Undecided,
             (Subject::Path(_), Some(_)) => return None,
+            // The baseline has not shown it again either, so its first run was lucky.
+            (Subject::Path(_), None) if suspect.turns.wrong_on_change == 0 => Standing::LeftOut,
             (Subject::Path(_), None) => Standing::Undecided,
             (Subject::Unjudged, _) => Standing::Unsteady,
         })

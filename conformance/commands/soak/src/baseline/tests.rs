@@ -79,6 +79,11 @@ fn a_path_that_the_change_no_longer_shows_is_not_judged() {
     let both = || run(&[(BACKUP, false), (RESTORE, false)]);
     let lost = gate(|_| [both(), run(&[(BACKUP, false)])]);
     assert_eq!(lost, (3, 6, vec![Standing::Undecided]));
+    let lucky = gate(|turn| match turn {
+        0 => [both(), run(&[(BACKUP, false)])],
+        _ => backups([false, false]),
+    });
+    assert_eq!(lucky, (0, 4, vec![]));
     let after_a_miss = |is_wrong| {
         gate(|turn| match turn {
             0 => [both(), run(&[(BACKUP, false)])],

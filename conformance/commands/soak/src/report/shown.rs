@@ -39,7 +39,7 @@ pub struct Shown {
 pub(crate) struct Defect {
     pub example: String,
     /// The rule that the example breaks, and the facts of its witness.
-    pub witness: Option<(String, String)>,
+    pub witness: Option<(String, Vec<String>)>,
     pub is_wrong_data: bool,
     /// The paths and features without which a run cannot show it.
     pub needs: BTreeSet<String>,
@@ -139,10 +139,10 @@ impl Sources<'_> {
         }
         let paths = self.paths.in_witness(violation).into_iter();
         let hiding = paths.filter(|_| is_hidden_by_wrong_items(violation));
-        let words = Vec::from_iter(facts.iter().map(|it| it.words.as_str()));
+        let words = Vec::from_iter(facts.iter().map(|it| it.words.clone()));
         Defect {
             example: violation.witness.summary.clone(),
-            witness: Some((violation.about().to_owned(), words.join("\n"))),
+            witness: Some((violation.about().to_owned(), words)),
             is_wrong_data: Harm::of(violation) == Harm::WrongData,
             needs,
             hidden_by: hiding.map(|it| format!("{it}: {WRONG_ITEMS}")).collect(),
