@@ -22,7 +22,6 @@ Examples:
     --start-cmd './db -p {port}'                fail only on what got worse
   lookback soak --aws --region eu-west-1        the plan for AWS, and its cost
   lookback soak --sql postgres                  a PostgreSQL of its own
-  lookback soak --sql ours.toml --url postgresql://db/empty    your own commands
 
 A violation is reported with the fewest facts that contradict each other (docs/soak.md).
 
@@ -90,7 +89,7 @@ pub struct SoakArgs {
     /// What the service promises: dynamodb, dynamodb-observed, dynamodb-exclusive, snapshot, log-prefix, statement, postgresql,
     /// yugabytedb, or a file [default: dynamodb with --endpoint or --aws; with --sql what the store profile names; else
     /// dynamodb-exclusive; a run of --regressions keeps its own]
-    #[arg(long, value_name = "NAME|FILE")]
+    #[arg(long, value_name = "NAME|FILE", help_heading = "Checker")]
     pub contract: Option<String>,
     /// What the service does not offer, so that the run does not use it: a feature such as pitr, exports or ion, or an
     /// operation (docs/soak.md); may be repeated
@@ -106,7 +105,7 @@ pub struct SoakArgs {
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
     /// First repeat the runs in this folder, which found violations before; a new violation is added, one JSON file each
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, value_name = "DIR", help_heading = KNOWN_HEADING)]
     pub regressions: Option<PathBuf>,
     /// The violations that the service is known to have; only others fail the run
     #[arg(long, value_name = "FILE", conflicts_with = "dry_run", help_heading = KNOWN_HEADING)]

@@ -6,16 +6,23 @@ use lookback_checker::Contract;
 use lookback_conformance::server::Running;
 use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::soak::Report;
-use lookback_reference::Choices;
+use lookback_reference::{Buckets, Choices, Service, Settings};
 use serde_json::Value;
 
-use super::defective::Defect;
+use super::defective::{Defect, backend};
 use super::expectations::STEPS;
-use super::{plan, record, serve, service, with_defect};
+use super::{plan, record, serve, service};
 use crate::program::{CommandOutput, program, run_to_end};
 
 async fn having(defect: Defect) -> Running {
-    serve(ClockKind::Real, Box::new(with_defect(defect))).await
+    let mut choices = Choices::exact();
+    choices.restorable_lag_us = 0;
+    let settings = Settings {
+        choices,
+        ..Settings::default()
+    };
+    let model = Service::new(settings).with_buckets(Buckets::Absent);
+    serve(ClockKind::Real, Box::new(backend(model, defect))).await
 }
 
 async fn soak(words: String) -> CommandOutput {
@@ -49,6 +56,8 @@ async fn a_new_loss_heads_every_report_and_a_known_one_passes() {
     let out = gate(&correct, &losing, &options).await;
     assert_eq!(out.status, Some(1), "{}{}", out.out, out.err);
     assert!(out.out.starts_with("WORSE: "), "{}", out.out);
+    let prefixes = Vec::from_iter(out.err.lines().filter(|it| it.starts_with("every name")));
+    assert_ne!(prefixes[0], prefixes[1]);
     let read = |path| std::fs::read_to_string(path).unwrap();
     for report in [&out.out, &read(&html), &read(&junit)] {
         let title = "got worse: on-demand-backup: wrong items";
