@@ -1,6 +1,6 @@
 //! Connects `lookback soak` to its target, directly and through the fault proxy.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use lookback_client::ConnectOptions;
 use lookback_launch::started::{Instance, Launcher};
@@ -40,7 +40,11 @@ impl SoakTarget {
     ///
     /// # Errors
     /// The service does not respond, or cannot be reached through a proxy.
-    pub async fn start(args: &SoakArgs, load: &LoadSettings) -> Result<Self, CommandError> {
+    pub async fn start(
+        args: &SoakArgs,
+        load: &LoadSettings,
+        launcher: &mut Option<Launcher>,
+    ) -> Result<Self, CommandError> {
         if args.aws.aws {
             if load.faults {
                 return Err(CommandError("a saved run with faults cannot be repeated with --aws; leave out --regressions".to_owned()));
@@ -59,12 +63,11 @@ impl SoakTarget {
         let options = args.at.connect_options();
         let mut instance = None;
         let lacks = UnsupportedCapabilities::declare(&args.lacks, &[]).map_err(CommandError)?;
-        if let Some(command) = &args.start_cmd {
-            instance = Some(
-                Launcher::start_first(command, options.clone(), lacks.needs().collect())
-                    .await?
-                    .1,
-            );
+        if let Some(launcher) = launcher {
+            instance = Some(launcher.start().await?);
+        } else if let Some(command) = &args.start_cmd {
+            let first = Launcher::start_first(command, options.clone(), lacks.needs().collect());
+            (*launcher, instance) = Some(first.await?).unzip();
         }
         let started = instance.as_ref().map(|it| it.describe());
         let (url, server, name) = match started.map_or(&args.at.endpoint, |it| &it.url) {
@@ -124,9 +127,7 @@ impl SoakTarget {
             None => Arc::new(endpoint),
         };
         // A request that the proxy delays, or that a restart cuts off, may create something after its call has ended.
-        let own = || {
-            OwnedRun::on_endpoint(endpoint.clone(), &Options::new().prefix, &args.at).searching()
-        };
+        let own = || OwnedRun::on_endpoint(endpoint.clone(), &fresh_prefix(), &args.at).searching();
         let owned = (args.at.endpoint.is_some() || args.persistent).then(own);
         Ok(Self {
             target: owned.as_ref().map_or(endpoint, |it| it.target.clone()),
@@ -137,6 +138,19 @@ impl SoakTarget {
             instance,
             _embedded_server: server,
         })
+    }
+}
+
+/// The start of the names of a run. It is a time, so two builds that begin together, and may share an S3, would get the same.
+pub fn fresh_prefix() -> String {
+    static LAST: Mutex<String> = Mutex::new(String::new());
+    let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
+    loop {
+        let prefix = Options::new().prefix;
+        if prefix != *last {
+            last.clone_from(&prefix);
+            return prefix;
+        }
     }
 }
 
