@@ -2,6 +2,7 @@
 //! Item programs read and write items; recovery programs back up, restore, export and import tables.
 
 pub mod args;
+mod baseline;
 mod monitor;
 mod services;
 
@@ -10,6 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use futures::future::OptionFuture;
 use lookback_command::{Signals, counted};
 use lookback_gate::causes::{self, Gate};
 use lookback_traffic::program::Programs;
@@ -26,12 +28,11 @@ use crate::explore::expectations::Expectations;
 use crate::explore::exploration::Exploration;
 use crate::explore::known::{KnownCauses, Matchers};
 use crate::explore::message::EquivalentMessages;
-use crate::explore::recovery::{Explorer, Summary, load_regressions};
+use crate::explore::recovery::{Explorer, Settings, Summary, load_regressions};
 use crate::explore::report::{Report, RunInfo};
 use crate::explore::save::{Event, Saver};
 use crate::explore::sdk::SdkCheck;
 use crate::explore::{corpus, table};
-use crate::run::Options;
 use args::{ExploreArgs, Focus};
 use monitor::Monitor;
 use services::Service;
@@ -57,7 +58,7 @@ pub async fn run(args: &ExploreArgs) -> Result<u8, CommandError> {
         update_expectations: args.update_expectations,
         junit: args.junit.as_ref(),
     };
-    let gate = Gate::open(options, &[&args.json])?;
+    let gate = Gate::open(options, &[&args.json, &args.html])?;
     let expectations = gate
         .file_to_read()?
         .map(Expectations::read)
@@ -71,6 +72,7 @@ pub async fn run(args: &ExploreArgs) -> Result<u8, CommandError> {
         known,
         expectations,
         gate,
+        started: Instant::now(),
     };
     let ended = match &args.report {
         Some(path) => Exploration::read(path).and_then(|mut run| {
@@ -79,7 +81,11 @@ pub async fn run(args: &ExploreArgs) -> Result<u8, CommandError> {
         }),
         None => session.explore(matchers).await,
     };
-    session.gate.close(ended)
+    match ended {
+        // The comparison has written its own reports.
+        Ok(status) if args.baseline.name().is_some() => Ok(status),
+        ended => session.gate.close(ended),
+    }
 }
 
 /// One invocation of `lookback explore`: its options, and the contents of the files that they name.
@@ -91,6 +97,7 @@ struct Session<'a> {
     /// The differences that the file of `--expectations` lists as expected.
     expectations: Expectations,
     gate: Gate<'a>,
+    started: Instant,
 }
 
 impl Session<'_> {
@@ -115,19 +122,52 @@ impl Session<'_> {
         if args.aws.aws {
             return self.explore_aws(matchers, seed, &regression_cases).await;
         }
-        let target = match &args.start_cmd {
-            Some(command) => Service::start(command, args).await?,
-            None => {
-                Service::connect(
-                    args.at.clone(),
-                    args.model_settings(seed),
-                    &Options::new().prefix,
-                )
-                .await?
-            }
-        };
+        if args.baseline.name().is_some() {
+            return Box::pin(self.explore_against_baseline(matchers, seed, &regression_cases))
+                .await;
+        }
+        let target = Service::open(args.start_cmd.as_deref(), args.at.clone(), args, seed).await?;
         self.explore_and_clean_up(target, matchers, seed, &regression_cases)
             .await
+    }
+
+    /// The service that item programs are compared with.
+    async fn connect_reference(&self, target: &Service) -> Result<Service, CommandError> {
+        let address = At {
+            endpoint: Some(self.args.against.clone()),
+            clock_url: None,
+            s3_endpoint: None,
+            ..self.args.at.clone()
+        };
+        Service::connect(address, Default::default(), &target.prefix).await
+    }
+
+    fn recovery_settings(&self, seed: u64, target: &Service) -> Result<Settings, CommandError> {
+        let args = self.args;
+        let mut settings =
+            args.recovery_settings(seed, target.has_movable_clock, Some(&target.prefix))?;
+        settings.gate = self.expectations.gate(args.tier);
+        settings.gate.judges_whole_programs |= args.update_expectations;
+        settings.programs.has_situations =
+            args.update_expectations || !self.expectations.predates_situations();
+        settings.programs.has_every_state =
+            args.update_expectations || !self.expectations.predates_every_state();
+        settings.is_guided = args.expectations.is_none();
+        if let Some(budget) = args.budget_of_time() {
+            settings.searches_until = Some(self.started + budget.for_recovery);
+            settings.ends_at = Some(self.started + budget.whole);
+        }
+        Ok(settings)
+    }
+
+    /// The progress and the limits of the item programs.
+    fn control(&self, settings: &Settings) -> Arc<CampaignControl> {
+        let budget = self.args.budget_of_time();
+        Arc::new(CampaignControl {
+            wait_max: Some(Duration::from_secs(settings.wait_s_max)),
+            searches_until: budget.map(|it| self.started + it.for_search),
+            ..CampaignControl::default()
+        })
     }
 
     /// Explores, and then deletes what is left in the services that outlive the run.
@@ -139,14 +179,7 @@ impl Session<'_> {
         regression_cases: &[Case],
     ) -> Result<u8, CommandError> {
         let (signals, supervisor_signals) = (listen()?, listen()?);
-        let reference_address = At {
-            endpoint: Some(self.args.against.clone()),
-            clock_url: None,
-            s3_endpoint: None,
-            ..self.args.at.clone()
-        };
-        let reference =
-            Service::connect(reference_address, Default::default(), &target.prefix).await?;
+        let reference = self.connect_reference(&target).await?;
         let owned = Vec::from_iter(target.owned.iter().chain(&reference.owned));
         let expired = async { Some(target.owned.as_ref()?.until_expired().await) };
         let no_tables = async |it: &Service| Some(it.table_watch.as_ref()?.problem().await);
@@ -163,15 +196,6 @@ impl Session<'_> {
             }
         };
         let (status, completion) = supervise(&owned, supervisor_signals, work).await;
-        if let Some(instance) = &target.instance
-            && let Err(why) = instance.prove_clock_again().await
-        {
-            lookback_command::print_diagnostic(&format!(
-                "not judged, whatever the report says: {why}"
-            ));
-            self.gate.set_incomplete(&format!("the clock: {why}"));
-            return Ok(completion.status(crate::report::outcome::NOT_JUDGED));
-        }
         Ok(completion.status(status.unwrap_or(Ok(INTERRUPTED))?))
     }
 
@@ -187,33 +211,19 @@ impl Session<'_> {
     ) -> Result<u8, CommandError> {
         let (args, focus) = (self.args, self.args.focus()?);
         let (pair, plan) = self.plan_item_programs(target, reference, matchers, seed)?;
-        let mut settings =
-            args.recovery_settings(seed, target.has_movable_clock, Some(&target.prefix))?;
-        settings.gate = self.expectations.gate(args.tier);
-        settings.gate.judges_whole_programs |= args.update_expectations;
-        settings.programs.has_situations =
-            args.update_expectations || !self.expectations.predates_situations();
-        settings.programs.has_every_state =
-            args.update_expectations || !self.expectations.predates_every_state();
+        let settings = self.recovery_settings(seed, target)?;
         let sdk = SdkCheck::default();
-        let factory = if args.sdk {
-            sdk.wrap(target.factory.clone())
+        let explorer = if args.sdk {
+            let factory = sdk.wrap(target.factory.clone()).ok_or_else(|| {
+                CommandError("this build has no AWS SDK; build it with `--features sdk`".to_owned())
+            })?;
+            Explorer::new(factory, settings.clone())
         } else {
-            Some(target.factory.clone())
+            target.explorer(args, settings.clone())
         };
-        let factory = factory.ok_or_else(|| {
-            CommandError("this build has no AWS SDK; build it with `--features sdk`".to_owned())
-        })?;
-        let explorer = Explorer::new(factory, settings.clone());
-        let control = Arc::new(CampaignControl {
-            wait_max: Some(Duration::from_secs(settings.wait_s_max)),
-            ..CampaignControl::default()
-        });
-        let mut monitor = Monitor {
-            signals,
-            items: Arc::clone(&control),
-            recovery: Arc::clone(&settings.shared),
-        };
+        let control = self.control(&settings);
+        let shared = vec![Arc::clone(&settings.shared)];
+        let mut monitor = Monitor::new(signals, &control, shared, settings.ends_at);
 
         let mut summary = Summary::default();
         let should_continue = |summary: &Summary| {
@@ -225,14 +235,8 @@ impl Session<'_> {
                 explorer.explore(&mut summary).await;
             }
         };
-        monitor
-            .run(
-                "recovery steps",
-                &explorer.progress,
-                args.shard.share(settings.steps),
-                recovery_phase,
-            )
-            .await;
+        let total = args.shard.share(settings.steps);
+        monitor.run_recovery(&explorer, total, recovery_phase).await;
         sdk.report(&mut summary, &settings.gate);
 
         let started = Instant::now();
@@ -267,6 +271,18 @@ impl Session<'_> {
             monitor
                 .run("findings shrunk", &saver.done, saver.total(), saving)
                 .await?;
+        }
+        let first = target
+            .started
+            .as_ref()
+            .map(|(_, it)| it.prove_clock_again());
+        let first_error = OptionFuture::from(first).await.and_then(Result::err);
+        if let Some(why) = first_error.or(explorer.clock_error().await) {
+            lookback_command::print_diagnostic(&format!(
+                "not judged, whatever the report says: {why}"
+            ));
+            self.gate.set_incomplete(&format!("the clock: {why}"));
+            return Ok(crate::report::outcome::NOT_JUDGED);
         }
         Ok(if control.ended.load(Ordering::Relaxed) {
             INTERRUPTED
@@ -344,7 +360,7 @@ impl Session<'_> {
             notes.push(format!("{omitted} were left out, because the expectations were written without them: run once with --update-expectations\n"));
         }
         notes.extend(location.map(|it| format!("ran in {it}\n")));
-        print(&(run.text(&self.known) + &notes.concat()));
+        print(&(table_of_paths(&run.recovery) + &run.text(&self.known) + &notes.concat()));
         if let Some(path) = &args.json {
             lookback_command::write(path, &Location::add_to_json(location, run.json()))?;
         }
@@ -362,6 +378,13 @@ impl Session<'_> {
         }
         Ok(run.exit_status())
     }
+}
+
+/// The table that `check` prints too.
+fn table_of_paths(summary: &Summary) -> String {
+    let rows = summary.table_of_paths().into_iter();
+    let rows = rows.map(|(name, counts)| (name, counts.map(|it| (it.right, it.wrong, it.no_data))));
+    lookback_runner::report::paths::table_of_counts(rows)
 }
 
 /// `--known`: prints the known differences of all targets as Markdown, or writes them into the file `into`.
@@ -384,17 +407,24 @@ fn print_agreements(corpus_source: &Source, report_files: &[PathBuf]) -> Result<
     Ok(())
 }
 
+/// The number of steps of a saved case, and a line for each.
+fn outline(path: &Path) -> (usize, String) {
+    let text = lookback_command::read(path).unwrap_or_default();
+    let case = crate::case::load::parse("", "", &text);
+    let count = case.map_or(0, |it| it.steps.len());
+    (count, lookback_runner::explain::outline(path))
+}
+
 /// Prints what became of a finding, with the command that runs its saved case.
 fn print_save_event(args: &ExploreArgs, event: Event<'_>) {
     match event {
-        Event::Saved {
-            cause, path, steps, ..
-        } => print(&format!(
-            "\nshrunk to {}: {cause}\n{}  {}\n",
-            counted(steps, "step"),
-            lookback_runner::explain::outline(path),
-            args.check_command(path)
-        )),
+        Event::Saved { cause, path, .. } => {
+            let ((count, outline), command) = (outline(path), args.check_command(path));
+            let count = counted(count, "step");
+            print(&format!(
+                "\nshrunk to {count}: {cause}\n{outline}  {command}\n"
+            ));
+        }
         Event::NotReproduced { cause, program, .. } => print(&format!(
             "\nprogram {program} does not show this again: {cause}\n"
         )),

@@ -22,6 +22,7 @@ mod docs;
 mod drill;
 mod explore;
 #[cfg(unix)]
+mod explore_baseline;
 mod explore_interrupted;
 mod explore_recovery;
 mod faulty_cases;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::StreamExt as _;
 use lookback_client::retry::Backoff;
@@ -51,7 +51,12 @@ impl Pair {
     }
 
     /// Like [`Self::run`], with a limit for each wait.
-    async fn run_within(&self, program: &Program, name: &str, wait_max: Duration) -> ProgramResult {
+    pub(crate) async fn run_within(
+        &self,
+        program: &Program,
+        name: &str,
+        wait_max: Duration,
+    ) -> ProgramResult {
         let prefix = format!("{}-{name}", self.prefix);
         let mut reference = Side::new((self.reference)(), &prefix).with_wait_max(wait_max);
         let mut target = Side::new((self.target)(), &prefix).with_wait_max(wait_max);
@@ -63,7 +68,7 @@ impl Pair {
     }
 
     /// Polls an unreachable target, and returns whether it responded before the attempts ran out.
-    async fn reconnects(&self) -> bool {
+    pub(crate) async fn reconnects(&self) -> bool {
         let target = (self.target)();
         let probe = Request::of("ListTables", &json!({ "Limit": 1 }));
         Backoff::default()
@@ -103,6 +108,17 @@ pub struct CampaignControl {
     /// The limit of each wait in real time (`--max-wait`).
     #[doc(hidden)]
     pub wait_max: Option<Duration>,
+    /// No program starts after this time (`--minutes`).
+    #[doc(hidden)]
+    pub searches_until: Option<Instant>,
+}
+
+impl CampaignControl {
+    /// Whether the time is up. A run compares at least one program.
+    pub(crate) fn is_late(&self) -> bool {
+        self.searches_until.is_some_and(|it| Instant::now() >= it)
+            && self.steps.load(Ordering::Relaxed) > 0
+    }
 }
 
 /// The occurrences of one cause, that is, of one class of differences.
@@ -182,7 +198,7 @@ pub async fn explore_shard(
         })
         // Results arrive in program order, so that every run with this seed reports the same first difference.
         .buffered(plan.jobs.max(1));
-    while result.steps < shard.share(plan.steps) {
+    while result.steps < shard.share(plan.steps) && !control.is_late() {
         let (number, program_result) = match programs.next().await {
             Some((number, Ok(program_result))) => (number, program_result),
             Some((_, Err(_))) => {
@@ -216,7 +232,7 @@ pub async fn explore_shard(
 }
 
 impl CampaignResult {
-    fn add(&mut self, pair: &Pair, number: u64, program_result: ProgramResult) {
+    pub(crate) fn add(&mut self, pair: &Pair, number: u64, program_result: ProgramResult) {
         self.programs += 1;
         self.steps += program_result.steps;
         self.coverage.merge(program_result.coverage);

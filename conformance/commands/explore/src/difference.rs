@@ -177,7 +177,7 @@ fn body_differences(
     differences
 }
 
-fn body(outcome: &Outcome) -> Value {
+pub(crate) fn body(outcome: &Outcome) -> Value {
     match outcome {
         Outcome::Answer(answer) => answer.json.clone().unwrap_or_default(),
         Outcome::Pages(value) => value.clone(),
@@ -286,7 +286,7 @@ fn visit_differences(
 
 /// A path without table and attribute names, so that differences in any attribute of an item fall into one class. Table
 /// names are `${...}` placeholders or start with `lb-`.
-fn generic_path(segments: &[String]) -> String {
+pub(crate) fn generic_path(segments: &[String]) -> String {
     let mut path = String::new();
     for name in segments {
         path.push('/');
@@ -324,7 +324,7 @@ fn is_reported_leaf(name: &str) -> bool {
 }
 
 /// Describes a value by its JSON type, so that a cause does not depend on the data.
-fn describe_shape(value: Option<&Value>) -> String {
+pub(crate) fn describe_shape(value: Option<&Value>) -> String {
     match value {
         None => "nothing".to_owned(),
         Some(Value::Object(members)) if members.is_empty() => "{}".to_owned(),

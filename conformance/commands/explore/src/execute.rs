@@ -1,7 +1,7 @@
 //! Runs one item program on the target and on the reference service, and compares their responses. Each service, with the
 //! program's tables on it, is a [`Side`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_traffic::program::{Body, Program, ProgramStep, Reading};
 use serde_json::{Value, json};
@@ -10,6 +10,7 @@ use super::coverage::Coverage;
 use super::difference::{Cause, Kind, between};
 use super::message::EquivalentMessages;
 use super::side::{Outcome, Side};
+use crate::baseline::parts::{Part, wrong_parts};
 use lookback_cases::target::Unreachable;
 
 // Former names, kept for compatibility.
@@ -35,7 +36,7 @@ pub struct Difference {
 }
 
 /// The result of one program.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct ProgramResult {
     /// How many calls were compared.
     pub steps: u64,
@@ -54,6 +55,12 @@ pub struct ProgramResult {
     /// Why the rest of the program was not judged, if a wait ran out.
     #[doc(hidden)]
     pub timed_out: Option<String>,
+    /// The responses that were judged: each is the index of a step, and 0 for its call or the number of a read after it.
+    #[doc(hidden)]
+    pub judged: BTreeSet<Vec<String>>,
+    /// What is wrong in them, by addresses that begin like that.
+    #[doc(hidden)]
+    pub wrong_parts: BTreeMap<Vec<String>, Difference>,
 }
 
 /// Runs a program on both services, up to the first difference after which their states may differ.
@@ -81,17 +88,16 @@ pub async fn execute(
             step_index,
             &step,
             equivalent,
-            (&expected, &found),
-            target,
+            [(reference, &expected), (target, &found)],
         );
     }
     if in_sync && result.are_ready(reference, target) {
         for (step_index, step) in program.steps.iter().enumerate() {
             let (expected, found) = futures::join!(reference.call(step), target.call(step));
             let step_index = step_index + program.tables.len();
-            let outcomes = (&expected, &found);
+            let outcomes = [(&*reference, &expected), (&*target, &found)];
             let differences_before = result.differences.len();
-            if !result.compare(program, step_index, step, equivalent, outcomes, target) {
+            if !result.compare(program, step_index, step, equivalent, outcomes) {
                 break;
             }
             if !result.are_ready(reference, target) {
@@ -102,18 +108,18 @@ pub async fn execute(
             }
             let mut in_sync = true;
             let has_differed = result.differences.len() > differences_before;
-            for read in read_backs(step) {
-                let (expected, found) = futures::join!(reference.call(&read), target.call(&read));
-                for cause in between(program, &read, equivalent, &expected, &found) {
+            for (position, read) in read_backs(step).iter().enumerate() {
+                let (expected, found) = futures::join!(reference.call(read), target.call(read));
+                let causes = between(program, read, equivalent, &expected, &found);
+                let outcomes = [(&*reference, &expected), (&*target, &found)];
+                let parts = wrong_parts(program, read, &causes, outcomes);
+                result.note_judged((step_index, step), position + 1, parts);
+                for cause in causes {
                     in_sync &= !implies_diverged_state(&cause);
                     result.differences.push(Difference {
                         step: step_index,
                         request: step.text(),
-                        cause: Cause {
-                            operation: step.operation.clone(),
-                            at: format!("{READ_BACK_PREFIX}{}", cause.at),
-                            ..cause
-                        },
+                        cause: as_read_back(step, cause),
                         expected: describe_outcome(target, &expected),
                         found: describe_outcome(target, &found),
                     });
@@ -128,6 +134,15 @@ pub async fn execute(
         }
     }
     result
+}
+
+/// The cause of a difference in reading an item back, as that of the step which wrote it.
+fn as_read_back(step: &ProgramStep, cause: Cause) -> Cause {
+    Cause {
+        operation: step.operation.clone(),
+        at: format!("{READ_BACK_PREFIX}{}", cause.at),
+        ..cause
+    }
 }
 
 /// An outcome as one line of text, with placeholders for the table names and ARNs of `service`.
@@ -174,6 +189,26 @@ fn implies_diverged_state(cause: &Cause) -> bool {
 }
 
 impl ProgramResult {
+    /// Notes a response to a step's call, if `read` is 0, or else to that read after it.
+    fn note_judged(&mut self, (index, step): (usize, &ProgramStep), read: usize, parts: Vec<Part>) {
+        let response = vec![index.to_string(), read.to_string()];
+        for part in parts {
+            let difference = Difference {
+                step: index,
+                request: step.text(),
+                cause: match read {
+                    0 => part.cause,
+                    _ => as_read_back(step, part.cause),
+                },
+                expected: part.expected,
+                found: part.found,
+            };
+            let address = [response.clone(), part.address].concat();
+            self.wrong_parts.insert(address, difference);
+        }
+        self.judged.insert(response);
+    }
+
     /// Whether the tables of both services are ready for the next step. If not, the rest of the program is not judged.
     fn are_ready(&mut self, reference: &Side, target: &Side) -> bool {
         let timed_out = target.timed_out().or(reference.timed_out());
@@ -189,14 +224,23 @@ impl ProgramResult {
         step_index: usize,
         step: &ProgramStep,
         equivalent: &EquivalentMessages,
-        (expected, found): (&Outcome, &Outcome),
-        target: &Side,
+        outcomes: [(&Side, &Outcome); 2],
     ) -> bool {
+        let [(_, expected), (target, found)] = outcomes;
         self.steps += 1;
         self.coverage.add(step, expected);
         match found {
             Outcome::Answer(answer) if answer.not_implemented().is_some() => {
                 self.missing.insert(step.operation.clone());
+                let cause = Cause {
+                    operation: step.operation.clone(),
+                    kind: Kind::Refused,
+                    at: String::new(),
+                    expected: "a response".to_owned(),
+                    found: "no such operation".to_owned(),
+                };
+                let parts = wrong_parts(program, step, &[cause], outcomes);
+                self.note_judged((step_index, step), 0, parts);
                 return !is_write(&step.operation) || !expected.is_ok();
             }
             Outcome::Answer(answer) if answer.is_throttle() => {
@@ -210,6 +254,8 @@ impl ProgramResult {
             _ => {}
         }
         let causes = between(program, step, equivalent, expected, found);
+        let parts = wrong_parts(program, step, &causes, outcomes);
+        self.note_judged((step_index, step), 0, parts);
         self.different += u64::from(!causes.is_empty());
         let mut in_sync = true;
         for cause in causes {

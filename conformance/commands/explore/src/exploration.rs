@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use lookback_command::CommandError;
+use lookback_gate::baseline::Comparison;
 use lookback_gate::causes::{Gate, not_offered};
 use lookback_gate::junit::Status;
 use serde::{Deserialize, Serialize};
@@ -23,13 +24,21 @@ pub struct Exploration {
     /// The results of the backup and restore programs, and of the saved regression cases.
     #[serde(default)]
     pub recovery: Summary,
+    /// With a baseline: the comparison, which alone decides the outcome.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub against_baseline: Option<Comparison>,
 }
 
 impl Exploration {
     /// Combines the results of the item programs and of the recovery programs.
     pub fn new(mut items: Report, recovery: Summary) -> Self {
         items.interrupted |= recovery.interrupted;
-        Self { items, recovery }
+        Self {
+            items,
+            recovery,
+            against_baseline: None,
+        }
     }
 
     /// Reads a file that holds the output of [`Self::json`].
@@ -67,7 +76,13 @@ impl Exploration {
         let has_ended_early = items.lost.is_some() || recovery.lost.is_some();
         let has_new_item_differences = items.unjudged().next().is_some();
         let has_coverage_gaps = !items.gaps.is_empty();
-        if has_ended_early {
+        if let Some(comparison) = &self.against_baseline {
+            match comparison.exit_status() {
+                0 => (0, "pass"),
+                1 => (1, "difference"),
+                status => (status, "unknown"),
+            }
+        } else if has_ended_early {
             (2, "error")
         } else if has_new_item_differences || recovery.has_new_findings() {
             (1, "difference")

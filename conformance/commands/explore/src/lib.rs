@@ -4,10 +4,13 @@
 //! - [`campaign::explore`] runs programs of item operations on two services and compares every response; [`shrink::shrink`]
 //!   minimises one, and [`assertion`] or [`case_file`] turns it into a test case.
 //! - [`exploration::Exploration`] is the report of both. [`expectations`] and [`known`] decide which differences fail a run.
+//! - `baseline` decides instead by a second build of the service.
 //! - [`save`] shrinks the new findings of a run and saves them as cases; [`corpus`] maintains the files of known differences.
 
 pub mod agreement;
 pub mod assertion;
+#[doc(hidden)]
+pub mod baseline;
 mod batch;
 pub mod campaign;
 pub mod case_file;
@@ -19,6 +22,7 @@ mod essential;
 pub mod execute;
 pub mod expectations;
 pub mod exploration;
+mod instances;
 pub mod known;
 pub mod message;
 pub mod normalise;

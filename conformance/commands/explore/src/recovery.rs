@@ -5,19 +5,29 @@
 
 mod campaign;
 mod execute;
+mod itinerary;
+mod paths;
 mod regressions;
 mod shrink;
 mod summary;
 
-use std::sync::Arc;
+use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
 
 use lookback_cases::run::Shared;
-use lookback_command::Shard;
+use lookback_command::{CommandError, Shard};
+use lookback_launch::started::{Instance, Launcher};
 use lookback_traffic::recovery::Programs;
+use lookback_traffic::recovery::situation::Path;
 
 use crate::campaign::TargetFactory;
 use crate::expectations::Gate;
+use crate::instances::Instances;
+pub(crate) use execute::{Execution, case_of, model_failure};
+#[doc(hidden)]
+pub use paths::PathCounts;
 pub use regressions::load_regressions;
 pub use shrink::Reproduction;
 pub use summary::{Finding, Summary};
@@ -44,6 +54,15 @@ pub struct Settings {
     pub gate: Gate,
     /// State that all cases share: the capabilities declared missing, and the interrupt flag.
     pub shared: Arc<Shared>,
+    /// Whether the first responses guide the later programs. Expectations need the same programs whatever the responses.
+    #[doc(hidden)]
+    pub is_guided: bool,
+    /// No program goes on after this time (`--minutes`), unless it is one of the first.
+    #[doc(hidden)]
+    pub searches_until: Option<Instant>,
+    /// No attempt to shrink starts after this time.
+    #[doc(hidden)]
+    pub ends_at: Option<Instant>,
 }
 
 impl Default for Settings {
@@ -58,13 +77,16 @@ impl Default for Settings {
             programs: Programs::default(),
             gate: Gate::default(),
             shared: Arc::default(),
+            is_guided: false,
+            searches_until: None,
+            ends_at: None,
         }
     }
 }
 
 /// Runs, shrinks and replays recovery programs on one service.
 pub struct Explorer {
-    target: TargetFactory,
+    pub(crate) instances: Arc<Instances>,
     settings: Settings,
     /// Whether the target has a movable clock that a run can advance.
     has_movable_clock: bool,
@@ -72,6 +94,8 @@ pub struct Explorer {
     batch_count: AtomicU64,
     /// The program steps that have finished, for a progress display.
     pub progress: AtomicU64,
+    /// The paths on which a recovery has been judged, for the same.
+    judged_paths: Mutex<BTreeSet<Path>>,
 }
 
 impl Explorer {
@@ -87,11 +111,60 @@ impl Explorer {
             settings.programs.length /= 3;
         }
         Self {
-            target,
+            instances: Arc::new(Instances::of_target(target)),
             settings,
             has_movable_clock,
             batch_count: AtomicU64::new(0),
             progress: AtomicU64::new(0),
+            judged_paths: Mutex::default(),
         }
+    }
+
+    /// An explorer of a service that Lookback has started. On a movable clock it starts further processes, up to `jobs`.
+    #[doc(hidden)]
+    pub fn started(
+        launcher: Launcher,
+        first: Arc<Instance>,
+        jobs: Option<usize>,
+        settings: Settings,
+    ) -> Self {
+        Self {
+            instances: Arc::new(Instances::started(launcher, first.clone(), jobs)),
+            ..Self::new(Arc::new(move || first.clone()), settings)
+        }
+    }
+
+    /// An explorer of a new process of the service, if Lookback starts it.
+    pub(crate) async fn renewed(&self) -> Result<Self, CommandError> {
+        Ok(Self {
+            instances: self.instances.renewed().await?,
+            settings: self.settings.clone(),
+            has_movable_clock: self.has_movable_clock,
+            batch_count: AtomicU64::new(0),
+            progress: AtomicU64::new(0),
+            judged_paths: Mutex::default(),
+        })
+    }
+
+    pub(crate) fn settings(&self) -> &Settings {
+        &self.settings
+    }
+
+    /// On how many paths a recovery has been judged, and how many there are.
+    #[doc(hidden)]
+    pub fn judged_paths(&self) -> (usize, usize) {
+        let count = self.judged_paths.lock().map_or(0, |it| it.len());
+        (count, Path::ALL.len())
+    }
+
+    /// Whether the time of the whole run is up.
+    pub(crate) fn is_late(&self) -> bool {
+        self.settings.ends_at.is_some_and(|it| Instant::now() >= it)
+    }
+
+    /// Why nothing can be judged, if a process that Lookback has started has stopped following its moved clock.
+    #[doc(hidden)]
+    pub async fn clock_error(&self) -> Option<String> {
+        self.instances.clock_error().await
     }
 }

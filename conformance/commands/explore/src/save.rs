@@ -15,7 +15,7 @@ use crate::difference::Cause;
 use crate::exploration::Exploration;
 use crate::recovery::{Explorer, Finding};
 use crate::report::CauseReport;
-use crate::shrink::shrink_until;
+use crate::shrink::{Shrunk, shrink_until};
 
 /// Which findings are saved, and where.
 #[derive(Clone, Debug, Default)]
@@ -34,6 +34,18 @@ pub struct Options {
     pub keeps_going: bool,
     /// The maximum number of attempts to shrink one program.
     pub tries_max: u32,
+}
+
+impl Options {
+    /// The folder for the cases, if `source` is the corpus.
+    #[doc(hidden)]
+    pub fn folder_in(&self, source: &Source) -> PathBuf {
+        match (&self.folder, source) {
+            (Some(folder), _) => folder.clone(),
+            (None, Source::Folder(root)) => root.join("traces"),
+            (None, Source::BuiltIn) => PathBuf::from("traces"),
+        }
+    }
 }
 
 /// What became of one finding.
@@ -76,11 +88,7 @@ pub struct Saver<'a> {
 impl<'a> Saver<'a> {
     /// Selects the findings of `run` to save. `source` is the corpus, which determines the default folder.
     pub fn new(options: &'a Options, source: &Source, run: &'a Exploration) -> Self {
-        let folder = match (&options.folder, source) {
-            (Some(folder), _) => folder.clone(),
-            (None, Source::Folder(root)) => root.join("traces"),
-            (None, Source::BuiltIn) => PathBuf::from("traces"),
-        };
+        let folder = options.folder_in(source);
         // One defect often shows as missing, extra and changed items at once, so start with one finding for each kind of
         // backup, restore or export. That kind is the part of `cause` before the colon.
         let mut recovery_kinds = BTreeSet::new();
@@ -159,7 +167,7 @@ impl<'a> Saver<'a> {
                 cause_report.first().0,
                 &cause_report.cause,
                 tries_max,
-                stop,
+                || stop.load(Ordering::Relaxed) || explorer.is_late(),
             )
             .await
             else {
@@ -169,17 +177,8 @@ impl<'a> Saver<'a> {
                 });
                 continue;
             };
-            let (text, note) = match asserting_case(pair, &shrunk, command).await {
-                Some(text) => (text, ""),
-                None => (
-                    case_file::text(&shrunk, &self.run.items.target, command),
-                    " (no clause is known to decide this: the case only observes)",
-                ),
-            };
-            let name = case_file::name(
-                self.options.target.as_deref().unwrap_or("explored"),
-                &shrunk,
-            );
+            let target = &self.run.items.target;
+            let (name, text, note) = item_case(pair, &shrunk, self.options, target, command).await;
             self.write(
                 &format!("{}{note}", cause_report.cause),
                 &name,
@@ -199,8 +198,7 @@ impl<'a> Saver<'a> {
         steps: usize,
         observe: impl Fn(Event<'_>),
     ) -> Result<(), CommandError> {
-        let path = path_for_case(&self.folder, name, text);
-        lookback_command::write(&path, text)?;
+        let path = write_case(&self.folder, name, text)?;
         self.done.fetch_add(1, Ordering::Relaxed);
         observe(Event::Saved {
             cause,
@@ -209,6 +207,30 @@ impl<'a> Saver<'a> {
         });
         Ok(())
     }
+}
+
+/// The name and the text of the case for a shrunk item program, and a note if it asserts nothing.
+pub(crate) async fn item_case(
+    pair: &Pair,
+    shrunk: &Shrunk,
+    options: &Options,
+    target: &str,
+    command: &str,
+) -> (String, String, &'static str) {
+    let name = case_file::name(options.target.as_deref().unwrap_or("explored"), shrunk);
+    match asserting_case(pair, shrunk, command).await {
+        Some(text) => (name, text, ""),
+        None => (
+            name,
+            case_file::text(shrunk, target, command),
+            " (no clause is known to decide this: the case only observes)",
+        ),
+    }
+}
+
+pub(crate) fn write_case(folder: &Path, name: &str, text: &str) -> Result<PathBuf, CommandError> {
+    let path = path_for_case(folder, name, text);
+    lookback_command::write(&path, text).map(|()| path)
 }
 
 /// The first path for `name` that is free or already holds `text`. A saved case is never overwritten, even if it is unreadable

@@ -1,6 +1,6 @@
 //! Shrinks a program to the smallest one to which two services still respond differently.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use lookback_traffic::program::{Program, program};
 
@@ -28,39 +28,50 @@ pub async fn shrink(
     cause: &Cause,
     tries_max: u32,
 ) -> Option<Shrunk> {
-    let never = AtomicBool::new(false);
-    shrink_until(pair, plan, program_number, cause, tries_max, &never).await
+    shrink_until(pair, plan, program_number, cause, tries_max, || false).await
 }
 
-/// Like [`shrink`], but returns the smallest program so far once `stop` is set.
+/// Like [`shrink`], but returns the smallest program so far once `stops` says so.
 pub(crate) async fn shrink_until(
     pair: &Pair,
     plan: &Plan,
     program_number: u64,
     cause: &Cause,
     tries_max: u32,
-    stop: &AtomicBool,
+    stops: impl Fn() -> bool,
 ) -> Option<Shrunk> {
     static NEXT_ID: AtomicU64 = AtomicU64::new(0);
-    let reproduce = async |candidate: &Program| {
+    let reproduce = |candidate: Program| async move {
         let table_name_tag = format!("s{}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
-        let result = pair.run(candidate, &table_name_tag).await;
+        let result = pair.run(&candidate, &table_name_tag).await;
         let mut differences = result.differences.into_iter();
-        differences.find(|difference| difference.cause == *cause)
+        Some((differences.find(|it| it.cause == *cause)?, ()))
     };
+    let shrunk = shrink_by(plan, program_number, tries_max, stops, reproduce).await;
+    shrunk.map(|(shrunk, ())| shrunk)
+}
+
+/// The smallest program for which `reproduce` returns a difference, with what else it has returned.
+pub(crate) async fn shrink_by<T, F: Future<Output = Option<(Difference, T)>>>(
+    plan: &Plan,
+    program_number: u64,
+    tries_max: u32,
+    stops: impl Fn() -> bool,
+    reproduce: impl Fn(Program) -> F,
+) -> Option<(Shrunk, T)> {
     let mut tree = program(plan.programs, plan.seed, program_number);
     let mut best = tree.current();
-    let mut difference = reproduce(&best).await?;
+    let (mut difference, mut more) = reproduce(best.clone()).await?;
     let mut tries = 0;
     let mut has_candidate = tree.simplify();
-    while has_candidate && tries < tries_max && !stop.load(Ordering::Relaxed) {
-        // A service in this process never waits, so nothing else would get to set `stop`.
+    while has_candidate && tries < tries_max && !stops() {
+        // A service in this process never waits, so nothing else would get to stop it.
         tokio::task::yield_now().await;
         let candidate = tree.current();
         tries += 1;
-        has_candidate = match reproduce(&candidate).await {
+        has_candidate = match reproduce(candidate.clone()).await {
             Some(found) => {
-                (best, difference) = (candidate, found);
+                (best, (difference, more)) = (candidate, found);
                 tree.simplify()
             }
             None => tree.complicate(),
@@ -69,9 +80,10 @@ pub(crate) async fn shrink_until(
     // The steps after the difference are irrelevant. `difference.step` also counts one CreateTable request per table.
     best.steps
         .truncate((difference.step + 1).saturating_sub(best.tables.len()));
-    Some(Shrunk {
+    let shrunk = Shrunk {
         program: best,
         difference,
         tries,
-    })
+    };
+    Some((shrunk, more))
 }

@@ -66,7 +66,7 @@ pub struct BenchArgs {
     pub into: Vec<PathBuf>,
 }
 
-fn minutes(text: &str) -> Result<f64, String> {
+pub(crate) fn minutes(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
         Ok(number) if number > 0.0 && number <= 1_440.0 => Ok(number),
         _ => Err("give minutes, more than 0".to_owned()),

@@ -3,14 +3,16 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use clap::builder::Resettable;
-use clap::{Args, ValueEnum};
+use clap::{ArgGroup, Args, ValueEnum};
 use lookback_command::Shard;
 use lookback_reference::Settings;
 
 use crate::cli::CommandError;
 use crate::cli::args::{AwsArgs, BudgetArgs, start_command};
+use crate::cli::baseline::BaselineArgs;
 use crate::cli::connection::At;
 use crate::explain::quote;
 use crate::explore::{recovery, save};
@@ -24,8 +26,8 @@ Examples:
   lookback explore --seed 7        the reference server, compared with the model
   lookback explore --start-cmd 'moto_server -p {port}' --focus recovery \\
     --regressions found/
-  lookback explore --endpoint http://127.0.0.1:5001 \\
-    --against http://127.0.0.1:5004
+  lookback explore --baseline-cmd 'main/emulator -p {port}' \\
+    --start-cmd './emulator -p {port}' --minutes 2
 
 A new difference is shrunk and saved as a case (docs/exploration.md).
 
@@ -38,6 +40,8 @@ Examples:
   lookback explore --seed 7        the reference server, compared with the model
   lookback explore --start-cmd 'moto_server -p {port}' --focus recovery \\
     --regressions found/
+  lookback explore --baseline-cmd 'main/emulator -p {port}' \\
+    --start-cmd './emulator -p {port}' --minutes 2
   lookback explore --endpoint http://127.0.0.1:8000 --expectations known.json \\
     --update-expectations
   lookback explore --endpoint http://127.0.0.1:8000 --focus items --tier data \\
@@ -77,7 +81,9 @@ const KNOWN: &str = "Known differences";
 #[derive(Clone, Debug, Args)]
 #[group(skip)]
 #[command(
+    group(ArgGroup::new("goes_on").args(["keep_going", "minutes"]).multiple(true)),
     mut_arg("endpoint", |arg| arg.value_parser(url_or_model).help("The service to explore: a URL, or model [default: a reference server on a free loopback port]")),
+    mut_group("baseline_build", |group| group.conflicts_with_all(["expectations", "aws", "choices", "report", "target", "sdk", "known", "agree"])),
     mut_arg("aws", |arg| arg.conflicts_with("choices")),
     mut_arg("budget", |arg| arg.conflicts_with("shrink_tries")),
     mut_arg("access_key", |arg| arg.requires(Resettable::Reset)),
@@ -88,8 +94,10 @@ pub struct ExploreArgs {
     pub at: At,
     /// Start the service on port {port} by this command, and move its clock
     #[arg(long, value_name = "COMMAND", value_parser = start_command, display_order = 0)]
-    #[arg(conflicts_with_all = ["endpoint", "clock_url", "aws", "choices", "report", "jobs"])]
+    #[arg(conflicts_with_all = ["endpoint", "clock_url", "aws", "choices", "report"])]
     pub start_cmd: Option<String>,
+    #[command(flatten)]
+    pub(crate) baseline: BaselineArgs,
     #[command(flatten)]
     pub aws: AwsArgs,
     #[command(flatten)]
@@ -109,10 +117,13 @@ pub struct ExploreArgs {
     /// Start programs until they have N steps, and finish each; with --focus all, recovery programs get N/10 more [default: 10000; 1000 for recovery on a real clock]
     #[arg(long, value_name = "N")]
     pub steps: Option<u64>,
+    /// Keep going for this time, shrinking included, or until --steps; slow services can exceed it
+    #[arg(long, value_name = "N", value_parser = crate::cli::bench::args::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
+    pub(crate) minutes: Option<f64>,
     /// Continue after a new difference, and group differences by cause
     #[arg(long)]
     pub keep_going: bool,
-    /// Concurrent programs [default: 8 item programs, 16 recovery programs; 1 on a shared movable clock]
+    /// Concurrent programs [default: 8 item programs, 16 recovery programs; 1 on a shared movable clock; with --start-cmd, up to 4 processes for each core]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub jobs: Option<u16>,
     /// Classify differences by what is known of this target: corpus/exploration/NAME.json
@@ -140,6 +151,9 @@ pub struct ExploreArgs {
     /// Write the report as JUnit XML
     #[arg(long, value_name = "FILE", conflicts_with_all = ["known", "agree"], help_heading = KNOWN)]
     pub(crate) junit: Option<PathBuf>,
+    /// With a baseline: write the comparison as one page of HTML
+    #[arg(long, value_name = "FILE", requires = "baseline_build", help_heading = KNOWN)]
+    pub(crate) html: Option<PathBuf>,
     /// Check only this tier and the more important ones: data, behaviour or wording
     #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN)]
     pub tier: Tier,
@@ -158,8 +172,8 @@ pub struct ExploreArgs {
     /// How the explored model or reference server decides what the documentation leaves open
     #[arg(long, value_enum, help_heading = RECOVERY)]
     pub choices: Option<ChoiceMode>,
-    /// With --keep-going: shrink the first N causes [default: 0; 8 with --regressions]
-    #[arg(long, value_name = "N", requires = "keep_going", help_heading = SHRINKING)]
+    /// With --keep-going or --minutes: shrink the first N causes [default: 0; 3 with --minutes or a baseline; 8 with --regressions]
+    #[arg(long, value_name = "N", requires = "goes_on", help_heading = SHRINKING)]
     pub shrink: Option<usize>,
     /// Maximum number of attempts to shrink one program [default: 1500; 0 with --aws, because each is billed]
     #[arg(long, value_name = "N", default_value = "1500", hide_default_value = true, default_value_if("aws", "true", "0"), help_heading = SHRINKING)]
@@ -196,6 +210,19 @@ pub struct ExploreArgs {
     pub corpus: Option<PathBuf>,
 }
 
+/// The times after the start at which the recovery programs, all programs, and the run end.
+pub(super) struct TimeBudget {
+    pub for_recovery: Duration,
+    pub for_search: Duration,
+    pub whole: Duration,
+}
+
+/// The share of `--minutes` that is kept for shrinking, and the share of the rest that recovery programs get beside item programs.
+const SHARE_OF_SHRINKING: f64 = 0.2;
+const SHARE_OF_RECOVERY: f64 = 0.75;
+/// More than any run reaches.
+const STEPS_WITHOUT_LIMIT: u64 = 1 << 56;
+
 impl ExploreArgs {
     /// Which kinds of programs to run. Fails if the options contradict each other.
     pub(super) fn focus(&self) -> Result<Focus, CommandError> {
@@ -226,11 +253,32 @@ impl ExploreArgs {
     }
 
     pub(super) fn keeps_going(&self) -> bool {
-        self.keep_going || self.update_expectations
+        self.keep_going || self.update_expectations || self.minutes.is_some()
     }
 
     pub(super) fn item_steps(&self) -> u64 {
-        self.steps.unwrap_or(10_000)
+        self.steps.unwrap_or(match self.minutes {
+            Some(_) => STEPS_WITHOUT_LIMIT,
+            None => 10_000,
+        })
+    }
+
+    /// How the time of `--minutes` is divided.
+    pub(super) fn budget_of_time(&self) -> Option<TimeBudget> {
+        let whole = Duration::from_secs_f64(self.minutes? * 60.0);
+        let for_search = match self.save_options().findings_max {
+            0 => whole,
+            _ => whole.mul_f64(1.0 - SHARE_OF_SHRINKING),
+        };
+        let for_recovery = match self.focus() {
+            Ok(Focus::All) => for_search.mul_f64(SHARE_OF_RECOVERY),
+            _ => for_search,
+        };
+        Some(TimeBudget {
+            for_recovery,
+            for_search,
+            whole,
+        })
     }
 
     /// Which findings are minimised and saved as cases, and where.
@@ -240,12 +288,14 @@ impl ExploreArgs {
         options.target.clone_from(&self.target);
         options.findings_max = self.shrink.unwrap_or(if self.regressions.is_some() {
             8
+        } else if self.minutes.is_some() || self.baseline.name().is_some() {
+            3
         } else {
             usize::from(!self.keep_going)
         });
         // With `--shrink`, several findings may be saved for one kind of backup, restore or export.
         options.repeats_kinds = self.shrink.is_some();
-        options.keeps_going = self.keep_going;
+        options.keeps_going = self.keep_going || self.minutes.is_some();
         options.tries_max = self.shrink_tries;
         options
     }
@@ -312,6 +362,7 @@ impl ExploreArgs {
             ("choices", self.choices.and_then(value_name)),
             ("seed", Some(seed.to_string())),
             ("steps", self.steps.map(|it| it.to_string())),
+            ("minutes", self.minutes.map(|it| it.to_string())),
             (
                 "shard",
                 (self.shard != Shard::default()).then(|| self.shard.to_string()),
@@ -325,7 +376,7 @@ impl ExploreArgs {
             ("regressions", self.regressions.as_deref().map(path_text)),
         ];
         let flags = [
-            (self.keeps_going(), " --keep-going"),
+            (self.keep_going || self.update_expectations, " --keep-going"),
             (self.small_data, " --small-data"),
             (self.sdk, " --sdk"),
         ];
@@ -370,7 +421,11 @@ impl ExploreArgs {
                     quote(value.as_deref().filter(|it| !it.is_empty())?)
                 ))
             });
-        format!("lookback {name}{}", String::from_iter(arguments)) + &self.aws.rerun_options()
+        let baseline = self.baseline.option().map(|it| format!(" {it}"));
+        format!(
+            "lookback {name}{}",
+            String::from_iter(arguments.chain(baseline))
+        ) + &self.aws.rerun_options()
     }
 }
 

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::explore::campaign::CampaignControl;
+use crate::explore::recovery::Explorer;
 use crate::run::Shared;
 use crate::signals::Signals;
 
@@ -16,14 +17,30 @@ const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Watches the phases of a run, and holds their stop flags.
 pub struct Monitor {
-    pub signals: Signals,
+    signals: Signals,
     /// Holds the stop flag of the random item operations.
-    pub items: Arc<CampaignControl>,
-    /// Holds the stop flag of the random backups and restores.
-    pub recovery: Arc<Shared>,
+    items: Arc<CampaignControl>,
+    /// Holds the stop flag of the random backups and restores, for each build.
+    recovery: Vec<Arc<Shared>>,
+    /// When the time of `--minutes` is up.
+    ends_at: Option<Instant>,
 }
 
 impl Monitor {
+    pub fn new(
+        signals: Signals,
+        items: &Arc<CampaignControl>,
+        recovery: Vec<Arc<Shared>>,
+        ends_at: Option<Instant>,
+    ) -> Self {
+        Self {
+            signals,
+            items: Arc::clone(items),
+            recovery,
+            ends_at,
+        }
+    }
+
     /// Runs a phase that counts `done` up to `total`. A signal asks it to stop.
     pub async fn run<T>(
         &mut self,
@@ -32,9 +49,31 @@ impl Monitor {
         total: u64,
         phase: impl Future<Output = T>,
     ) -> T {
-        let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr())
-            .with_message(unit);
-        if let Ok(style) = ProgressStyle::with_template("{bar:30} {pos}/{len} {msg}, {elapsed}") {
+        self.watch(|| counts(unit, done, total), phase).await
+    }
+
+    /// Like [`Self::run`], for the steps of recovery programs and the paths that they have judged.
+    pub async fn run_recovery<T>(
+        &mut self,
+        explorer: &Explorer,
+        total: u64,
+        phase: impl Future<Output = T>,
+    ) -> T {
+        let progress = || {
+            let (judged, all) = explorer.judged_paths();
+            let steps = counts("recovery steps", &explorer.progress, total);
+            format!("{steps}, {judged} of {all} paths judged")
+        };
+        self.watch(progress, phase).await
+    }
+
+    pub async fn watch<T>(
+        &mut self,
+        progress: impl Fn() -> String,
+        phase: impl Future<Output = T>,
+    ) -> T {
+        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
+        if let Ok(style) = ProgressStyle::with_template("{spinner} {wide_msg}") {
             bar.set_style(style);
         }
         let interval = if bar.is_hidden() {
@@ -43,22 +82,39 @@ impl Monitor {
             REDRAW_INTERVAL
         };
         let mut phase = Box::pin(phase);
+        let mut ticks = tokio::time::interval_at(tokio::time::Instant::now() + interval, interval);
+        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let result = loop {
             tokio::select! {
                 result = &mut phase => break result,
                 () = self.signals.next() => {
-                    self.recovery.interrupted.store(true, Ordering::Relaxed);
+                    for shared in &self.recovery {
+                        shared.interrupted.store(true, Ordering::Relaxed);
+                    }
                     self.items.ended.store(true, Ordering::Relaxed);
                 }
-                () = tokio::time::sleep(interval) => {
-                    bar.set_position(done.load(Ordering::Relaxed).min(total));
+                _ = ticks.tick() => {
+                    let time = match self.ends_at {
+                        Some(at) => format!("{} s left", at.saturating_duration_since(Instant::now()).as_secs()),
+                        None => format!("{} s", bar.elapsed().as_secs()),
+                    };
+                    let line = format!("{}, {time}", progress());
                     if bar.is_hidden() {
-                        lookback_command::print_diagnostic(&format!("progress: {}/{total} {unit}, {} s", bar.position(), bar.elapsed().as_secs()));
+                        lookback_command::print_diagnostic(&format!("progress: {line}"));
                     }
+                    bar.set_message(line);
                 }
             }
         };
         bar.finish_and_clear();
         result
+    }
+}
+
+/// A total that no run can reach stands for no limit.
+fn counts(unit: &str, done: &AtomicU64, total: u64) -> String {
+    match done.load(Ordering::Relaxed) {
+        done if total > u64::from(u32::MAX) => format!("{done} {unit}"),
+        done => format!("{}/{total} {unit}", done.min(total)),
     }
 }

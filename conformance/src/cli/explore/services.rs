@@ -19,7 +19,7 @@ use crate::cli::owned::OwnedRun;
 use crate::explore::campaign::{CampaignControl, TargetFactory, explore_shard};
 use crate::explore::corpus;
 use crate::explore::known::Matchers;
-use crate::explore::recovery::{Explorer, Summary};
+use crate::explore::recovery::{self, Explorer, Summary};
 use crate::run::Options;
 use crate::server::Running;
 use crate::target::model::Model;
@@ -41,7 +41,7 @@ pub struct Service {
     /// Set for a service at an endpoint.
     pub table_watch: Option<Arc<TableWatch>>,
     /// Set if Lookback has started the service.
-    pub instance: Option<Arc<Instance>>,
+    pub started: Option<(Launcher, Arc<Instance>)>,
     /// Keeps the reference server alive.
     _embedded_server: Option<Running>,
 }
@@ -56,7 +56,7 @@ impl Service {
             prefix: Options::new().prefix,
             owned: None,
             table_watch: None,
-            instance: None,
+            started: None,
             _embedded_server: None,
         }
     }
@@ -82,18 +82,51 @@ impl Service {
         }
     }
 
-    /// Starts the service of `--start-cmd`, and starts it again whenever a request ends it.
-    pub async fn start(command: &str, args: &ExploreArgs) -> Result<Self, CommandError> {
-        let mut connection = args.at.clone();
+    /// The service that `command` starts, or else the one at the endpoint in `connection`.
+    pub async fn open(
+        command: Option<&str>,
+        connection: At,
+        args: &ExploreArgs,
+        seed: u64,
+    ) -> Result<Self, CommandError> {
+        match command {
+            Some(command) => Self::start(command, connection, args).await,
+            None => {
+                Self::connect(
+                    connection,
+                    args.model_settings(seed),
+                    &Options::new().prefix,
+                )
+                .await
+            }
+        }
+    }
+
+    /// The explorer of its recovery programs.
+    pub fn explorer(&self, args: &ExploreArgs, settings: recovery::Settings) -> Explorer {
+        match self.started.clone() {
+            Some((launcher, first)) => {
+                Explorer::started(launcher, first, args.jobs.map(usize::from), settings)
+            }
+            None => Explorer::new(self.factory.clone(), settings),
+        }
+    }
+
+    /// Starts a service, and starts it again whenever a request ends it.
+    async fn start(
+        command: &str,
+        mut connection: At,
+        args: &ExploreArgs,
+    ) -> Result<Self, CommandError> {
         connection.resolve_defaults(false, None).await?;
         let lacks = args.unsupported()?.needs().collect();
-        let (_, instance) =
+        let (launcher, instance) =
             Launcher::start_first(command, connection.connect_options(), lacks).await?;
         instance.keep_running();
         let description = instance.describe().clone();
         Ok(Self {
             has_movable_clock: description.movable_clock,
-            instance: Some(instance.clone()),
+            started: Some((launcher, instance.clone())),
             ..Self::with_real_clock(Arc::new(move || instance.clone()), &description.name)
         })
     }

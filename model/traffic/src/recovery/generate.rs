@@ -80,11 +80,7 @@ impl Programs {
             has_every_state: self.has_every_state,
             ..Generator::new(rng, self.wait_s_max)
         };
-        let data = if self.has_small_data {
-            Data::Small
-        } else {
-            Data::Random
-        };
+        let data = self.data_of_crossings();
         // The activities would use up a short time, so then every third program has a crossing instead of them.
         let is_short = self.wait_s_max < DAY_S;
         if self.has_situations && is_short && number % 3 == 2 {
@@ -117,10 +113,33 @@ impl Programs {
         }
         generator.finish()
     }
+
+    /// The shortest program that shows whether a path works at all: plain items, which are changed after their capture.
+    #[doc(hidden)]
+    pub fn draw_plain(&self, seed: u64, path: Path) -> Program {
+        let mut generator = Generator::new(SeededRng::new(seed, path as u64), self.wait_s_max);
+        generator.take_plainly(path);
+        generator.finish()
+    }
+
+    /// A program that consists of one pair. It is empty if that would wait too long.
+    #[doc(hidden)]
+    pub fn draw_pair(&self, seed: u64, number: u64, pair: Pair) -> Program {
+        let mut generator = Generator::new(SeededRng::new(seed, number), self.wait_s_max);
+        generator.cross(pair, self.data_of_crossings());
+        generator.finish()
+    }
+
+    fn data_of_crossings(&self) -> Data {
+        match self.has_small_data {
+            true => Data::Small,
+            false => Data::Random,
+        }
+    }
 }
 
 /// Each pair once, from this position in their fixed order on.
-fn pairs_from(first: u64) -> impl Iterator<Item = Pair> {
+pub fn pairs_from(first: u64) -> impl Iterator<Item = Pair> {
     let count = Pair::all().count() as u64;
     (0..count).filter_map(move |it| {
         Pair::all().nth(((first % count + it) * PAIR_STRIDE % count) as usize)

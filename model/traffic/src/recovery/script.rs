@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::situation::{Pair, Situation};
+use super::situation::{Pair, Path, Situation};
 use super::state::{Prediction, Reason, State};
 use super::timeline::{BACKUP_TOLERANCE_S, JOB_S_MAX, RESTORABLE_LAG_S_MAX, Version, VersionRange};
 use super::{Id, Program, Step};
@@ -51,6 +51,9 @@ pub struct Origin {
     /// The pair of situation and path whose comparison is complete with this step.
     #[doc(hidden)]
     pub pair: Option<Pair>,
+    /// The path by which the items are being recovered.
+    #[doc(hidden)]
+    pub path: Option<Path>,
 }
 
 impl Script {
@@ -265,8 +268,9 @@ impl Writer<'_> {
     }
 
     /// Like [`Self::set_origin`], for steps that are needed to recover items.
-    fn set_recovery_origin(&mut self, subject: &str, clause: &'static str) {
+    fn set_recovery_origin(&mut self, path: Path, subject: &str, clause: &'static str) {
         self.set_origin(subject, clause);
+        self.origin.path = Some(path);
         self.origin.is_needed_for_recovery = true;
     }
 

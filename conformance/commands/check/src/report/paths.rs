@@ -3,6 +3,7 @@
 //!
 //! The `data-*` cases send generated edge-case items through each path: unusual keys, extreme values and large sizes.
 
+mod counts;
 mod proof;
 mod shows;
 
@@ -22,6 +23,8 @@ use crate::finding::{Blamed, Findings, RecoveryPath, Tier, Verdict};
 use crate::pattern::difference::shortened;
 use crate::run::{CaseResult, PathQuestion};
 use crate::words;
+#[doc(hidden)]
+pub use counts::table_of_counts;
 use shows::{Ending, Shows, live_defect, of_live_table, of_path};
 
 /// The opening and closing markers around the generated table in a Markdown file.
@@ -321,11 +324,12 @@ impl Cell {
 
     /// The answer with its counts or its reason.
     pub fn in_words(&self) -> String {
-        let counts = format!(
-            "{} of {}",
-            self.wrong_count,
-            counted(self.compared_count, "case")
-        );
+        self.in_words_of(&counted(self.compared_count, "case"))
+    }
+
+    /// `compared` is the number of what was compared, with its noun.
+    fn in_words_of(&self, compared: &str) -> String {
+        let counts = format!("{} of {compared}", self.wrong_count);
         match (self.answer, self.wrong_count) {
             (Answer::NotProved(missing), _) => format!("{}: no case has {missing}", self.word()),
             (Answer::RightForPaths, _) => {
@@ -387,6 +391,17 @@ fn path_cell(column: Option<RecoveryPath>, cases: &[(&Case, Shows)]) -> Cell {
         Answer::NotJudged
     };
     Cell::new(column_name(column), answer, &shown)
+}
+
+/// The table for a terminal, from the name of each row and its lines.
+pub(super) fn table(rows: impl IntoIterator<Item = (&'static str, String)>) -> String {
+    let mut lines = lookback_gate::lines::Lines::new(2, 19, None);
+    rows.into_iter()
+        .for_each(|(name, text)| lines.line(name, &text));
+    match lines.text() {
+        text if text.is_empty() => text,
+        text => format!("what comes back\n{text}\n"),
+    }
 }
 
 /// A Markdown table with a row for each service and a column for each path. It shows today's services, so it leaves out a

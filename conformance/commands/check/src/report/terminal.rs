@@ -148,17 +148,11 @@ fn in_full(case: &JudgedCase, layout: Layout) -> String {
 
 /// For the live table and each recovery path, whether the right data comes back.
 fn table_of_paths(paths: &Row, report: &Judged) -> String {
-    let mut lines = Lines::new(2, 19, None);
-    for cell in paths.cells_to_show(report) {
-        lines.line(cell.name, &cell.in_words());
-        for remark in paths.remarks(&cell, report).iter().take(REMARKS_MAX) {
-            lines.line("", &format!("  {remark}"));
-        }
-    }
-    match lines.text() {
-        text if text.is_empty() => text,
-        text => format!("what comes back\n{text}\n"),
-    }
+    super::paths::table(paths.cells_to_show(report).iter().map(|cell| {
+        let remarks = paths.remarks(cell, report).into_iter().take(REMARKS_MAX);
+        let remarks = String::from_iter(remarks.map(|it| format!("\n  {it}")));
+        (cell.name, cell.in_words() + &remarks)
+    }))
 }
 
 /// Counts the `cases` that are worse than the expectations say.

@@ -1,19 +1,23 @@
 //! Probes which recovery features a service offers, then runs recovery programs in batches.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
 use lookback_cases::run::Verdict;
 use lookback_cases::tier::Tier;
-use lookback_traffic::recovery::situation::Pair;
+use lookback_traffic::recovery::situation::{Pair, Path};
 use lookback_traffic::recovery::{Feature, Program};
 
 use super::execute::{Abort, Execution, model_failure};
+use super::itinerary::{FIRST_PROGRAMS, Itinerary};
 use super::{Explorer, Finding, Summary};
+use crate::baseline::Builds;
 
 /// The batch size for a service without a movable clock. Its programs run concurrently, so that their waits overlap.
-const BATCH_PROGRAMS: usize = 32;
+const BATCH_PROGRAMS: usize = FIRST_PROGRAMS as usize;
 /// The longest that a feature probe may wait in real time. It is short, because a service reports a missing feature at once.
 const PROBE_WAIT_S_MAX: u64 = 2;
 
@@ -21,9 +25,14 @@ impl Explorer {
     /// Runs programs until the configured number of steps is reached. Unless `keeps_going` is set, stops after the first batch
     /// with a new finding.
     pub async fn explore(&self, summary: &mut Summary) {
+        self.explore_beside(summary, None).await;
+    }
+
+    /// Like [`Self::explore`]. With `builds`, those get every result, and say when to stop.
+    pub(crate) async fn explore_beside(&self, summary: &mut Summary, builds: Option<&Builds<'_>>) {
         let started = Instant::now();
         summary.lost = self
-            .run_batches(summary)
+            .run_batches(summary, builds)
             .await
             .err()
             .map(|error| error.to_string());
@@ -31,9 +40,13 @@ impl Explorer {
         summary.interrupted = self.is_interrupted();
     }
 
-    async fn run_batches(&self, summary: &mut Summary) -> Result<(), Abort> {
+    async fn run_batches(
+        &self,
+        summary: &mut Summary,
+        builds: Option<&Builds<'_>>,
+    ) -> Result<(), Abort> {
         let settings = &self.settings;
-        let missing = self.missing_features(summary).await?;
+        let (missing, wrong) = self.probe(summary, builds).await?;
         if [
             Feature::Backups,
             Feature::PointInTimeRecovery,
@@ -47,60 +60,120 @@ impl Explorer {
         if settings.programs.has_situations {
             summary.situations = Pair::all().map(|it| (it.name().to_owned(), 0)).collect();
         }
-        let mut generated_steps = 0;
-        let mut programs = (0..)
-            .map_while(|number| {
-                // The first batch uses only small tables: emulators are slow on large ones, and most defects show on small ones.
-                let mut generator = settings.programs;
-                generator.has_small_data |=
-                    !self.has_movable_clock && number < BATCH_PROGRAMS as u64;
-                let program = (generated_steps < settings.steps)
-                    .then(|| generator.draw(settings.seed, number))?;
-                generated_steps += program.steps().len() as u64;
-                Some((number, program))
-            })
-            .filter(|(number, _)| settings.shard.contains(*number))
-            .map(|(_, program)| program.without(|feature| missing.contains(&feature)))
-            .peekable();
-        let batch_size = if self.has_movable_clock {
-            1
-        } else {
-            BATCH_PROGRAMS
+        let mut itinerary = Itinerary::new(settings, self.has_movable_clock, missing, wrong);
+        let batches_max = self.instances.count_max.unwrap_or(1);
+        let has_enough = |summary: &Summary| match builds {
+            Some(builds) => builds.has_enough(),
+            None => !settings.keeps_going && summary.has_new_findings(),
         };
-        while programs.peek().is_some()
-            && !self.is_interrupted()
-            && (settings.keeps_going || !summary.has_new_findings())
-        {
-            let batch = programs.by_ref().take(batch_size).collect();
-            let count_progress = |program: &Program| {
-                self.progress
-                    .fetch_add(program.steps().len() as u64, Ordering::Relaxed);
+        let is_late = || {
+            settings
+                .searches_until
+                .is_some_and(|it| Instant::now() >= it)
+        };
+        let count_progress = |program: &Program| {
+            let steps = program.steps().len() as u64;
+            self.progress.fetch_add(steps, Ordering::Relaxed);
+        };
+        let (mut running, mut ended) = (FuturesUnordered::new(), BTreeMap::new());
+        let (mut started_count, mut recorded_count) = (0, 0);
+        loop {
+            while running.len() < batches_max && !self.is_interrupted() && !has_enough(summary) {
+                let batch = std::iter::from_fn(|| itinerary.next()).take(self.batch_size());
+                let (numbers, batch): (Vec<_>, Vec<_>) = batch.unzip();
+                let opened = numbers.first().and_then(|it| itinerary.opened_path(*it));
+                // However short its time, a run judges every path.
+                let until = settings.searches_until.filter(|_| opened.is_none());
+                if batch.is_empty() || (until.is_some() && is_late()) {
+                    break;
+                }
+                let position = started_count;
+                started_count += 1;
+                running.push(async move {
+                    let executions =
+                        self.run_batch(batch, settings.wait_s_max, until, builds, count_progress);
+                    (position, opened, executions.await)
+                });
+            }
+            let Some((position, opened, executions)) = running.next().await else {
+                return Ok(());
             };
-            for execution in self
-                .execute(batch, settings.wait_s_max, count_progress)
-                .await?
-            {
-                self.record(summary, execution).await;
+            let executions = executions?;
+            if let Some((path, execution)) = opened.zip(executions.first()) {
+                itinerary.note_opening(path, execution.wrong_paths().contains(&path));
+            }
+            if let Ok(mut paths) = self.judged_paths.lock() {
+                let judged = executions.iter().flat_map(|it| it.judged(&settings.gate));
+                paths.extend(judged.filter_map(|it| it.path));
+            }
+            ended.insert(position, executions);
+            // Results count in the order of their programs, so that the report does not depend on which ends first.
+            while let Some(executions) = ended.remove(&recorded_count) {
+                recorded_count += 1;
+                let is_wanted = builds.is_some() || !has_enough(summary);
+                for execution in executions {
+                    summary
+                        .leftovers
+                        .extend_from_slice(&execution.run.leftovers);
+                    if is_wanted {
+                        self.record(summary, execution).await;
+                    }
+                }
             }
             // An in-process target never yields, which would starve the signal handling and progress display in this task.
             tokio::task::yield_now().await;
         }
-        Ok(())
     }
 
-    /// Runs a small probe program for each feature, and returns the features that the service does not offer.
-    async fn missing_features(&self, summary: &mut Summary) -> Result<BTreeSet<Feature>, Abort> {
+    fn batch_size(&self) -> usize {
+        match self.has_movable_clock {
+            true => 1,
+            false => BATCH_PROGRAMS,
+        }
+    }
+
+    async fn run_batch(
+        &self,
+        batch: Vec<Program>,
+        wait_s_max: u64,
+        until: Option<Instant>,
+        builds: Option<&Builds<'_>>,
+        on_finished: impl Fn(&Program),
+    ) -> Result<Vec<Execution>, Abort> {
+        let executions = self.execute(batch, wait_s_max, until, on_finished).await?;
+        if let Some(builds) = builds {
+            let followed = builds.follow(&executions, wait_s_max).await;
+            followed.map_err(Abort::Baseline)?;
+        }
+        Ok(executions)
+    }
+
+    /// Runs a small probe program for each feature. Returns the features that the service does not offer, and the paths that fail.
+    async fn probe(
+        &self,
+        summary: &mut Summary,
+        builds: Option<&Builds<'_>>,
+    ) -> Result<(BTreeSet<Feature>, BTreeSet<Path>), Abort> {
         let features = Feature::ALL.iter().filter(|(feature, _)| {
             self.settings.programs.has_situations || !feature.is_for_situations()
         });
-        let probes = features
-            .clone()
-            .map(|(feature, _)| feature.probe())
-            .collect();
-        let mut missing = BTreeSet::new();
-        for (&(feature, name), probe) in
-            features.zip(self.execute(probes, PROBE_WAIT_S_MAX, |_| {}).await?)
-        {
+        let probes = Vec::from_iter(features.clone().map(|(feature, _)| feature.probe()));
+        let batches = probes.chunks(self.batch_size());
+        let batches =
+            batches.map(|it| self.run_batch(it.to_vec(), PROBE_WAIT_S_MAX, None, builds, |_| {}));
+        let probes = futures::future::try_join_all(batches)
+            .await?
+            .into_iter()
+            .flatten();
+        let (mut missing, mut wrong) = (BTreeSet::new(), BTreeSet::new());
+        for (&(feature, name), probe) in features.zip(probes) {
+            // The probes of an export's or an import's variants say nothing about the rest of their path.
+            if matches!(
+                feature,
+                Feature::SystemBackups | Feature::Exports | Feature::IncrementalExports
+            ) {
+                wrong.extend(probe.wrong_paths());
+            }
             summary.leftovers.extend_from_slice(&probe.run.leftovers);
             // A probe may wait only briefly. If it needs longer but `--max-wait` allows that for the real programs, its
             // "unsupported" verdict does not show that the feature is missing.
@@ -124,24 +197,22 @@ impl Explorer {
                 }
             }
         }
-        Ok(missing)
+        Ok((missing, wrong))
     }
 
     /// Adds one program's results to `summary`. Its findings count only if the reference model passes the same case.
     async fn record(&self, summary: &mut Summary, execution: Execution) {
         summary.programs += 1;
         summary.steps += execution.program.steps().len() as u64;
-        summary
-            .leftovers
-            .extend_from_slice(&execution.run.leftovers);
-        for description in execution.verified() {
-            *summary.verified.entry(description.to_owned()).or_default() += 1;
+        for judged in execution.judged(&self.settings.gate) {
+            summary.count(&judged);
         }
-        for pair in execution.passed_steps().filter_map(|it| it.pair) {
+        for (pair, is_right) in execution.pairs() {
+            summary.tried.insert(pair.name().to_owned());
             *summary
                 .situations
                 .entry(pair.name().to_owned())
-                .or_default() += 1;
+                .or_default() += u64::from(is_right);
         }
         let findings = execution.findings(&self.settings.gate);
         summary.whole_programs = self.settings.gate.judges_whole_programs;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Instant;
 
 use lookback_cases::case::{Case, load};
 use lookback_cases::finding::{Blamed, RecoveryPath};
@@ -11,22 +12,26 @@ use lookback_cases::run::{
 };
 use lookback_cases::target::model::Model;
 use lookback_cases::tier::Tier;
-use lookback_traffic::recovery::{Origin, Program, Script};
+use lookback_command::CommandError;
+use lookback_traffic::recovery::situation::Path;
+use lookback_traffic::recovery::{Program, Script};
 
 use super::{Explorer, Finding};
 use crate::expectations::Gate;
 
 /// Why a run ends early.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Abort {
+pub(crate) enum Abort {
     #[error(transparent)]
     TargetUnreachable(#[from] TargetLost),
     #[error("a generated case is invalid, which is a defect of Lookback: {0}")]
     InvalidCase(String),
+    #[error("{0}")]
+    Baseline(CommandError),
 }
 
 /// A program, the test case generated from it, and the result of running that case.
-pub(super) struct Execution {
+pub(crate) struct Execution {
     pub program: Program,
     /// The steps of the test case, each with the program step that it came from (its origin).
     pub script: Script,
@@ -40,7 +45,7 @@ impl Explorer {
     }
 
     /// Runs cases concurrently. The results are sorted by id.
-    pub(super) async fn run_cases(
+    pub(crate) async fn run_cases(
         &self,
         cases: &[Case],
         wait_s_max: u64,
@@ -63,55 +68,87 @@ impl Explorer {
             }),
             ..defaults
         };
-        judge_many(
-            &*self.target,
-            &Vec::from_iter(cases),
+        if cases.is_empty() {
+            return Ok(Vec::new());
+        }
+        let lease = self.instances.lease().await;
+        let (factory, cases) = (lease.factory(), Vec::from_iter(cases));
+        // Boxed, because callers nest deeply, and each would hold a copy on the stack.
+        Box::pin(judge_many(
+            &*factory,
+            &cases,
             self.settings.jobs,
             &options,
             on_finished,
-        )
+        ))
         .await
     }
 
-    /// Runs programs concurrently, and calls `on_finished` as each one ends.
+    /// Runs programs concurrently. Those that have not ended by `until` are abandoned, and have no result.
     pub(super) async fn execute(
         &self,
         programs: Vec<Program>,
         wait_s_max: u64,
+        until: Option<Instant>,
         on_finished: impl Fn(&Program),
     ) -> Result<Vec<Execution>, Abort> {
         let scripts: Vec<Script> = programs.iter().map(Program::script).collect();
-        let cases = scripts.iter().enumerate().map(|(position, script)| {
-            let id = format!("recovery/{position:06}");
-            load::parse(&id, &id, &script.case_file("A recovery program", "", ""))
-                .map_err(|error| Abort::InvalidCase(error.to_string()))
-        });
+        let cases = scripts.iter().enumerate();
+        let cases = cases.map(|(position, script)| case_of(script, position));
         let cases = cases.collect::<Result<Vec<_>, _>>()?;
+        let mut ended = Vec::new();
         let on_finished = |run: &CaseResult| {
+            ended.extend(until.map(|_| run.clone()));
             cases
                 .iter()
                 .zip(&programs)
                 .filter(|(case, _)| case.id == run.id)
                 .for_each(|(_, program)| on_finished(program))
         };
-        let runs = self.run_cases(&cases, wait_s_max, on_finished).await?;
-        let combined = programs.into_iter().zip(scripts).zip(cases).zip(runs);
-        Ok(combined
-            .map(|(((program, script), case), run)| Execution {
+        let running = self.run_cases(&cases, wait_s_max, on_finished);
+        let runs = match until {
+            Some(until) => tokio::time::timeout_at(until.into(), running).await.ok(),
+            None => Some(running.await),
+        };
+        let mut runs = runs.transpose()?.unwrap_or(ended);
+        let combined = programs.into_iter().zip(scripts).zip(cases);
+        let executions = combined.filter_map(|((program, script), case)| {
+            let run = runs.remove(runs.iter().position(|it| it.id == case.id)?);
+            Some(Execution {
                 program,
                 script,
                 case,
                 run,
             })
-            .collect())
+        });
+        Ok(executions.collect())
     }
 }
 
-const LIVE_TABLE: &str = "live table";
+/// The case of a program that has this position in its batch.
+pub(crate) fn case_of(script: &Script, position: usize) -> Result<Case, Abort> {
+    let id = format!("recovery/{position:06}");
+    load::parse(&id, &id, &script.case_file("A recovery program", "", ""))
+        .map_err(|error| Abort::InvalidCase(error.to_string()))
+}
+
+pub(super) const LIVE_TABLE: &str = "live table";
+
+pub(super) fn path_of(path: RecoveryPath) -> Path {
+    match path {
+        RecoveryPath::Backup => Path::Backup,
+        RecoveryPath::SystemBackup => Path::SystemBackup,
+        RecoveryPath::PointInTime => Path::PointInTime,
+        RecoveryPath::Export => Path::Export,
+        RecoveryPath::Incremental => Path::Incremental,
+        RecoveryPath::Import => Path::Import,
+    }
+}
 
 /// Runs a case on the reference model, and returns why it does not pass; `None` if it passes.
-pub(super) async fn model_failure(case: &Case) -> Option<String> {
-    match judge_case(&Model::new(Default::default()), case, 0, &Options::new()).await {
+pub(crate) async fn model_failure(case: &Case) -> Option<String> {
+    let (model, options) = (Model::new(Default::default()), Options::new());
+    match Box::pin(judge_case(&model, case, 0, &options)).await {
         Ok(run) if run.verdict == Verdict::Pass => None,
         Ok(run) => Some(explanation(&run)),
         Err(error) => Some(error.to_string()),
@@ -174,6 +211,12 @@ impl Execution {
             findings.push(Finding {
                 program: Some(self.program.ending_at(origin.step)),
                 clause: clause.to_owned(),
+                step: difference.step,
+                is_of_live_table: is_live,
+                path: match difference.blamed {
+                    Blamed::Step => origin.path.filter(|_| tier == Tier::Data),
+                    blamed => blamed.path().map(path_of),
+                },
                 has_wrong_items: difference.is_about_items,
                 former_cause: (!is_live).then(|| format!("{own_subject}: {}", difference.cause)),
                 ..Finding::new(
@@ -186,6 +229,12 @@ impl Execution {
         findings
     }
 
+    /// The paths that have returned wrong items, or none.
+    pub fn wrong_paths(&self) -> Vec<Path> {
+        let findings = self.findings(&Gate::default()).into_iter();
+        findings.filter_map(|it| it.path).collect()
+    }
+
     /// The verdict and the reason, if the program ended inconclusively: it neither passed nor failed.
     pub fn inconclusive_verdict(&self) -> Option<(Verdict, &str)> {
         match (&self.run.failure, self.run.verdict) {
@@ -193,23 +242,5 @@ impl Execution {
             (None, Verdict::Pass) => None,
             (None, verdict) => Some((verdict, self.run.reason.as_deref().unwrap_or_default())),
         }
-    }
-
-    /// The descriptions of the restores, exports and imports that verifiably returned the right items. Those whose result
-    /// may be empty are left out, because that proves nothing.
-    pub fn verified(&self) -> impl Iterator<Item = &str> {
-        self.passed_steps()
-            .filter(|it| it.compares_items && !it.may_be_empty)
-            .map(|it| it.subject.as_str())
-    }
-
-    /// The origins of the steps before the first difference.
-    pub fn passed_steps(&self) -> impl Iterator<Item = &Origin> {
-        let passed_step_count = match &self.run.failure {
-            Some(failure) => by_step(failure).first().and_then(|it| it.step).unwrap_or(0),
-            None if self.run.verdict == Verdict::Pass => usize::MAX,
-            None => 0,
-        };
-        self.script.origins().iter().take(passed_step_count)
     }
 }

@@ -2,12 +2,14 @@
 
 use std::time::{Duration, Instant};
 
+use futures::StreamExt as _;
+use futures::stream::FuturesOrdered;
 use lookback_cases::case::load;
 use lookback_cases::case::plain_data;
 use lookback_cases::tier::Tier;
 use lookback_traffic::recovery::Program;
 
-use super::execute::model_failure;
+use super::execute::{Execution, model_failure};
 use super::{Explorer, Finding};
 
 /// The batch size for a service without a movable clock, where waits take real time. Its candidates run concurrently, so that
@@ -37,45 +39,18 @@ impl Explorer {
         tries_max: u32,
         command: &str,
     ) -> Option<Reproduction> {
-        let (mut program, mut detail) = (finding.program.clone()?, finding.detail.clone());
-        let batch_size = if self.has_movable_clock {
-            1
-        } else {
-            BATCH_CANDIDATES
-        };
-        let (started, mut tried) = (Instant::now(), Vec::new());
-        let mut candidates = program.simplifications().into_iter();
-        while tried.len() < tries_max as usize
-            && started.elapsed() < DURATION_MAX
-            && !self.is_interrupted()
-        {
-            // The last step is the one that failed, so a candidate must end with the same kind of step and expected outcome.
-            let untried = candidates
-                .by_ref()
-                .filter(|it| it.ends_like(&program) && !tried.contains(it));
-            let batch: Vec<Program> = untried.take(batch_size).collect();
-            if batch.is_empty() {
-                break;
-            }
-            tried.extend_from_slice(&batch);
-            let Ok(executions) = self.execute(batch, self.settings.wait_s_max, |_| {}).await else {
-                break;
-            };
-            for execution in executions {
-                let same_finding = execution
-                    .findings(&self.settings.gate)
-                    .into_iter()
-                    .find(|it| it.cause == finding.cause);
-                if let Some(same_finding) = same_finding
-                    && model_failure(&execution.case).await.is_none()
-                {
-                    (program, detail) = (same_finding.program?, same_finding.detail);
-                    candidates = program.simplifications().into_iter();
-                    break;
-                }
-            }
-            tokio::task::yield_now().await;
-        }
+        let first = (finding.program.clone()?, finding.detail.clone());
+        let ((program, detail), tries) = self
+            .shrink_by(first, tries_max, |execution| async move {
+                let mut findings = execution.findings(&self.settings.gate).into_iter();
+                let same = findings.find(|it| it.cause == finding.cause)?;
+                model_failure(&execution.case)
+                    .await
+                    .is_none()
+                    .then_some(())?;
+                Some((same.program?, same.detail))
+            })
+            .await;
         // The case cites `finding.clause`: the id of the documented promise that the service broke, if there is one.
         let case_file = program.script().case_file(
             &finding.cause,
@@ -88,8 +63,55 @@ impl Explorer {
                 .with_plain_data(&case_file, finding.tier)
                 .await
                 .unwrap_or(case_file),
-            tries: tried.len() as u32,
+            tries,
         })
+    }
+
+    /// The smallest program that `reproduce` returns for a simpler one, with what else it has returned, and the number of tries.
+    pub(crate) async fn shrink_by<T, F: Future<Output = Option<(Program, T)>>>(
+        &self,
+        mut best: (Program, T),
+        tries_max: u32,
+        reproduce: impl Fn(Execution) -> F,
+    ) -> ((Program, T), u32) {
+        let batch_size = if self.has_movable_clock {
+            1
+        } else {
+            BATCH_CANDIDATES
+        };
+        let (started, mut tried) = (Instant::now(), Vec::new());
+        let mut candidates = best.0.simplifications().into_iter();
+        while tried.len() < tries_max as usize
+            && started.elapsed() < DURATION_MAX
+            && !self.is_late()
+            && !self.is_interrupted()
+        {
+            // The last step is the one that failed, so a candidate must end with the same kind of step and expected outcome.
+            let untried = candidates
+                .by_ref()
+                .filter(|it| it.ends_like(&best.0) && !tried.contains(it));
+            let batch: Vec<Program> = untried.take(batch_size).collect();
+            if batch.is_empty() {
+                break;
+            }
+            tried.extend_from_slice(&batch);
+            let (wait_s_max, until) = (self.settings.wait_s_max, self.settings.ends_at);
+            let Ok(executions) = self.execute(batch, wait_s_max, until, |_| {}).await else {
+                break;
+            };
+            let mut results = FuturesOrdered::from_iter(executions.into_iter().map(&reproduce));
+            let mut simpler = None;
+            // Each ends, so that it leaves nothing behind on a baseline.
+            while let Some(result) = results.next().await {
+                simpler = simpler.or(result);
+            }
+            if let Some(simpler) = simpler {
+                candidates = simpler.0.simplifications().into_iter();
+                best = simpler;
+            }
+            tokio::task::yield_now().await;
+        }
+        (best, tried.len() as u32)
     }
 
     /// The case with its requests and items spelled out, if it then still fails on the service, and passes on the model.
@@ -107,6 +129,6 @@ impl Explorer {
 
     /// How many findings can be shrunk at once.
     pub fn concurrent_shrinks(&self) -> usize {
-        self.settings.jobs
+        self.instances.count_max.unwrap_or(self.settings.jobs)
     }
 }

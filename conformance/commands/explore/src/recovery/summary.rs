@@ -1,13 +1,15 @@
 //! The results of the recovery programs and of the saved regression cases.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use lookback_cases::tier::Tier;
 use lookback_command::counted;
 use lookback_traffic::recovery::Program;
+use lookback_traffic::recovery::situation::Path;
 use serde::{Deserialize, Serialize};
 
+use super::PathCounts;
 use crate::expectations::Gate;
 use crate::report::truncate;
 
@@ -33,6 +35,14 @@ pub struct Finding {
     /// The shortest program that showed it, up to the failing step.
     #[serde(skip)]
     pub program: Option<Program>,
+    /// The index of the failing step in the case of `program`, as it was before it was cut there.
+    #[serde(skip)]
+    pub(super) step: Option<usize>,
+    #[serde(skip)]
+    pub(super) is_of_live_table: bool,
+    /// The path that has returned wrong items, or none.
+    #[serde(skip)]
+    pub(super) path: Option<Path>,
     /// Whether the service returned wrong items rather than an error.
     #[serde(skip)]
     pub(super) has_wrong_items: bool,
@@ -60,6 +70,9 @@ impl Finding {
             count: 1,
             is_new: true,
             program: None,
+            step: None,
+            is_of_live_table: false,
+            path: None,
             has_wrong_items: false,
             former_cause: None,
         }
@@ -87,6 +100,12 @@ pub struct Summary {
     /// For each pair of situation and path, how often it returned the right items. A pair that was not reached has 0.
     #[serde(default)]
     pub situations: BTreeMap<String, u64>,
+    /// The pairs that a program has begun.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) tried: BTreeSet<String>,
+    /// What was judged on each path, and of live tables.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) paths: BTreeMap<String, PathCounts>,
     /// The features that were not tested because the service does not offer them, each with the reason.
     pub left_out: BTreeMap<String, String>,
     /// The findings, with those about wrong data first.
@@ -203,11 +222,16 @@ impl fmt::Display for Summary {
         for (description, count) in &self.verified {
             writeln!(out, "  {count:6}  {description}")?;
         }
-        let unreached = self.situations.iter().filter(|(_, count)| **count == 0);
+        let pairs = self.situations.iter();
+        let unreached = pairs.filter(|(name, count)| **count == 0 && !self.tried.contains(*name));
         let unreached = Vec::from_iter(unreached.map(|(name, _)| name.clone()));
         if let all @ 1.. = self.situations.len() {
-            let reached = all - unreached.len();
-            writeln!(out, "  in {reached} of {all} pairs of situation and path")?;
+            let right = self.situations.values().filter(|it| **it > 0).count();
+            let tried = all - unreached.len();
+            writeln!(
+                out,
+                "  in {right} of {all} pairs of situation and path ({tried} were tried)"
+            )?;
         }
         for (heading, lines) in [
             ("not reached", &unreached),

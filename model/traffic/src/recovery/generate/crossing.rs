@@ -35,16 +35,8 @@ impl Generator {
         for &has_every_state in attempts {
             let before = (self.state.clone(), self.steps.len(), self.merged_steps);
             let mut crossing = Crossing {
-                generator: self,
-                pair,
-                writes,
                 has_every_state,
-                data: data.clone(),
-                index,
-                table: 0,
-                other: 0,
-                earlier_backup: 0,
-                other_backups: Vec::new(),
+                ..Crossing::new(self, pair, writes, (data.clone(), index))
             };
             let steps = crossing.run().and_then(|result| {
                 let steps = u16::try_from(self.steps.len() - before.1).ok()?;
@@ -60,6 +52,18 @@ impl Generator {
             self.steps.truncate(before.1);
             (self.state, _, self.merged_steps) = before;
         }
+    }
+
+    /// Adds the steps that take plain items through a path while nothing else goes on. They are changed after the capture.
+    pub(super) fn take_plainly(&mut self, path: Path) -> Option<()> {
+        let data = Dataset::new(Kind::Mixed, self.rng.below(1_000_000)).with_count(3);
+        // This situation sets up no table, and its own steps are not added.
+        let situation = RecoveredBefore;
+        let mut crossing = Crossing::new(self, Pair { situation, path }, Data::Plain, (data, 0));
+        crossing.prepare()?;
+        let capture = crossing.capture_undisturbed(crossing.table)?;
+        crossing.wait_for_lag()?;
+        crossing.bring_back(capture).map(drop)
     }
 
     /// Random writes, and the position of a global index in their schema.
@@ -105,7 +109,27 @@ struct Capture {
     from: Option<Id>,
 }
 
-impl Crossing<'_> {
+impl<'a> Crossing<'a> {
+    fn new(
+        generator: &'a mut Generator,
+        pair: Pair,
+        writes: Data,
+        (data, index): (Dataset, usize),
+    ) -> Self {
+        Self {
+            generator,
+            pair,
+            writes,
+            has_every_state: true,
+            data,
+            index,
+            table: 0,
+            other: 0,
+            earlier_backup: 0,
+            other_backups: Vec::new(),
+        }
+    }
+
     /// Returns the id of the table or export that holds the items of the state during the situation.
     fn run(&mut self) -> Option<Id> {
         let Pair { situation, path } = self.pair;

@@ -222,7 +222,7 @@ impl Crossing<'_> {
     }
 
     /// Creates a table and writes to it. `name` is the deleted table whose name it takes.
-    fn create_table(&mut self, name: Option<Id>, data: Dataset) -> Option<Id> {
+    pub(super) fn create_table(&mut self, name: Option<Id>, data: Dataset) -> Option<Id> {
         let Pair { situation, path } = self.pair;
         let table = self.add_new(|id| Step::CreateTable {
             target: NewTable {

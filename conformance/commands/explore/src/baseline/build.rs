@@ -1,0 +1,169 @@
+//! Runs either kind of program on one build.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use lookback_cases::baseline::Examined;
+use lookback_cases::case::Case;
+use lookback_cases::run::CaseResult;
+use lookback_command::CommandError;
+use lookback_traffic::recovery::Script;
+use lookback_traffic::{program, recovery};
+
+use crate::campaign::{Pair, Plan};
+use crate::execute::ProgramResult;
+use crate::recovery::{Execution, Explorer, case_of};
+
+/// One build of a service.
+pub struct Build {
+    /// What an error calls it.
+    pub name: &'static str,
+    pub explorer: Explorer,
+    /// The build and the reference of item programs.
+    pub pair: Pair,
+}
+
+/// What both builds are sent.
+#[derive(Clone)]
+pub(super) enum Sample {
+    /// A recovery program, or without one a saved case.
+    Case {
+        case: Box<Case>,
+        program: Option<Box<(recovery::Program, Script)>>,
+    },
+    Items {
+        program: program::Program,
+        number: u64,
+    },
+}
+
+impl Sample {
+    pub fn saved(case: Case) -> Self {
+        Self::Case {
+            case: Box::new(case),
+            program: None,
+        }
+    }
+
+    pub fn of(execution: &Execution) -> Self {
+        let program = (execution.program.clone(), execution.script.clone());
+        Self::Case {
+            case: Box::new(execution.case.clone()),
+            program: Some(Box::new(program)),
+        }
+    }
+
+    pub fn of_program(program: recovery::Program) -> Option<Self> {
+        let script = program.script();
+        Some(Self::Case {
+            case: Box::new(case_of(&script, 0).ok()?),
+            program: Some(Box::new((program, script))),
+        })
+    }
+
+    /// The recovery program up to the step that this step of its case comes from.
+    pub fn program_up_to(&self, step: Option<usize>) -> Option<recovery::Program> {
+        let Self::Case { program, .. } = self else {
+            return None;
+        };
+        let (program, script) = program.as_deref()?;
+        let origin = step.and_then(|it| script.origins().get(it));
+        Some(origin.map_or_else(|| program.clone(), |it| program.ending_at(it.step)))
+    }
+
+    /// The sample without what follows a step.
+    pub fn up_to(&self, step: Option<usize>) -> Self {
+        let mut sample =
+            (self.program_up_to(step).and_then(Self::of_program)).unwrap_or_else(|| self.clone());
+        if let (Self::Items { program, .. }, Some(step)) = (&mut sample, step) {
+            let count = (step + 1).saturating_sub(program.tables.len());
+            program.steps.truncate(count);
+        }
+        sample
+    }
+}
+
+/// The result of a sample on one build.
+pub(super) enum Run {
+    Case(Box<Examined>),
+    Items(Box<ProgramResult>),
+}
+
+impl Run {
+    pub fn of_case(run: CaseResult) -> Self {
+        Self::Case(Box::new(Examined::new(run)))
+    }
+}
+
+impl Build {
+    fn error(&self, why: impl std::fmt::Display) -> CommandError {
+        CommandError(format!("{}: {why}", self.name))
+    }
+
+    /// The build in a new process, if Lookback starts it. What varies from one process to the next is then chance too.
+    pub(super) async fn renewed(&self) -> Result<Self, CommandError> {
+        Ok(Self {
+            name: self.name,
+            explorer: self.explorer.renewed().await.map_err(|it| self.error(it))?,
+            pair: self.pair.clone(),
+        })
+    }
+
+    pub(super) fn item_jobs(&self, plan: &Plan) -> usize {
+        self.explorer
+            .instances
+            .count_max
+            .unwrap_or(plan.jobs)
+            .max(1)
+    }
+
+    pub(super) async fn run(&self, samples: &[Sample]) -> Result<Vec<Run>, CommandError> {
+        self.run_within(samples, None).await
+    }
+
+    /// The results, in the order of the samples. `wait_s_max` replaces `--max-wait` for cases.
+    pub(super) async fn run_within(
+        &self,
+        samples: &[Sample],
+        wait_s_max: Option<u64>,
+    ) -> Result<Vec<Run>, CommandError> {
+        let wait_s_max = wait_s_max.unwrap_or(self.explorer.settings().wait_s_max);
+        let runs = samples.iter().map(|sample| async move {
+            match sample {
+                Sample::Case { case, .. } => {
+                    let cases = std::slice::from_ref(&**case);
+                    let runs = self.explorer.run_cases(cases, wait_s_max, |_| {}).await;
+                    let run = runs.map_err(|it| self.error(it))?.pop();
+                    run.map(Run::of_case)
+                        .ok_or_else(|| self.error("a case has no result"))
+                }
+                Sample::Items { program, .. } => {
+                    Ok(Run::Items(Box::new(self.run_items(program).await?)))
+                }
+            }
+        });
+        futures::future::try_join_all(runs).await
+    }
+
+    pub(super) async fn run_items(
+        &self,
+        program: &program::Program,
+    ) -> Result<ProgramResult, CommandError> {
+        // A name of fixed length, so that no size differs between the builds.
+        static NEXT_ID: AtomicU64 = AtomicU64::new(0);
+        let name = format!("b{:07}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
+        let lease = self.explorer.instances.lease().await;
+        let pair = Pair {
+            target: lease.factory(),
+            ..self.pair.clone()
+        };
+        let wait_max = std::time::Duration::from_secs(self.explorer.settings().wait_s_max);
+        let mut result = Box::pin(pair.run_within(program, &name, wait_max)).await;
+        if let Some(why) = result.lost.take() {
+            if !pair.reconnects().await {
+                return Err(self.error(why));
+            }
+            result.indeterminate += 1;
+        }
+        Ok(result)
+    }
+}

@@ -1,0 +1,191 @@
+//! Finds the smallest parts of a response to an item program that are wrong, so that two builds can be compared in each.
+//!
+//! A part's address lies below that of every larger whole: a build that returns the wrong error is not right about its message.
+
+use lookback_traffic::program::{Program, ProgramStep};
+use serde_json::Value;
+
+use crate::difference::{Cause, Kind, body, describe_shape, generic_path};
+use crate::normalise;
+use crate::side::{Outcome, Side};
+
+/// The members that tell the elements of a description's lists apart.
+const NAMES: [&str; 4] = ["IndexName", "AttributeName", "TableName", "Key"];
+const SPELLING: &str = "(how a number is written)";
+const ORDER: &str = "(order)";
+
+/// One wrong part.
+pub(crate) struct Part {
+    /// Its address within the response.
+    pub address: Vec<String>,
+    pub cause: Cause,
+    pub expected: String,
+    pub found: String,
+}
+
+/// The wrong parts of a response that differs from the reference's by these `causes`.
+pub(crate) fn wrong_parts(
+    program: &Program,
+    step: &ProgramStep,
+    causes: &[Cause],
+    [(reference, expected), (target, found)]: [(&Side, &Outcome); 2],
+) -> Vec<Part> {
+    let Some(first) = causes.first() else {
+        return Vec::new();
+    };
+    let whole: &[&str] = match first.kind {
+        Kind::Accepted | Kind::Refused | Kind::Unanswered => &[],
+        Kind::Error => &["error"],
+        Kind::Body if found.is_ok() => &[],
+        Kind::Message | Kind::Body => &["error", "message"],
+    };
+    let whole = Vec::from_iter(whole.iter().map(|it| (*it).to_owned()));
+    let as_whole = |address, cause: &Cause| Part {
+        address,
+        cause: cause.clone(),
+        expected: reference.unnamed(&expected.shown()),
+        found: target.unnamed(&found.shown()),
+    };
+    if first.kind != Kind::Body {
+        return vec![as_whole(whole, first)];
+    }
+    let normalised = |side: &Side, outcome: &Outcome, has_canonical_numbers| {
+        let mut json = normalise::answer(program, step, body(outcome), has_canonical_numbers);
+        if let Some(members) = json.as_object_mut().filter(|_| !outcome.is_ok()) {
+            members.retain(|name, _| !["__type", "message", "Message"].contains(&name.as_str()));
+        }
+        // Each build has table names of its own.
+        serde_json::from_str(&side.unnamed(&json.to_string())).unwrap_or(json)
+    };
+    let keys = program
+        .tables
+        .iter()
+        .filter_map(|it| it.get("KeySchema")?.as_array());
+    let keys = keys
+        .flatten()
+        .filter_map(|it| it.get("AttributeName")?.as_str());
+    let mut walk = Walk {
+        names: keys.chain(NAMES).collect(),
+        operation: &step.operation,
+        address: whole.clone(),
+        path: Vec::new(),
+        parts: Vec::new(),
+    };
+    let canonical = normalised(target, found, true);
+    walk.compare(
+        Some(&normalised(reference, expected, true)),
+        Some(&canonical),
+    );
+    // The causes name the spelling only if nothing else differs, and a repair must not make it look new.
+    if walk.parts.is_empty() || canonical != normalised(target, found, false) {
+        let cause = Cause {
+            at: SPELLING.to_owned(),
+            ..first.clone()
+        };
+        let address = [whole, vec![SPELLING.to_owned()]].concat();
+        walk.parts.push(as_whole(address, &cause));
+    }
+    walk.parts
+}
+
+struct Walk<'a> {
+    /// The members that identify an element of a list.
+    names: Vec<&'a str>,
+    operation: &'a str,
+    address: Vec<String>,
+    /// The same place, as a cause names it.
+    path: Vec<String>,
+    parts: Vec<Part>,
+}
+
+impl Walk<'_> {
+    fn compare_at(&mut self, name: (&str, &str), expected: Option<&Value>, found: Option<&Value>) {
+        self.address.push(name.0.to_owned());
+        self.path.push(name.1.to_owned());
+        self.compare(expected, found);
+        self.address.pop();
+        self.path.pop();
+    }
+
+    fn compare(&mut self, expected: Option<&Value>, found: Option<&Value>) {
+        match (expected, found) {
+            _ if expected == found => {}
+            (Some(Value::Number(left)), Some(Value::Number(right)))
+                if left.as_f64() == right.as_f64() => {}
+            (Some(Value::Object(left)), Some(Value::Object(right))) => {
+                for name in left
+                    .keys()
+                    .chain(right.keys().filter(|it| !left.contains_key(*it)))
+                {
+                    self.compare_at((name, name), left.get(name), right.get(name));
+                }
+            }
+            (Some(Value::Array(left)), Some(Value::Array(right))) => {
+                self.compare_lists(left, right)
+            }
+            _ => self.add(None, expected, found),
+        }
+    }
+
+    /// Elements are matched by their keys or names, so that one that is missing does not make all later ones wrong.
+    fn compare_lists(&mut self, expected: &[Value], found: &[Value]) {
+        let [left, right] = [expected, found].map(|it| self.identified(it));
+        let element = |list: &'_ [(String, Value)], id: &str| {
+            list.iter()
+                .find(|(it, _)| it == id)
+                .map(|(_, it)| it.clone())
+        };
+        let extra = right.iter().filter(|(id, _)| element(&left, id).is_none());
+        for (id, _) in left.iter().chain(extra) {
+            let (expected, found) = (element(&left, id), element(&right, id));
+            self.compare_at((id, "*"), expected.as_ref(), found.as_ref());
+        }
+        let [left, right] = [(&left, &right), (&right, &left)].map(|(own, other)| {
+            let common = own.iter().filter(|(id, _)| element(other, id).is_some());
+            Value::from_iter(common.map(|(id, _)| id.as_str()))
+        });
+        if left != right {
+            self.add(Some(ORDER), Some(&left), Some(&right));
+        }
+    }
+
+    /// Each element with its key or name, and with how many of that identity precede it. Without one, that is its position.
+    fn identified(&self, list: &[Value]) -> Vec<(String, Value)> {
+        let identities = Vec::from_iter(list.iter().map(|element| {
+            let members = self.names.iter().filter_map(|name| element.get(name));
+            String::from_iter(members.map(Value::to_string))
+        }));
+        let elements = identities.iter().zip(list).enumerate();
+        let elements = elements.map(|(position, (identity, element))| {
+            let id = match identities
+                .iter()
+                .take(position)
+                .filter(|it| *it == identity)
+                .count()
+            {
+                0 if !identity.is_empty() => identity.clone(),
+                earlier => format!("{identity}{earlier}"),
+            };
+            (id, element.clone())
+        });
+        elements.collect()
+    }
+
+    fn add(&mut self, aspect: Option<&str>, expected: Option<&Value>, found: Option<&Value>) {
+        let address = self.address.iter().map(String::as_str).chain(aspect);
+        let address = Vec::from_iter(address.map(str::to_owned));
+        let shown = |value: Option<&Value>| value.map_or("nothing".to_owned(), Value::to_string);
+        self.parts.push(Part {
+            cause: Cause {
+                operation: self.operation.to_owned(),
+                kind: Kind::Body,
+                at: generic_path(&self.path),
+                expected: describe_shape(expected),
+                found: describe_shape(found),
+            },
+            expected: format!("/{}: {}", address.join("/"), shown(expected)),
+            found: shown(found),
+            address,
+        });
+    }
+}

@@ -1,0 +1,229 @@
+//! The processes of one service, which are lent to programs.
+//!
+//! A program that moves a clock needs a process to itself. If Lookback starts the service, it starts further processes, so that
+//! the programs that wait in real time overlap with those that work.
+
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
+
+use futures::future::BoxFuture;
+use lookback_client::wrapper::Wrapper;
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_command::CommandError;
+use lookback_launch::started::{Instance, Launcher};
+use tokio::sync::Notify;
+
+use crate::campaign::TargetFactory;
+
+/// A program that has sent nothing for this long waits for a real timer, and leaves its core to another.
+const SILENCE_MIN: Duration = Duration::from_millis(400);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+pub(crate) struct Instances {
+    first: TargetFactory,
+    launcher: Option<Launcher>,
+    /// How many programs may have a process to themselves; `None` if all share the first.
+    pub count_max: Option<usize>,
+    state: Mutex<State>,
+    /// Makes programs queue in their order.
+    queue: tokio::sync::Mutex<()>,
+    returned: Notify,
+    clock_error: OnceLock<String>,
+}
+
+#[derive(Default)]
+struct State {
+    /// `None` is the first target, if Lookback has not started it.
+    idle: Vec<Option<Arc<Instance>>>,
+    /// One for each process that is lent, or is starting.
+    lent: Vec<Arc<Silence>>,
+    /// Whether a further process has failed to start, as one does that needs a fixed port or file.
+    is_single: bool,
+}
+
+/// Since when a program has sent nothing; `None` while it awaits a response, or its process.
+type Silence = Mutex<Option<Instant>>;
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+struct Watched(Arc<Instance>, Arc<Silence>);
+
+impl Wrapper for Watched {
+    fn inner(&self) -> &dyn Target {
+        &*self.0
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
+        Box::pin(async move {
+            *lock(&self.1) = None;
+            let answer = self.inner().call(request).await;
+            *lock(&self.1) = Some(Instant::now());
+            answer
+        })
+    }
+}
+
+lookback_client::target_from_wrapper!(Watched);
+
+/// The use of a process.
+pub(crate) struct Lease<'a> {
+    owner: &'a Instances,
+    silence: Arc<Silence>,
+    /// What becomes idle afterwards.
+    process: Option<Option<Arc<Instance>>>,
+}
+
+impl Lease<'_> {
+    pub fn factory(&self) -> TargetFactory {
+        match self.process.clone().flatten() {
+            Some(instance) => {
+                let watched = Arc::new(Watched(instance, self.silence.clone()));
+                Arc::new(move || watched.clone())
+            }
+            None => self.owner.first.clone(),
+        }
+    }
+}
+
+impl Drop for Lease<'_> {
+    fn drop(&mut self) {
+        let mut state = self.owner.state();
+        if let Some(position) = state
+            .lent
+            .iter()
+            .position(|it| Arc::ptr_eq(it, &self.silence))
+        {
+            state.lent.remove(position);
+            state.idle.extend(self.process.take());
+            self.owner.returned.notify_one();
+        }
+    }
+}
+
+fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
+impl Instances {
+    /// A service that is running.
+    pub fn of_target(first: TargetFactory) -> Self {
+        Self {
+            count_max: first().describe().movable_clock.then_some(1),
+            first,
+            launcher: None,
+            state: Mutex::new(State {
+                idle: vec![None],
+                ..State::default()
+            }),
+            queue: Default::default(),
+            returned: Notify::new(),
+            clock_error: OnceLock::new(),
+        }
+    }
+
+    /// A service that Lookback has started. `count_max` is by default four for each core, up to 16.
+    pub fn started(launcher: Launcher, first: Arc<Instance>, count_max: Option<usize>) -> Self {
+        let idle = vec![Some(first.clone())];
+        let mut instances = Self::of_target(Arc::new(move || first.clone()));
+        instances.state().idle = idle;
+        instances.launcher = Some(launcher);
+        if let Some(count) = &mut instances.count_max {
+            *count = count_max.unwrap_or((4 * cores()).min(16));
+        }
+        instances
+    }
+
+    /// A new process of the service, or else the service as it is.
+    pub async fn renewed(self: &Arc<Self>) -> Result<Arc<Self>, CommandError> {
+        let Some(launcher) = &self.launcher else {
+            return Ok(self.clone());
+        };
+        let instance = Box::pin(launcher.start()).await?;
+        instance.keep_running();
+        Ok(Arc::new(Self::started(launcher.clone(), instance, Some(1))))
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        lock(&self.state)
+    }
+
+    /// Waits until a program can run.
+    pub async fn lease(&self) -> Lease<'_> {
+        let Some(count_max) = self.count_max else {
+            return Lease {
+                owner: self,
+                silence: Arc::default(),
+                process: None,
+            };
+        };
+        loop {
+            let mut lease = self.reserve(count_max).await;
+            let Some(launcher) = &self.launcher else {
+                return lease;
+            };
+            let current = lease.process.clone().flatten();
+            if current.as_ref().is_some_and(|it| !it.is_too_far_ahead()) {
+                return lease;
+            }
+            let started = match self.state().is_single {
+                true => None,
+                false => Some(Box::pin(launcher.start())),
+            };
+            match futures::future::OptionFuture::from(started).await {
+                Some(Ok(instance)) => {
+                    instance.keep_running();
+                    lease.process = Some(Some(instance));
+                    if let Some(replaced) = current {
+                        self.prove_clock(&replaced).await;
+                    }
+                }
+                _ => self.state().is_single = true,
+            }
+            if lease.process.is_some() {
+                return lease;
+            }
+        }
+    }
+
+    /// An idle process, or the right to start one.
+    async fn reserve(&self, count_max: usize) -> Lease<'_> {
+        let _first_in_line = self.queue.lock().await;
+        loop {
+            {
+                let mut state = self.state();
+                let working = state.lent.iter();
+                let working =
+                    working.filter(|it| lock(it).is_none_or(|it| it.elapsed() < SILENCE_MIN));
+                // A process rests while Lookback judges its response, so one more than the cores keeps them busy.
+                let may_start =
+                    working.count() <= cores() && state.lent.len() < count_max && !state.is_single;
+                let process = state.idle.pop();
+                if process.is_some() || may_start {
+                    let silence = Arc::<Silence>::default();
+                    state.lent.push(silence.clone());
+                    return Lease {
+                        owner: self,
+                        silence,
+                        process,
+                    };
+                }
+            }
+            let _ = tokio::time::timeout(CHECK_INTERVAL, self.returned.notified()).await;
+        }
+    }
+
+    async fn prove_clock(&self, instance: &Instance) {
+        if let Err(why) = Box::pin(instance.prove_clock_again()).await {
+            let _ = self.clock_error.set(why);
+        }
+    }
+
+    /// Why nothing can be judged, if a process has stopped following its moved clock. No program may be running.
+    pub async fn clock_error(&self) -> Option<String> {
+        let idle = self.state().idle.clone();
+        futures::future::join_all(idle.iter().flatten().map(|it| self.prove_clock(it))).await;
+        self.clock_error.get().cloned()
+    }
+}

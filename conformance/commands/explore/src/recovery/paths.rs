@@ -1,0 +1,149 @@
+//! Counts what came back right and wrong, on each path and in each situation.
+
+use lookback_cases::finding::RecoveryPath;
+use lookback_cases::tier::Tier;
+use lookback_traffic::recovery::situation::{Pair, Path};
+use lookback_traffic::recovery::{Feature, Origin, Step};
+use serde::{Deserialize, Serialize};
+
+use super::execute::{Execution, LIVE_TABLE, path_of};
+use super::{Finding, Summary};
+use crate::expectations::Gate;
+
+/// The recoveries of one path that were judged, or the reads of live tables.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PathCounts {
+    pub right: usize,
+    pub wrong: usize,
+    /// Those that were rejected or never completed.
+    pub no_data: usize,
+}
+
+/// One recovery, or one read of a live table.
+pub(super) struct Judged<'a> {
+    pub path: Option<Path>,
+    origin: &'a Origin,
+    /// What it has shown against its path or table.
+    wrong: Option<Finding>,
+}
+
+impl Execution {
+    fn has_reached(&self, step: usize) -> bool {
+        self.run.trail.steps.contains_key(&format!("steps/{step}"))
+    }
+
+    /// What was judged, as far as the `gate` takes the program's findings. A recovery that may be empty proves nothing by passing.
+    pub(super) fn judged(&self, gate: &Gate) -> Vec<Judged<'_>> {
+        let findings = self.findings(gate);
+        let losses = Vec::from_iter(findings.iter().filter(|it| it.tier == Tier::Data));
+        let first_loss = losses.iter().find(|it| !it.is_of_live_table);
+        let last = first_loss
+            .filter(|_| !gate.judges_whole_programs)
+            .and_then(|it| it.step);
+        let origins = self.script.origins().iter().enumerate();
+        let origins = origins.take(last.map_or(usize::MAX, |it| it + 1));
+        let judged = origins.filter_map(|(step, origin)| {
+            let own = Vec::from_iter(losses.iter().filter(|it| it.step == Some(step)));
+            let is_read = matches!(
+                self.case.steps.get(step)?,
+                lookback_cases::case::Step::Items(_)
+            );
+            let path = match origin.path {
+                None if is_read && origin.subject == LIVE_TABLE => None,
+                path => Some(path?),
+            };
+            let is_own = |it: &Finding| match path {
+                Some(_) => it.path == path,
+                None => it.is_of_live_table,
+            };
+            let wrong = own
+                .iter()
+                .find(|it| is_own(it))
+                .map(|it| Finding::clone(it));
+            // A path that has passed on what the live table showed is right, but another's loss says nothing.
+            let is_right = (origin.compares_items || path.is_none())
+                && !origin.may_be_empty
+                && self.has_reached(step)
+                && own.iter().all(|it| it.is_of_live_table);
+            (wrong.is_some() || is_right).then_some(Judged {
+                path,
+                origin,
+                wrong,
+            })
+        });
+        judged.collect()
+    }
+
+    /// The pairs that the program has tried, each with whether it has got through without a loss.
+    pub(super) fn pairs(&self) -> Vec<(Pair, bool)> {
+        let findings = self.findings(&Gate::default());
+        let loss = findings
+            .iter()
+            .find(|it| it.tier == Tier::Data && !it.is_of_live_table);
+        let (origins, steps) = (self.script.origins(), self.program.steps());
+        let pairs = origins.iter().enumerate().filter_map(|(last, origin)| {
+            let mut crossed = steps.iter().enumerate().skip(origin.step);
+            let first = crossed.find_map(|(position, step)| match step {
+                Step::Crossed { steps, .. } if origin.pair.is_some() => {
+                    position.checked_sub(usize::from(*steps))
+                }
+                _ => None,
+            })?;
+            let first = origins.iter().position(|it| it.step >= first)?;
+            let is_right = self.has_reached(last) && loss.is_none_or(|it| it.step > Some(last));
+            Some((origin.pair.filter(|_| self.has_reached(first))?, is_right))
+        });
+        pairs.collect()
+    }
+}
+
+fn name(path: Option<Path>) -> &'static str {
+    let mut paths = RecoveryPath::ALL.into_iter();
+    (paths.find(|it| Some(path_of(*it)) == path)).map_or(LIVE_TABLE, RecoveryPath::display_name)
+}
+
+impl Summary {
+    pub(super) fn count(&mut self, judged: &Judged<'_>) {
+        let counts = self.paths.entry(name(judged.path).to_owned()).or_default();
+        match &judged.wrong {
+            Some(finding) if finding.has_wrong_items => counts.wrong += 1,
+            Some(_) => counts.no_data += 1,
+            None => counts.right += 1,
+        }
+        if judged.wrong.is_none() && judged.path.is_some() {
+            *self
+                .verified
+                .entry(judged.origin.subject.clone())
+                .or_default() += 1;
+        }
+    }
+
+    /// The live table and each path, with their counts unless the service does not offer them. Empty if no program has run.
+    #[doc(hidden)]
+    pub fn table_of_paths(&self) -> Vec<(&'static str, Option<PathCounts>)> {
+        let lacks = |feature| {
+            let mut all = Feature::ALL.iter();
+            all.any(|(it, name)| *it == feature && self.left_out.contains_key(*name))
+        };
+        let paths = [None].into_iter().chain(Path::ALL.map(Some));
+        let rows = paths.filter(|_| !self.paths.is_empty()).map(|path| {
+            use Feature::*;
+            let needed: &[Feature] = match path {
+                None => &[],
+                Some(Path::Backup) => &[Backups],
+                Some(Path::SystemBackup) => &[Backups, PointInTimeRecovery, SystemBackups],
+                Some(Path::PointInTime) => &[PointInTimeRecovery],
+                Some(Path::Export) => &[PointInTimeRecovery, Exports],
+                // Its probe also lacks a clock that moves, or a long `--max-wait`.
+                Some(Path::Incremental) => &[PointInTimeRecovery, Exports],
+                Some(Path::Import) => &[Imports],
+            };
+            let counts = self.paths.get(name(path)).copied().unwrap_or_default();
+            (
+                name(path),
+                (!needed.iter().copied().any(lacks)).then_some(counts),
+            )
+        });
+        rows.collect()
+    }
+}

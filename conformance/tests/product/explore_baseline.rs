@@ -1,0 +1,277 @@
+//! `explore` as the gate of a change against its baseline.
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
+
+use lookback_conformance::explore::baseline::{Build, Builds};
+use lookback_conformance::explore::campaign::{CampaignControl, Pair, Plan, TargetFactory};
+use lookback_conformance::explore::known::{KnownCauses, Matchers};
+use lookback_conformance::explore::recovery::{Explorer, Settings, Summary, load_regressions};
+use lookback_conformance::explore::save;
+use lookback_conformance::target::model::Model;
+use lookback_conformance::tier::Tier;
+use lookback_gate::baseline::{Comparison, Standing};
+use lookback_reference::{Answer, Buckets, Service};
+use serde_json::{Value, json};
+
+use crate::hooks::modified_backend::{Call, ModifiedBackend, response};
+use crate::program::{program, run_to_end};
+
+#[derive(Clone, Copy, PartialEq)]
+enum Defect {
+    /// A restore to a point in time returns the present.
+    IgnoresTime,
+    /// A restore to a point in time lacks its first item.
+    LosesFirstItem,
+    /// Every second restore to a point in time, by chance, lacks any one item.
+    LosesByChance,
+    CannotRestoreBackups,
+    ThrottlesBackups,
+    /// Each item that a Scan returns has a further attribute.
+    ScanAddsAttribute,
+    /// Each item that a Scan returns has another further attribute.
+    ScanAddsAnother,
+    CreatesNoTable,
+}
+use Defect::*;
+
+fn chance(count: usize) -> usize {
+    RandomState::new().hash_one(0) as usize % count
+}
+
+/// Deletes one item of a restored table, which has become ACTIVE.
+fn lose_item(call: &mut Call<'_>, table: &Value, is_by_chance: bool) {
+    let mut send = |operation: &str, input: Value| {
+        let (target, body) = (format!("DynamoDB_20120810.{operation}"), input.to_string());
+        let answer = (call.model).answer(call.now_us, call.caller, Some(&target), body.as_bytes());
+        serde_json::from_slice::<Value>(&answer.body).unwrap()
+    };
+    let scanned = send(
+        "Scan",
+        json!({ "TableName": table["TableName"], "ConsistentRead": true }),
+    );
+    let Some(items) = scanned["Items"].as_array().filter(|it| !it.is_empty()) else {
+        return;
+    };
+    let item = &items[if is_by_chance { chance(items.len()) } else { 0 }];
+    let names = table["KeySchema"].as_array().unwrap().iter();
+    let key = names.map(|it| it["AttributeName"].as_str().unwrap());
+    let key = Value::from_iter(key.map(|name| (name, item[name].clone())));
+    send(
+        "DeleteItem",
+        json!({ "TableName": table["TableName"], "Key": key }),
+    );
+}
+
+fn respond(defects: &[Defect], restoring: &mut Vec<Value>, mut call: Call<'_>) -> Answer {
+    let has = |defect| defects.contains(&defect);
+    let rejection = |error: &str| response(400, &json!({ "__type": format!("x#{error}") }));
+    match call.operation {
+        "CreateTable" if has(CreatesNoTable) => rejection("ValidationException"),
+        "RestoreTableFromBackup" if has(CannotRestoreBackups) => {
+            rejection("UnknownOperationException")
+        }
+        "CreateBackup" if has(ThrottlesBackups) => response(503, &json!({})),
+        "RestoreTableToPointInTime" => {
+            if let (Some(time), true) = (call.input.get_mut("RestoreDateTime"), has(IgnoresTime)) {
+                *time = json!(call.now_us as f64 / 1e6 - 0.001);
+            }
+            if has(LosesFirstItem) || (has(LosesByChance) && chance(2) == 0) {
+                restoring.push(call.input["TargetTableName"].clone());
+            }
+            call.forward_input()
+        }
+        "DescribeTable" if restoring.contains(&call.input["TableName"]) => {
+            let answer = (call.model).answer(call.now_us, call.caller, call.target, call.body);
+            let table = &serde_json::from_slice::<Value>(&answer.body).unwrap()["Table"];
+            if table["TableStatus"] == "ACTIVE" {
+                restoring.retain(|it| *it != table["TableName"]);
+                lose_item(&mut call, table, !has(LosesFirstItem));
+            }
+            answer
+        }
+        "Scan" if has(ScanAddsAttribute) => {
+            let answer = call.forward();
+            let mut body: Value = serde_json::from_slice(&answer.body).unwrap();
+            for item in body
+                .get_mut("Items")
+                .and_then(Value::as_array_mut)
+                .into_iter()
+                .flatten()
+            {
+                item["added"] = json!({ "BOOL": true });
+                if has(ScanAddsAnother) {
+                    item["another"] = json!({ "BOOL": true });
+                }
+            }
+            response(answer.status, &body)
+        }
+        _ => call.forward(),
+    }
+}
+
+fn service(defects: &'static [Defect]) -> TargetFactory {
+    Arc::new(move || {
+        let model = Service::new(Default::default()).with_buckets(Buckets::Served);
+        let mut restoring = Vec::new();
+        let backend =
+            ModifiedBackend::new(model, move |call| respond(defects, &mut restoring, call));
+        Arc::new(Model::with(Box::new(backend)))
+    })
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Focus {
+    Recovery,
+    Items,
+}
+
+/// The comparison, and the numbers of steps of the saved cases.
+async fn compare(
+    baseline: &'static [Defect],
+    change: &'static [Defect],
+    focus: Focus,
+) -> (Comparison, Vec<usize>) {
+    let seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |seed| seed.parse().unwrap());
+    let build = |name, defects| {
+        let mut settings = Settings::default();
+        (settings.seed, settings.steps, settings.is_guided) = (seed, 60, true);
+        Build {
+            name,
+            explorer: Explorer::new(service(defects), settings),
+            pair: Pair {
+                target: service(defects),
+                reference: service(&[]),
+                permitted: Arc::default(),
+                matchers: Arc::new(Matchers::new(&KnownCauses::default()).unwrap()),
+                prefix: "lb-test".to_owned(),
+                tears_down: false,
+            },
+        }
+    };
+    let plan = Plan {
+        seed,
+        steps: 300,
+        jobs: 1,
+        keeps_going: false,
+        programs: Default::default(),
+    };
+    let (baseline, change) = (build("the baseline", baseline), build("the change", change));
+    let control = CampaignControl::default();
+    let builds = Builds::new(&change, &baseline, Tier::Wording, &plan, &control);
+    let search = async {
+        match focus {
+            Focus::Recovery => builds.explore_recovery(&mut Summary::default()).await,
+            Focus::Items => builds.explore_items(Default::default()).await.map(drop),
+        }
+    };
+    builds.decide(search).await.unwrap();
+    let (folder, mut options) = (tempfile::tempdir().unwrap(), save::Options::default());
+    (options.findings_max, options.tries_max) = (1, 200);
+    builds.save(folder.path(), &options, "test").await.unwrap();
+    let comparison = Comparison {
+        entries: builds
+            .entries(focus == Focus::Recovery, focus == Focus::Items)
+            .await,
+        ..Comparison::default()
+    };
+    let saved = load_regressions(folder.path()).unwrap();
+    (comparison, saved.iter().map(|it| it.steps.len()).collect())
+}
+
+fn titles(comparison: &Comparison, standing: Standing) -> Vec<&str> {
+    let entries = comparison
+        .entries
+        .iter()
+        .filter(|it| it.standing == standing);
+    entries.map(|it| it.title.as_str()).collect()
+}
+
+#[tokio::test]
+async fn known_defects_and_repairs_pass() {
+    const ALL: &[Defect] = &[
+        IgnoresTime,
+        LosesFirstItem,
+        CannotRestoreBackups,
+        ScanAddsAttribute,
+    ];
+    for focus in [Focus::Recovery, Focus::Items] {
+        for change in [ALL, &[]] {
+            let (comparison, _) = compare(ALL, change, focus).await;
+            assert_eq!(comparison.exit_status(), 0, "{}", comparison.text(None));
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_known_defect_hides_no_new_loss_on_its_path() {
+    let (comparison, saved) = compare(
+        &[IgnoresTime],
+        &[IgnoresTime, LosesFirstItem],
+        Focus::Recovery,
+    )
+    .await;
+    assert_eq!(
+        titles(&comparison, Standing::Worse),
+        ["point in time: wrong items"]
+    );
+    assert!(matches!(saved[..], [..=12]), "{saved:?}");
+}
+
+#[tokio::test]
+async fn a_known_defect_hides_no_new_one_in_its_response() {
+    let change = &[ScanAddsAttribute, ScanAddsAnother];
+    let (comparison, saved) = compare(&[ScanAddsAttribute], change, Focus::Items).await;
+    assert_eq!(
+        titles(&comparison, Standing::Worse),
+        ["Scan differs at /Items"]
+    );
+    assert!(comparison.text(None).contains("/another: nothing"));
+    assert!(matches!(saved[..], [..=3]), "{saved:?}");
+}
+
+/// The baseline's chance must acquit the change, which the rule of the turns gets wrong less than once in a thousand times.
+#[tokio::test]
+async fn a_defect_that_both_builds_show_by_chance_passes() {
+    let (comparison, _) = compare(&[LosesByChance], &[LosesByChance], Focus::Recovery).await;
+    assert_eq!(comparison.exit_status(), 0, "{}", comparison.text(None));
+}
+
+#[tokio::test]
+async fn a_withdrawn_operation_is_worse() {
+    let (comparison, _) = compare(&[], &[CannotRestoreBackups], Focus::Recovery).await;
+    let worse = titles(&comparison, Standing::Worse);
+    assert!(
+        worse
+            .iter()
+            .any(|it| it.starts_with("RestoreTableFromBackup rejects")),
+        "{worse:?}"
+    );
+}
+
+#[tokio::test]
+async fn what_was_not_compared_does_not_pass() {
+    for (baseline, change, focus) in [
+        (&[][..], &[ThrottlesBackups][..], Focus::Recovery),
+        (&[CreatesNoTable], &[CreatesNoTable], Focus::Items),
+    ] {
+        let (comparison, _) = compare(baseline, change, focus).await;
+        assert_eq!(comparison.exit_status(), 3, "{}", comparison.text(None));
+    }
+}
+
+#[test]
+fn the_verdict_comes_first_and_is_in_every_report() {
+    let folder = tempfile::tempdir().unwrap();
+    let serve = format!("{} serve --port {{port}}", env!("CARGO_BIN_EXE_lookback"));
+    let options = "--steps 100 --json r.json --junit r.xml --html r.html".split(' ');
+    let builds = ["explore", "--start-cmd", &serve, "--baseline-cmd", &serve];
+    let ran = run_to_end(program().current_dir(&folder).args(builds).args(options));
+    assert_eq!(ran.status, Some(0), "{}{}", ran.out, ran.err);
+    assert!(ran.out.starts_with("passed: "), "{}", ran.out);
+    let read = |name| std::fs::read_to_string(folder.path().join(name)).unwrap();
+    let report: Value = serde_json::from_str(&read("r.json")).unwrap();
+    assert_eq!(report["against_baseline"]["baseline"], serve);
+    assert!(ran.out.contains(&format!("seed {}", report["seed"])));
+    assert!(read("r.xml").contains("nothing got worse") && read("r.html").contains("passed"));
+}
