@@ -110,7 +110,7 @@ impl BenchArgs {
     }
 }
 
-fn minutes(text: &str) -> Result<f64, String> {
+pub(crate) fn minutes(text: &str) -> Result<f64, String> {
     match text.parse::<f64>() {
         Ok(number) if number > 0.0 && number <= 1_440.0 => Ok(number),
         _ => Err("give minutes, more than 0".to_owned()),
