@@ -96,6 +96,14 @@ pub fn mutants() -> Vec<Mutant> {
                     body["GlobalSecondaryIndexUpdates"] = json!([first]);
                 }
             }),
+        mutant("a-stream-may-come-with-any-change", "TABLE-032")
+            .does("UpdateTable accepts a new table class together with a stream.")
+            .on("UpdateTable")
+            .edits_request(|body| {
+                if body.get("TableClass").is_some() {
+                    body.remove_at("/StreamSpecification");
+                }
+            }),
         mutant("index-build-blocks-table-updates", "TABLE-010")
             .does("While an index is built, every UpdateTable is ResourceInUseException.")
             .on("UpdateTable")

@@ -55,6 +55,9 @@ pub struct Choices {
     /// Whether adversarial restores take up to the hour that users report, instead of the recorded 13 minutes.
     #[doc(hidden)]
     pub has_long_restores: bool,
+    /// Whether every adversarial delay is the longest that is recorded or documented.
+    #[doc(hidden)]
+    pub takes_longest: bool,
 }
 
 impl Default for Choices {
@@ -78,6 +81,7 @@ impl Choices {
             restorable_lag_us: 300 * SECOND_US,
             rejects_early_export_time: false,
             has_long_restores: false,
+            takes_longest: false,
         }
     }
 
@@ -117,9 +121,13 @@ impl Choices {
         typical: i64,
         permitted: (i64, i64),
     ) -> i64 {
-        match self.mode_of(ChoiceKind::from_choice_name(choice_name)) {
+        let kind = ChoiceKind::from_choice_name(choice_name);
+        match self.mode_of(kind) {
             Mode::Exact => exact,
             Mode::Typical => typical,
+            Mode::Adversarial if self.takes_longest && kind != ChoiceKind::PartialBatches => {
+                permitted.1
+            }
             Mode::Adversarial => {
                 let mut hash_input = choice_name.as_bytes().to_vec();
                 hash_input.extend_from_slice(&serial.to_le_bytes());
@@ -220,6 +228,7 @@ impl Choices {
         let (min_us, max_us) = match self.mode_of(ChoiceKind::Expiry) {
             Mode::Exact => (600 * SECOND_US, 600 * SECOND_US),
             Mode::Typical => (6 * 3_600 * SECOND_US, 6 * 3_600 * SECOND_US),
+            Mode::Adversarial if self.takes_longest => (2 * DAY_US, 2 * DAY_US),
             Mode::Adversarial => (0, 2 * DAY_US),
         };
         Lag {
@@ -239,7 +248,7 @@ impl Choices {
         let mut hash_input = b"global index".to_vec();
         hash_input.extend_from_slice(&serial.to_le_bytes());
         Lag {
-            min_us: 0,
+            min_us: if self.takes_longest { max_us } else { 0 },
             max_us,
             seed: seeded_hash(self.seed, &hash_input),
         }

@@ -44,6 +44,7 @@ mod transact_get_items;
 mod transact_write_items;
 mod transaction_member;
 mod update_capacity;
+mod update_combinations;
 mod update_indexes;
 mod update_item;
 mod update_table;

@@ -21,14 +21,16 @@ pub(crate) struct ImportTimes {
 }
 
 impl Choices {
-    /// The time from CreateTable to ACTIVE: about 1 to 8 s on the live service (TABLE-001).
+    /// The time from CreateTable to ACTIVE: about 1 to 8 s on the live service (TABLE-001), and up to 22 s with many indexes
+    /// (record 20.13).
     pub(crate) fn table_creation_us(&self, serial: u64) -> i64 {
+        let longest_s = if self.takes_longest { 22 } else { 8 };
         self.choose(
             "create",
             serial,
             50 * MILLISECOND_US,
             3 * SECOND_US,
-            (0, 8 * SECOND_US),
+            (0, longest_s * SECOND_US),
         )
     }
 
@@ -50,14 +52,15 @@ impl Choices {
         self.choose("found", serial, exact_us, 9 * SECOND_US, permitted_us)
     }
 
-    /// The time from UpdateTable to ACTIVE again (TABLE-009).
+    /// The time from UpdateTable to ACTIVE again (TABLE-009). A switch of the billing mode took 113 s (record 20.13).
     pub(crate) fn table_update_us(&self, serial: u64) -> i64 {
+        let longest_s = if self.takes_longest { 113 } else { 60 };
         self.choose(
             "update",
             serial,
             50 * MILLISECOND_US,
             2 * SECOND_US,
-            (0, 60 * SECOND_US),
+            (0, longest_s * SECOND_US),
         )
     }
 
@@ -102,15 +105,22 @@ impl Choices {
         )
     }
 
-    /// The time from the request until a new global index is ACTIVE (TABLE-011).
-    pub(crate) fn index_creation_us(&self, serial: u64) -> i64 {
-        self.choose(
-            "index",
-            serial,
-            100 * MILLISECOND_US,
-            30 * SECOND_US,
-            (0, 300 * SECOND_US),
-        )
+    /// How long a table is UPDATING for a new global index: 24 to 57 s (TABLE-011, record 20.13).
+    pub(crate) fn index_allocation_us(&self, serial: u64) -> i64 {
+        let (exact_us, permitted_us) = (50 * MILLISECOND_US, (0, 57 * SECOND_US));
+        self.choose("allocation", serial, exact_us, 30 * SECOND_US, permitted_us)
+    }
+
+    /// How long a new global index is filled after that: 7 to 16 minutes, even on an empty table (record 20.13).
+    pub(crate) fn index_backfill_us(&self, serial: u64) -> i64 {
+        let (exact_us, permitted_us) = (50 * MILLISECOND_US, (60 * SECOND_US, 980 * SECOND_US));
+        self.choose("backfill", serial, exact_us, 480 * SECOND_US, permitted_us)
+    }
+
+    /// The time from the request until a global index is gone: about 5 s (record 20.13).
+    pub(crate) fn index_deletion_us(&self, serial: u64) -> i64 {
+        let (exact_us, permitted_us) = (100 * MILLISECOND_US, (0, 300 * SECOND_US));
+        self.choose("index", serial, exact_us, 5 * SECOND_US, permitted_us)
     }
 
     /// The time from DeleteTable until the table is gone: 4 to 16 s (TABLE-012, record S20).

@@ -33,7 +33,9 @@ pub(crate) fn delete_table(
     let table = tenant.table_in_any_state(name)?;
     let state = match table.status(call.now_us) {
         Status::Creating => Some("created"),
-        Status::Updating if table.index_being_created_or_deleted(call.now_us).is_some() => {
+        Status::Active | Status::Updating
+            if table.index_being_created_or_deleted(call.now_us).is_some() =>
+        {
             return Err(in_use_error(
                 "Cannot delete table while indexes are being created, updated, or deleted.",
             ));

@@ -48,10 +48,9 @@ pub(super) fn check_single_online_change(
     }
 }
 
-/// Whether the updates are allowed while the table is UPDATING. The only such update is deleting the index that is
-/// being created (TABLE-010). Any other creation or deletion of an index while one is in progress fails with
-/// LimitExceededException.
-pub(super) fn is_allowed_while_updating(
+/// Whether the updates delete the index that is being created, which even an UPDATING table allows (TABLE-010). Any other
+/// creation or deletion of an index while one is in progress fails with LimitExceededException, also on an ACTIVE table.
+pub(super) fn cancels_index_in_progress(
     table: &Table,
     updates: &[GlobalSecondaryIndexUpdate],
     now_us: i64,
@@ -74,13 +73,20 @@ pub(super) fn is_allowed_while_updating(
     }
 }
 
-/// Creates, updates and deletes global indexes. Returns the new indexes, which need a backfill. At `completes_us` new
-/// indexes become ACTIVE and deleted ones disappear.
+/// When the changes of indexes that a request begins reach their next state.
+#[derive(Clone, Copy)]
+pub(super) struct IndexTimes {
+    pub backfill_us: i64,
+    pub active_us: i64,
+    pub removed_us: i64,
+}
+
+/// Creates, updates and deletes global indexes. Returns the new indexes, which need a backfill.
 pub(super) fn change_indexes(
     definition: &mut Definition,
     input: &UpdateTableInput,
     updates: &[GlobalSecondaryIndexUpdate],
-    completes_us: i64,
+    times: IndexTimes,
 ) -> Result<Vec<IndexStore>, ServiceError> {
     let mut added = Vec::new();
     for update in updates {
@@ -138,7 +144,8 @@ pub(super) fn change_indexes(
                     definition.billing,
                     create.on_demand_throughput.as_ref(),
                 )?,
-                active_us: completes_us,
+                backfill_us: times.backfill_us,
+                active_us: times.active_us,
                 removed_us: None,
                 index,
             });
@@ -154,7 +161,7 @@ pub(super) fn change_indexes(
                     "Cannot delete an index that is not a GlobalSecondaryIndex: {name}"
                 )));
             }
-            index_mut(definition, name, &input.table_name)?.removed_us = Some(completes_us);
+            index_mut(definition, name, &input.table_name)?.removed_us = Some(times.removed_us);
         }
         if let Some(change) = &update.update {
             let billing = definition.billing;

@@ -5,9 +5,10 @@ use lookback_protocol::wire::table::{UpdateTableInput, UpdateTableOutput};
 
 use super::describe_table::description;
 use super::update_capacity::{change_billing, lowers_capacity};
+use super::update_combinations::check_combination;
 use super::update_indexes::{
-    change_indexes, check_one_action_per_index, check_single_online_change,
-    is_allowed_while_updating,
+    IndexTimes, cancels_index_in_progress, change_indexes, check_one_action_per_index,
+    check_single_online_change,
 };
 use crate::promises::rate_limits::Throttling;
 use crate::quotas::{
@@ -43,9 +44,15 @@ pub(crate) fn update_table(
         .unwrap_or_default();
     check_one_action_per_index(updates)?;
     check_single_online_change(updates)?;
+    check_combination(input, updates)?;
     let serial = service.next_serial();
     let updated_us = call.now_us + service.choices.table_update_us(serial);
-    let index_active_us = call.now_us + service.choices.index_creation_us(serial);
+    let backfill_us = call.now_us + service.choices.index_allocation_us(serial);
+    let index_times = IndexTimes {
+        backfill_us,
+        active_us: backfill_us + service.choices.index_backfill_us(serial),
+        removed_us: call.now_us + service.choices.index_deletion_us(serial),
+    };
     let index_lag = service.choices.global_index_lag(serial);
     let warm_times = WarmThroughputTimes {
         now_us: call.now_us,
@@ -58,8 +65,12 @@ pub(crate) fn update_table(
         .tenant(call.caller)
         .table_for_settings(name, call.now_us)?;
     let in_use_reason = match table.status(call.now_us) {
+        Status::Active | Status::Updating
+            if cancels_index_in_progress(table, updates, call.now_us)? =>
+        {
+            None
+        }
         Status::Active => None,
-        Status::Updating if is_allowed_while_updating(table, updates, call.now_us)? => None,
         Status::Updating if input.provisioned_throughput.is_some() => Some(format!(
             "Table IOPS are currently being updated. Table: {name}"
         )),
@@ -85,7 +96,7 @@ pub(crate) fn update_table(
     if let Some(class) = &input.table_class {
         definition.infrequent_access = class == "STANDARD_INFREQUENT_ACCESS";
     }
-    let added_indexes = change_indexes(&mut definition, input, updates, index_active_us)?;
+    let added_indexes = change_indexes(&mut definition, input, updates, index_times)?;
     definition.check_index_names_and_projections()?;
     let warm_throughput = table.warm.updated(input, &definition, warm_times)?;
     check_change_quotas(throttling, table, &definition, call.now_us)?;
@@ -93,7 +104,7 @@ pub(crate) fn update_table(
     let removed_indexes: Vec<String> = definition
         .global_indexes
         .iter()
-        .filter(|global| global.removed_us == Some(index_active_us))
+        .filter(|global| global.removed_us == Some(index_times.removed_us))
         .map(|global| global.index.name.clone())
         .collect();
     table.insights.retain(|index, _| {
@@ -103,13 +114,18 @@ pub(crate) fn update_table(
     });
     table.set_definition(definition);
     table.warm = warm_throughput;
-    table.updating_until_us = if updates.is_empty() {
-        updated_us
+    table.updating_until_us = if !added_indexes.is_empty() {
+        index_times.backfill_us
+    } else if !removed_indexes.is_empty() {
+        index_times.removed_us
     } else {
-        index_active_us.max(updated_us)
+        updated_us
     };
     let due_us = table.updating_until_us;
     service.schedule_status_change(due_us);
+    if !added_indexes.is_empty() {
+        service.schedule_status_change(index_times.active_us);
+    }
     if input.warm_throughput.is_some() {
         service.schedule_status_change(warm_times.warm_us);
     }

@@ -59,6 +59,7 @@ pub(super) fn restored_global_indexes(
             },
             throughput,
             on_demand,
+            backfill_us: i64::MIN,
             active_us: i64::MIN,
             removed_us: None,
         })

@@ -249,6 +249,7 @@ fn global_indexes(
                     billing,
                     wire.on_demand_throughput.as_ref(),
                 )?,
+                backfill_us: i64::MIN,
                 active_us: i64::MIN,
                 removed_us: None,
             })

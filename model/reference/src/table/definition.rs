@@ -80,6 +80,8 @@ pub(crate) struct GlobalIndex {
     pub index: Index,
     pub throughput: Throughput,
     pub on_demand: Option<OnDemandThroughput>,
+    /// When an index added by UpdateTable begins to be filled. Its table is UPDATING only until then (TABLE-011).
+    pub backfill_us: i64,
     /// When an index added by UpdateTable finishes backfilling and becomes ACTIVE (TABLE-011). `i64::MIN` for an index
     /// created with its table.
     pub active_us: i64,

@@ -163,7 +163,8 @@ impl Table {
             // A restoring table lists its global indexes without a status (RESTORE-032).
             index_status: (!self.is_restoring(now_us))
                 .then(|| self.index_status(global, now_us).to_owned()),
-            backfilling: (is_added_after_creation && now_us < global.active_us).then_some(true),
+            backfilling: (is_added_after_creation && now_us < global.active_us)
+                .then_some(now_us >= global.backfill_us),
             provisioned_throughput: Some(throughput_description(global.throughput)),
             index_size_bytes: Some(totals.bytes as i64),
             item_count: Some(totals.items as i64),

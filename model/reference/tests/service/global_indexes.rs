@@ -150,3 +150,98 @@ fn a_deleted_index_frees_its_name_and_no_longer_constrains_items() {
     let entries = aws.scan_index("music", "by-genre");
     assert_eq!(entries.into_keys().collect::<Vec<_>>(), ["b"]);
 }
+
+fn new_index(attribute: &str) -> Value {
+    json!({
+        "TableName": "music",
+        "AttributeDefinitions": [{"AttributeName": attribute, "AttributeType": "S"}],
+        "GlobalSecondaryIndexUpdates": [{"Create": global_index(&format!("by-{attribute}"), attribute, "ALL", None)}],
+    })
+}
+
+#[test]
+fn a_table_is_active_long_before_its_new_index() {
+    let adversarial = (0..20).map(TestService::adversarial);
+    for mut aws in adversarial.chain([TestService::with_aws_delays()]) {
+        aws.create_table("music");
+        let index =
+            |aws: &mut TestService| aws.describe("music")["GlobalSecondaryIndexes"][0].clone();
+        let accepted = aws.ok("UpdateTable", new_index("mood"));
+        assert_eq!(
+            accepted["TableDescription"]["GlobalSecondaryIndexes"][0]["Backfilling"],
+            false
+        );
+        aws.advance_s(58);
+        assert_eq!(aws.table_status("music"), "ACTIVE");
+        assert_eq!(index(&mut aws)["IndexStatus"], "CREATING");
+        assert_eq!(index(&mut aws)["Backfilling"], true);
+        assert_eq!(
+            aws.expect_error("UpdateTable", new_index("label")).code,
+            "LimitExceededException"
+        );
+        assert_eq!(
+            aws.expect_error("DeleteTable", json!({"TableName": "music"}))
+                .code,
+            "ResourceInUseException"
+        );
+        aws.ok(
+            "UpdateTable",
+            json!({"TableName": "music", "DeletionProtectionEnabled": true}),
+        );
+        aws.advance_s(1_000);
+        assert_eq!(index(&mut aws)["IndexStatus"], "ACTIVE");
+        aws.ok("UpdateTable", new_index("label"));
+    }
+}
+
+#[test]
+fn most_changes_cannot_share_a_request() {
+    let change = |name: &str| match name {
+        "class" => json!({"TableClass": "STANDARD_INFREQUENT_ACCESS"}),
+        "encryption" => json!({"SSESpecification": {"Enabled": true}}),
+        "protection" => json!({"DeletionProtectionEnabled": true}),
+        "warm" => json!({"WarmThroughput": {"ReadUnitsPerSecond": 20_000}}),
+        "limits" => json!({"OnDemandThroughput": {"MaxReadRequestUnits": 9}}),
+        "stream" => {
+            json!({"StreamSpecification": {"StreamEnabled": true, "StreamViewType": "KEYS_ONLY"}})
+        }
+        "capacity" => {
+            json!({"ProvisionedThroughput": {"ReadCapacityUnits": 2, "WriteCapacityUnits": 2}})
+        }
+        "on-demand" => json!({"BillingMode": "PAY_PER_REQUEST"}),
+        _ => new_index("mood"),
+    };
+    for (names, rejection) in [
+        ("class stream", Some("TableClass modification")),
+        (
+            "class encryption protection",
+            Some("Server-Side Encryption modification"),
+        ),
+        (
+            "protection on-demand",
+            Some("DeletionProtection modification"),
+        ),
+        ("warm stream", Some("WarmThroughput must be")),
+        ("warm index", Some("Create global secondary index")),
+        ("limits stream", Some("OnDemandThroughput can only")),
+        ("index stream", Some("while changing stream status")),
+        ("index capacity", Some("index while updating table IOPS")),
+        ("stream capacity", Some("modify stream status")),
+        ("on-demand stream", None),
+        ("on-demand limits", None),
+        ("on-demand index", None),
+    ] {
+        let mut aws = TestService::with_fixed_delays();
+        aws.create_table("music");
+        let members = names
+            .split(' ')
+            .flat_map(|it| change(it).as_object().unwrap().clone());
+        let mut input = Value::from_iter(members);
+        input["TableName"] = json!("music");
+        match (aws.call("UpdateTable", input), rejection) {
+            (Ok(_), None) => {}
+            (Err(error), Some(text)) if error.message.contains(text) => {}
+            (result, _) => panic!("{names}: {result:?}"),
+        }
+    }
+}

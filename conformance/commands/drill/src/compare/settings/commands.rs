@@ -254,11 +254,20 @@ impl SettingDifference<'_> {
             .filter(is_key)
             .cloned()
             .collect();
-        self.update_table(&format!(
+        let mut commands = self.update_table(&format!(
             "--attribute-definitions {} --global-secondary-index-updates {}",
             json_argument(&definitions),
             json_argument(&json!([{ "Create": creation }]))
-        ))
+        ));
+        // The table is ACTIVE long before the index, and no waiter knows indexes (TABLE-011).
+        let statuses = self.command_by_name(
+            "describe-table",
+            "--query 'Table.GlobalSecondaryIndexes[].IndexStatus' --output text",
+        );
+        commands.push(format!(
+            "while {statuses} | grep -q CREATING; do sleep 20; done"
+        ));
+        commands
     }
 }
 
