@@ -29,6 +29,13 @@ async fn a_restore_slower_than_the_limit_fails() {
 }
 
 #[tokio::test]
+async fn the_slowest_restore_passes() {
+    let service = TestService::new(crate::slow_service::slowest(), 3_600.0).await;
+    let report = service.drill(service.options(Origin::Latest)).await;
+    assert_eq!(report.verdict(), Status::Passed, "{}", report.text());
+}
+
+#[tokio::test]
 async fn a_lost_index_fails_and_an_unreadable_setting_is_not_compared() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
     service.set_hook(|operation, body| {
@@ -63,6 +70,10 @@ async fn a_lost_index_fails_and_an_unreadable_setting_is_not_compared() {
         matches!(state("deletion protection"), SettingState::Differs { commands, .. } if commands[0].ends_with("--deletion-protection-enabled"))
     );
     assert_eq!(*state("tags"), SettingState::Same);
+    let waits_for_index = |commands: &[String]| commands.last().unwrap().contains("IndexStatus");
+    assert!(
+        matches!(state("global indexes"), SettingState::Differs { commands, .. } if waits_for_index(commands))
+    );
     // The injected error message `<b>no</b>` must be escaped.
     assert!(report.html().contains("&lt;b&gt;no"));
 }

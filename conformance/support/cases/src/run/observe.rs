@@ -1,14 +1,16 @@
 //! Sends the requests of a running case, and observes the service.
 //!
 //! [`session`] is the state of the case. [`send`] and [`poll`] make its requests, and allow for [`propagation`], [`real_time`],
-//! [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] and [`twins`] gather the evidence that blame
+//! [`overtime`], [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] and [`twins`] gather the evidence that blame
 //! needs. [`detour`], [`lacks`] and [`omitted_indexes`] get past what the service does not offer.
 
+pub(super) mod assembled;
 pub(super) mod control;
 pub(super) mod detour;
 pub(super) mod identity;
 pub(super) mod lacks;
 pub(super) mod omitted_indexes;
+mod overtime;
 pub(super) mod poll;
 pub(super) mod propagation;
 pub(super) mod real_time;

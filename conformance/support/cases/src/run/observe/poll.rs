@@ -5,10 +5,14 @@
 //! those two, a poll that can still reach a verdict is extended up to `wait_s_max`.
 //!
 //! On a movable clock the case's limit is virtual time, after which the poll continues in [real time](super::real_time).
+//! On either clock, a service that is still at work then gets [overtime](super::overtime).
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use lookback_client::wait::Wait;
+
+use super::overtime::ALLOWANCE_S_MIN;
 use super::real_time::RealTime;
 use super::session::{Session, Stop};
 use crate::case::paths::flattened;
@@ -124,6 +128,11 @@ pub(in crate::run) struct Poll {
     /// Whether more time would not change the response.
     is_answer_final: bool,
     real_time: Option<RealTime>,
+    /// Whether the limit holds even for a service that is at work.
+    is_strict: bool,
+    overtime: Option<Wait>,
+    /// The reason of the case's verdict, if the overtime has run out and that proves nothing.
+    unjudged: Option<String>,
 }
 
 impl Poll {
@@ -160,6 +169,17 @@ impl Poll {
             can_fail: true,
             is_answer_final: false,
             real_time: None,
+            is_strict: within_s < ALLOWANCE_S_MIN,
+            overtime: None,
+            unjudged: None,
+        }
+    }
+
+    /// Marks the poll so that it has no overtime, because a record bounds its time.
+    pub fn without_overtime(self) -> Self {
+        Self {
+            is_strict: true,
+            ..self
         }
     }
 
@@ -230,6 +250,55 @@ impl Poll {
     /// Pauses before the next request. Returns `false` instead if no time is left, or if more polling cannot change the result.
     pub async fn pause(&mut self, session: &Session<'_>) -> Result<bool, Stop> {
         session.check_interrupted()?;
+        if self.overtime.is_none() && self.pause_within_limit(session).await? {
+            return Ok(true);
+        }
+        Ok(self.pause_in_overtime(session).await)
+    }
+
+    async fn pause_in_overtime(&mut self, session: &Session<'_>) -> bool {
+        let (tape, work) = (session.attempt.tape, session.work_in_progress());
+        // On a real clock, the run's own limit may have ended the poll.
+        let has_time = self.has_movable_clock || !self.is_limited_by_run();
+        let is_due = work.is_some() && self.can_fail && !self.is_strict && has_time;
+        if !tape.flag("has_overtime", is_due) {
+            return false;
+        }
+        let real_s = match &self.real_time {
+            Some(real_time) => real_time.elapsed_s(),
+            None if self.has_movable_clock => 0.0,
+            None => self.elapsed_s(),
+        };
+        // On a movable clock, real time that has ended before the case's limit was not worth more.
+        let is_exhausted = self.has_movable_clock && real_s < self.within_s;
+        let left_s = if is_exhausted {
+            0.0
+        } else {
+            session.options.wait_s_max - real_s
+        };
+        let overtime = self
+            .overtime
+            .get_or_insert_with(|| session.overtime(left_s));
+        let paused = match tape.is_replay() {
+            true => Ok(()),
+            false => overtime.pause(session.target).await,
+        };
+        let Some(timed_out) = tape.input("timed_out", paused.err().map(|it| it.to_string())) else {
+            return true;
+        };
+        // A step says that the work ends at all, and hours have passed on a movable clock.
+        self.unjudged = (!self.has_movable_clock || session.step_path.is_empty()).then(|| {
+            format!(
+                "{CUT_SHORT}: {}: the service still reports {} {timed_out} beyond the case's {} s; raise --max-wait",
+                session.step(),
+                work.unwrap_or_default(),
+                self.within_s
+            )
+        });
+        false
+    }
+
+    async fn pause_within_limit(&mut self, session: &Session<'_>) -> Result<bool, Stop> {
         if self.has_movable_clock && self.elapsed_at_request_s >= self.allowed_s {
             let tape = session.attempt.tape;
             let (mut goes_on, mut is_cut_short) = (false, false);
@@ -287,6 +356,9 @@ impl Poll {
     /// The result of a time-out: `fail` if the case's own limit was reached or the response is final. Otherwise the case is
     /// suspended or indeterminate.
     pub fn timed_out(&self, fail: Stop) -> Stop {
+        if let Some(why) = &self.unjudged {
+            return Stop::Indeterminate(why.clone());
+        }
         if self.is_limited_by_run() && self.can_suspend {
             return Stop::Suspend(Suspension::Poll {
                 polled_s: self.earlier_invocations_s + self.started.elapsed().as_secs_f64(),

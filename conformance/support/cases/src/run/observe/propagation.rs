@@ -20,7 +20,7 @@ struct PropagationDelay {
     matches_answer: fn(&Answer, &Expectation) -> bool,
 }
 
-const DELAYS: [PropagationDelay; 9] = [
+const DELAYS: [PropagationDelay; 10] = [
     // Continuous backups of a new table are still being set up.
     PropagationDelay {
         started_by: &[],
@@ -38,6 +38,19 @@ const DELAYS: [PropagationDelay; 9] = [
                 && answer
                     .message()
                     .is_some_and(|text| text.contains("tags are being updated"))
+        },
+    },
+    // A new index may refuse its deletion until its backfill has begun (record 20.13).
+    PropagationDelay {
+        started_by: &[],
+        affects: &["UpdateTable"],
+        within_s: 120.0,
+        matches_answer: |answer, expectation| {
+            answer.error() == Some("ResourceInUseException")
+                && !expectation.wants_error()
+                && answer
+                    .message()
+                    .is_some_and(|text| text.contains("resource allocation phase"))
         },
     },
     // A tag update in progress also blocks the next one. Too many tags give a ValidationException, so retries cannot hide that.
@@ -132,7 +145,7 @@ impl Session<'_> {
             return Ok(false);
         };
         if poll.is_none() {
-            *poll = Some(Poll::new(self, left_s, None));
+            *poll = Some(Poll::new(self, left_s, None).without_overtime());
         }
         let Some(poll) = poll else { return Ok(false) };
         if poll.pause(self).await? {

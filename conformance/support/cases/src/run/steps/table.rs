@@ -1,22 +1,16 @@
 //! The `table` step of a case: polls DescribeTable until the table has a status, or is gone.
 
-use std::sync::atomic::Ordering;
-
-use lookback_client::wait::Wait;
 use serde_json::{Value, json};
 
 use crate::case::TableStep;
 use crate::finding::{Finding, Got, Wanted};
 use crate::run::Answer;
-use crate::run::observe::poll::{Poll, STUCK_POLLS_MAX};
+use crate::run::observe::poll::Poll;
 use crate::run::observe::session::{Session, Stop};
 use crate::target::Request;
-use crate::verdict::reason::CUT_SHORT;
 
 /// The default time limit of the step (`within_s`), in seconds.
 pub const TABLE_WITHIN_S: f64 = 60.0;
-/// A limit of this many seconds or more is an allowance. No clause says how long the work on a table may take.
-const ALLOWANCE_S_MIN: f64 = 300.0;
 
 impl Session<'_> {
     pub(in crate::run) async fn run_table(&mut self, step: &TableStep) -> Result<(), Stop> {
@@ -63,13 +57,6 @@ impl Session<'_> {
     ) -> Result<Answer, Stop> {
         let request = Request::of("DescribeTable", &json!({ "TableName": name }));
         let mut poll = Poll::new(self, within_s, None);
-        let is_stuck = self.options.shared.stuck_polls.load(Ordering::Relaxed) >= STUCK_POLLS_MAX;
-        let mut overtime = Wait::of_seconds(if is_stuck {
-            0.0
-        } else {
-            self.options.wait_s_max
-        });
-        let mut is_overtime = false;
         loop {
             let answer = self.send(request.clone(), |_| false).await?;
             self.check_supported(&request, &answer)?;
@@ -78,11 +65,9 @@ impl Session<'_> {
             if (gone && status == "GONE") || current_status == Some(status) {
                 return Ok(answer);
             }
-            if !is_overtime && poll.pause(self).await? {
+            if poll.pause(self).await? {
                 continue;
             }
-            let got = current_status.map_or_else(|| answer.outline(), str::to_owned);
-            let is_slow = within_s >= ALLOWANCE_S_MIN && got.ends_with("ING");
             let found =
                 current_status.map_or_else(|| (&answer).into(), |it| Got::Status(it.to_owned()));
             let difference = Finding::at(
@@ -90,32 +75,7 @@ impl Session<'_> {
                 Wanted::Status(status.to_owned()),
                 found,
             );
-            let stop = poll.timed_out(self.fail(vec![difference]));
-            let tape = self.attempt.tape;
-            // On a real clock, any other result means that the run's own limit has ended the poll.
-            let may_go_on = matches!(stop, Stop::Fail(_)) || self.has_movable_clock();
-            if !tape.flag("has_overtime", is_slow && may_go_on) {
-                return Err(stop);
-            }
-            is_overtime = true;
-            let paused = match tape.is_replay() {
-                true => Ok(()),
-                false => overtime.pause(self.target).await,
-            };
-            let timed_out = paused.err().map(|it| it.to_string());
-            let Some(timed_out) = tape.input("timed_out", timed_out) else {
-                continue;
-            };
-            // A step says that the table gets there at all, and hours have passed on a movable clock.
-            return Err(
-                match self.has_movable_clock() && !self.step_path.is_empty() {
-                    true => stop,
-                    false => Stop::Indeterminate(format!(
-                        "{CUT_SHORT}: {}: the table is still {got} {timed_out}; raise --max-wait",
-                        self.step()
-                    )),
-                },
-            );
+            return Err(poll.timed_out(self.fail(vec![difference])));
         }
     }
 }

@@ -132,7 +132,7 @@ async fn a_slow_table_is_waited_for_and_only_one_that_never_gets_ready_fails() {
     let (verdict, reason, _) = run(vec![status("CREATING")], false).await;
     assert_eq!(verdict, Verdict::Indeterminate);
     assert!(
-        reason.contains("still CREATING after 1000 s of real time"),
+        reason.contains("still reports CREATING after 700 s of real time beyond the case's 300 s"),
         "{reason}"
     );
 }

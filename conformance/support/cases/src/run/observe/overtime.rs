@@ -1,0 +1,69 @@
+//! Slow is not wrong: no clause says how long the work on a table, an index, a backup, an export or an import may take.
+//!
+//! A poll whose limit has passed therefore goes on while the service says that it is at work. That is its *overtime*.
+
+use std::sync::atomic::Ordering;
+
+use lookback_client::wait::Wait;
+use serde_json::Value;
+
+use super::poll::{STUCK_POLLS_MAX, is_item_operation};
+use super::session::Session;
+use crate::run::Answer;
+
+/// A limit of this many seconds or more is an allowance. A case that sets a shorter one is about that time.
+pub(super) const ALLOWANCE_S_MIN: f64 = 60.0;
+
+/// The errors by which a service puts off a request until some work has ended.
+const BUSY_ERRORS: [&str; 6] = [
+    "BackupInUseException",
+    "ContinuousBackupsUnavailableException",
+    "LimitExceededException",
+    "ResourceInUseException",
+    "TableAlreadyExistsException",
+    "TableInUseException",
+];
+
+/// The status, such as CREATING, or the error by which a response says that the service is at work.
+fn work_in_progress<'a>(operation: &str, answer: &'a Answer) -> Option<&'a str> {
+    match answer.error() {
+        Some(error) if BUSY_ERRORS.contains(&error) => Some(error),
+        // Only the message tells this rejection from others.
+        Some(_) => answer
+            .message()?
+            .contains("backfilling")
+            .then_some("backfilling"),
+        // An item may have any attribute.
+        None if is_item_operation(operation) => None,
+        None => pending_status(answer.json.as_ref()?),
+    }
+}
+
+fn pending_status(value: &Value) -> Option<&str> {
+    match value {
+        Value::Array(elements) => elements.iter().find_map(pending_status),
+        Value::Object(members) => members
+            .iter()
+            .find_map(|(name, value)| match value.as_str() {
+                Some(text) if name.ends_with("Status") => {
+                    (text.ends_with("ING") || text == "IN_PROGRESS").then_some(text)
+                }
+                _ => pending_status(value),
+            }),
+        _ => None,
+    }
+}
+
+impl Session<'_> {
+    /// See [`work_in_progress`]; for the last response.
+    pub(super) fn work_in_progress(&self) -> Option<&str> {
+        let (request, answer) = self.last_exchange.as_ref()?;
+        work_in_progress(&request.operation, answer.as_ref()?)
+    }
+
+    /// The wait of an overtime: hours on a movable clock, and `real_s` if earlier polls do not show that nothing ends here.
+    pub(super) fn overtime(&self, real_s: f64) -> Wait {
+        let is_stuck = self.options.shared.stuck_polls.load(Ordering::Relaxed) >= STUCK_POLLS_MAX;
+        Wait::of_seconds(if is_stuck { 0.0 } else { real_s })
+    }
+}

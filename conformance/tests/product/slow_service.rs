@@ -1,0 +1,201 @@
+//! A correct service that is slow: as slow as AWS was ever recorded or documented to be, or slower. Lookback takes its clock for
+//! a real one where `--aws` would, but each wait only moves it.
+
+use std::sync::{Arc, OnceLock};
+
+use async_trait::async_trait;
+use lookback_conformance::case::Case;
+use lookback_conformance::cli::args::CheckArgs;
+use lookback_conformance::corpus::{Corpus, Source};
+use lookback_conformance::explore::recovery::{self, Explorer, Summary};
+use lookback_conformance::run::{CaseRun, Options, Verdict, run_case};
+use lookback_conformance::server::clock::ClockKind;
+use lookback_conformance::server::{Config, Server};
+use lookback_conformance::target::model::Model;
+use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_reference::{Choices, Settings};
+use serde_json::{Value, json};
+
+use crate::hooks::modified_target::{Hooks, ModifiedTarget};
+use crate::program::{CommandOutput, lookback};
+
+pub fn slowest() -> Choices {
+    Choices {
+        takes_longest: true,
+        has_long_restores: true,
+        ..Choices::adversarial(7)
+    }
+}
+
+fn settings(choices: Choices) -> Settings {
+    Settings {
+        choices,
+        ..Settings::default()
+    }
+}
+
+fn on_real_clock(choices: Choices) -> ModifiedTarget {
+    let mut target = ModifiedTarget::new(Arc::new(Model::new(settings(choices))));
+    target.description.movable_clock = false;
+    target
+}
+
+async fn run_as_on_aws(target: &dyn Target, case: &Case) -> CaseRun {
+    let mut args = CheckArgs::default();
+    args.aws.aws = true;
+    let options = Options {
+        wait_s_max: args.wait_s_max(),
+        ..Options::new()
+    };
+    run_case(target, case, 0, &options).await.unwrap()
+}
+
+/// Keeps a status pending for so long after it is first reported.
+struct Pending {
+    pointer: &'static str,
+    status: &'static str,
+    delay_s: f64,
+    first_seen_s: OnceLock<f64>,
+}
+
+#[async_trait]
+impl Hooks for Pending {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let (mut answer, now_s) = (inner.call(request).await?, inner.now().await?);
+        let mut body: Value = serde_json::from_slice(&answer.body).unwrap();
+        if let Some(status) = body.pointer_mut(self.pointer)
+            && now_s < self.first_seen_s.get_or_init(|| now_s) + self.delay_s
+        {
+            *status = json!(self.status);
+            answer.body = body.to_string().into_bytes();
+        }
+        Ok(answer)
+    }
+}
+
+#[tokio::test]
+async fn slow_work_passes_and_endless_work_never_does() {
+    let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+    for (id, pointer, status) in [
+        (
+            "data-export/story-short",
+            "/ExportDescription/ExportStatus",
+            "IN_PROGRESS",
+        ),
+        (
+            "export-full/item-count",
+            "/ExportDescription/ExportStatus",
+            "IN_PROGRESS",
+        ),
+        (
+            "import/several-items-without-line-feeds",
+            "/ImportTableDescription/ImportStatus",
+            "IN_PROGRESS",
+        ),
+        (
+            "restore/all-items",
+            "/BackupDescription/BackupDetails/BackupStatus",
+            "CREATING",
+        ),
+        (
+            "table/new-index-leaves-out-other-types",
+            "/Table/GlobalSecondaryIndexes/0/IndexStatus",
+            "CREATING",
+        ),
+    ] {
+        let case = corpus.cases.iter().find(|it| it.id == id).unwrap();
+        for (has_movable_clock, delay_s, verdict) in [
+            (false, 32.0 * 60.0, Verdict::Pass),
+            (true, 32.0 * 60.0, Verdict::Pass),
+            (false, f64::INFINITY, Verdict::Indeterminate),
+            (true, f64::INFINITY, Verdict::Fail),
+        ] {
+            let mut target = on_real_clock(Choices::exact());
+            target.description.movable_clock = has_movable_clock;
+            target.hooks = Arc::new(Pending {
+                pointer,
+                status,
+                delay_s,
+                first_seen_s: OnceLock::new(),
+            });
+            let run = run_as_on_aws(&target, case).await;
+            assert_eq!(
+                run.verdict, verdict,
+                "{delay_s} s, movable: {has_movable_clock}: {run:?}"
+            );
+        }
+    }
+}
+
+async fn assert_none_fails(is_chosen: impl Fn(&Case) -> bool) {
+    let (corpus, mut problems) = (Corpus::load(&Source::BuiltIn).unwrap(), Vec::new());
+    let cases = Vec::from_iter(corpus.cases.iter().filter(|it| is_chosen(it)));
+    assert!(!cases.is_empty());
+    for case in cases {
+        let run = run_as_on_aws(&on_real_clock(slowest()), case).await;
+        let is_lost = matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate);
+        if is_lost || !run.leftovers.is_empty() {
+            let failure = run.failure.map(|it| it.summary());
+            problems.push(format!(
+                "{} {failure:?} {:?} {:?}",
+                run.id, run.reason, run.leftovers
+            ));
+        }
+    }
+    assert!(problems.is_empty(), "{problems:#?}");
+}
+
+#[tokio::test]
+async fn check_outwaits_the_slowest_indexes() {
+    assert_none_fails(|it| {
+        it.source
+            .to_string()
+            .contains("GlobalSecondaryIndexUpdates")
+            && !it.has_generated_data()
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "takes minutes; .ci/run full runs it"]
+async fn check_outwaits_the_slowest_service() {
+    assert_none_fails(|_| true).await;
+}
+
+#[tokio::test]
+#[ignore = "takes minutes; .ci/run full runs it"]
+async fn recovery_programs_find_nothing_in_the_slowest_service() {
+    let mut settings = recovery::Settings::default();
+    (settings.seed, settings.steps, settings.keeps_going) = (7, 3_000, true);
+    (settings.wait_s_max, settings.programs.has_small_data) = (1_800, true);
+    let explorer = Explorer::new(Arc::new(|| Arc::new(on_real_clock(slowest()))), settings);
+    let mut summary = Summary::default();
+    explorer.explore(&mut summary).await;
+    println!("{summary:#?}");
+    assert!(summary.findings.is_empty() && summary.steps > 0);
+}
+
+async fn on_slowest_server(words: &str) -> CommandOutput {
+    let config = Config {
+        clock: ClockKind::Manual,
+        settings: settings(slowest()),
+        ..Config::default()
+    };
+    let server = Server::start(config).await.unwrap();
+    let words = format!("{words} --endpoint {}", server.url());
+    let run = move || lookback(&Vec::from_iter(words.split(' ')));
+    tokio::task::spawn_blocking(run).await.unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes minutes; .ci/run full runs it"]
+async fn soak_and_explore_find_nothing_in_the_slowest_service() {
+    for words in [
+        "soak --seed 7 --seconds 120 --clients 2",
+        "explore --seed 7 --steps 1000 --focus recovery --small-data --keep-going",
+    ] {
+        let output = on_slowest_server(words).await;
+        println!("{}{}", output.out, output.err);
+        assert!(matches!(output.status, Some(0 | 3)), "{words}");
+    }
+}
