@@ -6,6 +6,7 @@ mod clock;
 mod go;
 mod repair;
 pub mod service;
+mod sharing;
 mod tls;
 
 use crate::program::{CommandOutput, lookback};

@@ -6,6 +6,7 @@
 mod instance;
 mod jumps;
 mod proof;
+mod sharing;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

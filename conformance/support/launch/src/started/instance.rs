@@ -264,6 +264,10 @@ impl Instance {
             .unwrap_or_default()
     }
 
+    pub(super) fn process_id(&self) -> Option<u32> {
+        self.with_process(|it| Some(it.id()))
+    }
+
     /// Whether the process has ended by itself.
     pub fn has_ended(&self) -> bool {
         self.with_process(Process::has_ended)

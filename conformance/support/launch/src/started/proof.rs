@@ -1,5 +1,7 @@
-//! Proves by its timestamps that a service follows the clock that Lookback moves for it.
+//! Proves by its timestamps that a service follows the clock that Lookback moves for it, and by its tables that it has
+//! them to itself.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::fmt::rfc2822::DateTimeParser;
@@ -9,6 +11,7 @@ use lookback_client::wait::{Wait, is_active};
 use lookback_client::{Answer, Caller, Request, Target, retry};
 use serde_json::{Value, json};
 
+use super::{Instance, Launcher};
 use crate::one_clock::{NoTimestamp, TOLERANCE_S, creation_s};
 
 /// Longer than the 15 minutes for which a signature is valid, so that a part of the service that stays behind rejects requests.
@@ -121,6 +124,21 @@ impl<'a> Tables<'a> {
         }
     }
 
+    /// Returns the name of a new table, if the service creates and then describes it.
+    async fn create(&mut self, name: &str) -> Option<String> {
+        let name = format!("{}-{name}", self.prefix);
+        drop(creation_s(self.target, Caller::Own, &name, &mut self.ledger).await);
+        self.has(&name).await.then_some(name)
+    }
+
+    async fn has(&mut self, table: &str) -> bool {
+        let answer = self
+            .call("DescribeTable", &json!({ "TableName": table }))
+            .await;
+        answer
+            .is_some_and(|it| it.is_ok() && it.at("/Table/TableName").is_some_and(|it| it == table))
+    }
+
     async fn delete(mut self) {
         let (mut wait, backoff) = (Wait::of_seconds(DELETION_S_MAX), Backoff::default());
         let _ = self
@@ -183,4 +201,35 @@ pub(super) async fn why_no_table(target: &dyn Target) -> Option<String> {
         tables.delete().await;
     }
     problem
+}
+
+/// Starts another instance beside `first`. The error says why the two do not have tables of their own.
+pub(super) async fn second_instance(
+    launcher: &Launcher,
+    first: &Instance,
+) -> Result<Arc<Instance>, String> {
+    let mut of_first = Tables::new(first);
+    // A service may read its files only when it starts.
+    let earlier = of_first.create("of-first").await;
+    let second = match launcher.start().await {
+        Ok(second) => second,
+        Err(error) => {
+            of_first.delete().await;
+            return Err(format!("a second one does not start. {}", error.0));
+        }
+    };
+    let mut of_second = Tables::new(second.as_ref());
+    let why = match (earlier, of_second.create("of-second").await) {
+        (Some(table), _) if of_second.has(&table).await => Some("they share their tables"),
+        (_, Some(table)) if of_first.has(&table).await => Some("they share their tables"),
+        (Some(table), _) if !of_first.has(&table).await => {
+            Some("a second one makes the first lose its tables")
+        }
+        (Some(_), None) => Some("a second one creates no table"),
+        _ => None,
+    };
+    futures::join!(of_first.delete(), of_second.delete());
+    let Some(why) = why else { return Ok(second) };
+    second.stop().await;
+    Err(why.to_owned())
 }

@@ -1,7 +1,8 @@
 //! Runs cases on instances of a service that Lookback starts, and replaces an instance that a case has broken.
 //!
 //! A movable clock belongs to one process, so each case then has an instance to itself. Only as many cases work at once as keep
-//! the cores busy, and a further instance is started only when a case finds none idle: because others wait in real time.
+//! the cores busy. A second instance shows whether there can be several, and a further one is started only when a case finds none
+//! idle: because others wait in real time.
 
 mod crash;
 mod rounds;
@@ -59,6 +60,20 @@ pub async fn run_on_instances(
         broken_operations: RefCell::default(),
     };
     let runs_apart = pool.has_movable_clock || first.is_persistent();
+    let mut jobs = jobs;
+    if runs_apart && jobs.min(cases.len()) > 1 {
+        match launcher
+            .start_second(&first)
+            .await
+            .map_err(|it| TargetLost(it.0))?
+        {
+            Some(second) => {
+                let health = Health::of_instance(&second).await;
+                pool.idle.borrow_mut().insert(0, (second, health));
+            }
+            None => jobs = 1,
+        }
+    }
     drop(first);
     let numbered = cases.iter().copied().enumerate();
     let (risky, mut safe): (Numbered<'_>, Numbered<'_>) =
