@@ -18,8 +18,8 @@ use crate::resume::ResumeStore;
 use crate::run::Options;
 use crate::target::one_clock;
 
-/// How long the clean-up waits for what cannot be deleted yet: on AWS, and on another service.
-const LIMITS: (Duration, Duration) = (Duration::from_secs(1_800), Duration::from_secs(600));
+/// How long the clean-up waits for what cannot be deleted yet: on AWS, where a restore may take an hour, and on another service.
+const LIMITS: (Duration, Duration) = (Duration::from_secs(7_200), Duration::from_secs(600));
 /// The least time for the search that follows the ledger's clean-up.
 const SEARCH_LIMIT_MIN: Duration = Duration::from_secs(30);
 /// How long the clean-up waits for the responses to requests that were under way.
@@ -161,7 +161,13 @@ impl OwnedRun {
             LIMITS.1
         };
         let (target, mut wait) = (self.target.as_ref(), Wait::new(limit));
-        let (started, backoff) = (std::time::Instant::now(), clean::backoff(target, limit));
+        // An emulator that has never created anything is broken, and waiting does not mend it.
+        let may_recover = self.aws.is_some() || self.target.ledger().has_created();
+        let patience_max = if may_recover { limit } else { Duration::ZERO };
+        let (started, backoff) = (
+            std::time::Instant::now(),
+            clean::backoff(target, patience_max),
+        );
         let cleanup = self
             .due()
             .clean_up(target, &mut wait, &backoff, |_| {})

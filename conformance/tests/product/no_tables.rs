@@ -61,6 +61,37 @@ async fn a_service_at_an_endpoint_is_an_error_with_its_response() {
 }
 
 #[tokio::test]
+async fn a_service_that_cannot_delete_either_is_not_waited_for() {
+    let hook = |deletions: Arc<AtomicUsize>, request: Incoming| async move {
+        deletions.fetch_add(
+            (request.operation() == Some("DeleteTable")).into(),
+            Ordering::Relaxed,
+        );
+        match request.operation() {
+            None | Some("ListTables") => {
+                proxy::relay(request.forward(request.headers()).await.unwrap())
+            }
+            _ => Response::builder()
+                .status(500)
+                .body("SyntaxError".into())
+                .unwrap(),
+        }
+    };
+    let deletions = Arc::new(AtomicUsize::new(0));
+    let (_server, url) = proxy::start(Config::default(), deletions.clone(), hook).await;
+    let words = format!("check {CASE} --endpoint {url} --lacks movable-clock");
+    let run = move || lookback(&Vec::from_iter(words.split(' ')));
+    assert_error(
+        &tokio::task::spawn_blocking(run).await.unwrap(),
+        "SyntaxError",
+    );
+    // Each of three tables gets the usual tries, and no more.
+    let mut backoff = lookback_client::retry::Backoff::default();
+    let tries = 1 + std::iter::from_fn(|| backoff.server_error()).count();
+    assert_eq!(deletions.load(Ordering::Relaxed), 3 * tries);
+}
+
+#[tokio::test]
 async fn a_service_that_fails_only_some_is_checked() {
     let output = on_endpoint(10, 500, format!("check {CASE}")).await;
     assert_eq!(output.status, Some(0), "{}{}", output.out, output.err);

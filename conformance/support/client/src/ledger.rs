@@ -81,6 +81,7 @@ pub struct Ledger {
     imports: BTreeMap<Resource, String>,
     /// The backups that may have been created, and that nothing tells from the user's own. They can only be reported.
     unrecognisable: BTreeSet<Resource>,
+    has_created: bool,
 }
 
 /// Whether a name has this prefix: `lb-r1-1` is a prefix of `lb-r1-1-music`, but not of `lb-r1-12-music`.
@@ -144,6 +145,13 @@ impl Ledger {
             self.adopted.insert(resource.clone());
         }
         self.remaining.insert(resource);
+        self.has_created = true;
+    }
+
+    /// Whether anything is known to have existed. Otherwise the ledger has only what failed requests may have left.
+    #[doc(hidden)]
+    pub fn has_created(&self) -> bool {
+        self.has_created
     }
 
     /// Enters a resource that may exist, if the run owns it.
