@@ -164,6 +164,15 @@ async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
 /// Finds and loads the corpus.
 fn load_corpus(folder: Option<&std::path::Path>) -> Result<(Source, Corpus), CommandError> {
     let corpus_source = Source::find(folder)?;
+    // In Lookback's own checkout, that goes without saying.
+    if let (None, Source::Folder(found)) = (folder, &corpus_source)
+        && !found.with_file_name("conformance").is_dir()
+    {
+        lookback_command::print_diagnostic(&format!(
+            "note: the cases are those in {}, not the built-in ones",
+            found.display()
+        ));
+    }
     let corpus = Corpus::load(&corpus_source)?;
     Ok((corpus_source, corpus))
 }

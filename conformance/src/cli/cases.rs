@@ -52,6 +52,9 @@ pub fn run(args: &CasesArgs) -> Result<(), CommandError> {
         .iter()
         .filter(|case| selection.includes(case))
         .collect();
+    for filter in selection.unused_filters(&chosen) {
+        lookback_command::print_diagnostic(&format!("warning: {filter} matches no case"));
+    }
     let width = chosen
         .iter()
         .map(|case| case.id.len())

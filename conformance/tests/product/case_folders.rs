@@ -119,3 +119,44 @@ fn links_are_followed_but_not_in_circles() {
     link("../moved", "more");
     assert_eq!(run(&folder, CHECK).status, Some(2));
 }
+
+#[test]
+fn a_filter_that_matches_nothing_is_an_error_beside_one_that_does() {
+    let words = "check --in-process --filter restore/all-items --filter restroe/*";
+    let output = run(&folder(&[]), words);
+    assert_eq!(output.status, Some(2), "{}", output.err);
+    assert!(output.err.contains("--filter restroe/*"), "{}", output.err);
+}
+
+#[test]
+fn a_corpus_that_is_found_is_named_and_read_whole() {
+    let folder = tempfile::tempdir().unwrap();
+    let clauses = include_str!("../../../corpus/clauses/WIRE.json");
+    let files = [
+        ("clauses/WIRE.json", clauses),
+        ("cases/wire/upper.JSON", &failing()),
+        ("cases/wire/a.yaml", ""),
+    ];
+    for (name, text) in files {
+        lookback_command::write(&folder.path().join("corpus").join(name), text).unwrap();
+    }
+    let CommandOutput { out, err, .. } = run(&folder, "cases");
+    assert!(out.contains("wire/upper"), "{out}{err}");
+    assert!(
+        err.contains("not the built-in ones") && err.contains("leaves out wire/a.yaml"),
+        "{err}"
+    );
+}
+
+#[test]
+fn a_missing_folder_of_regressions_is_named() {
+    let output = run(
+        &folder(&[]),
+        "explore --endpoint model --focus items --steps 1 --regressions csaes",
+    );
+    assert!(
+        output.err.contains("csaes does not exist"),
+        "{}",
+        output.err
+    );
+}

@@ -42,10 +42,7 @@ pub struct SavedRun {
 pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, CommandError> {
     let to_error =
         |path: &Path, why: String| CommandError(format!("--regressions {}: {why}", path.display()));
-    if folder.try_exists().is_ok_and(|exists| !exists) {
-        return Ok(Vec::new());
-    }
-    let contents = Contents::of("--regressions", folder)?;
+    let contents = Contents::of_optional("--regressions", folder)?;
     contents.print_left_out("--regressions", folder);
     let mut saved = Vec::new();
     for path in contents.json_files {

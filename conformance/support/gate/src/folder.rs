@@ -43,6 +43,21 @@ impl Contents {
         Ok(contents)
     }
 
+    /// Like [`Self::of`], for a folder that the first finding creates. Its name may also be mistyped, so its absence is said.
+    ///
+    /// # Errors
+    /// As for [`Self::of`].
+    pub fn of_optional(option: &str, folder: &Path) -> Result<Self, CommandError> {
+        if folder.try_exists().is_ok_and(|exists| !exists) {
+            print_diagnostic(&format!(
+                "note: {option} {} does not exist yet, so nothing is repeated",
+                folder.display()
+            ));
+            return Ok(Self::default());
+        }
+        Self::of(option, folder)
+    }
+
     fn add_folder(
         &mut self,
         option: &str,

@@ -118,8 +118,8 @@ impl Loader<'_> {
                 runtime: self.runtime.clone(),
             };
             let mut folders = match selection {
-                Selection::Single => Vec::from_iter(locate::find(&objects, name)?),
-                _ => locate::find_all(&objects, name)?,
+                Selection::Single => Vec::from_iter(locate::find(&objects, name, self.findings)?),
+                _ => locate::find_all(&objects, name, self.findings)?,
             };
             let mut unfinished = Vec::new();
             if folders.len() > 1 {

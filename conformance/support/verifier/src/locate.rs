@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use lookback_command::CommandError;
 
+use crate::finding::Findings;
 use crate::manifests::{STARTED_MARKER, SUMMARY_MANIFEST, data_file_format, join_path};
 use crate::objects::Objects;
 
@@ -13,19 +14,30 @@ const LISTED_EXPORTS_MAX: usize = 10;
 const EXPORTS_MAX: usize = 10_000;
 /// The most folders to search, since each costs three requests in S3. Every export found raises the limit by three.
 const FOLDERS_MAX: usize = 1_000;
+/// The most folders to search only for a note, below exports that take precedence.
+const DEEPER_FOLDERS_MAX: usize = 100;
 
 /// The folder of the only export at or below the location, if there is one. Several exports are an error.
-pub fn find(objects: &Objects, location: &str) -> Result<Option<String>, CommandError> {
-    let mut exports = search(objects, location, LISTED_EXPORTS_MAX)?;
+pub fn find(
+    objects: &Objects,
+    location: &str,
+    findings: &Findings,
+) -> Result<Option<String>, CommandError> {
+    let mut exports = search(objects, location, LISTED_EXPORTS_MAX, findings)?;
     match exports.len() {
         0 | 1 => Ok(exports.pop()),
         _ => Err(ambiguous(objects, location, &exports)),
     }
 }
 
-/// The folders of the exports at or below the location. If there are exports directly under it, deeper ones are left out.
-pub fn find_all(objects: &Objects, location: &str) -> Result<Vec<String>, CommandError> {
-    let exports = search(objects, location, EXPORTS_MAX)?;
+/// The folders of the exports at or below the location. If there are exports directly under it, deeper ones are left out,
+/// which a note says.
+pub fn find_all(
+    objects: &Objects,
+    location: &str,
+    findings: &Findings,
+) -> Result<Vec<String>, CommandError> {
+    let exports = search(objects, location, EXPORTS_MAX, findings)?;
     if exports.len() > EXPORTS_MAX {
         return Err(CommandError(format!(
             "{location}: there are more than {EXPORTS_MAX} exports here; give a narrower prefix"
@@ -39,13 +51,16 @@ fn search(
     objects: &Objects,
     location: &str,
     exports_max: usize,
+    findings: &Findings,
 ) -> Result<Vec<String>, CommandError> {
     let mut exports = Vec::new();
     let mut queue = VecDeque::from([(objects.place.folder.clone(), 0)]);
     let (mut folders_searched, mut has_direct_export) = (0, false);
+    let mut deeper = VecDeque::new();
     while let Some((folder, depth)) = queue.pop_front() {
         // An export directly under the given prefix takes precedence over deeper ones.
         if has_direct_export && depth > 1 {
+            deeper.push_back(folder);
             continue;
         }
         if exports.len() > exports_max {
@@ -78,7 +93,46 @@ fn search(
     if exports.is_empty() && has_data_files(objects)? {
         exports.push(objects.place.folder.clone());
     }
+    note_deeper(objects, location, deeper, findings);
     Ok(exports)
+}
+
+/// Names the exports in and below `folders`. The user may not be allowed to read those, so an error only ends the search.
+fn note_deeper(
+    objects: &Objects,
+    location: &str,
+    mut folders: VecDeque<String>,
+    findings: &Findings,
+) {
+    let mut exports = Vec::new();
+    let mut search = || {
+        for _ in 0..DEEPER_FOLDERS_MAX {
+            let Some(folder) = folders.pop_front() else {
+                break;
+            };
+            match is_export(objects, &folder)? {
+                true => exports.push(objects.shown(&folder)),
+                false => folders.extend(
+                    objects
+                        .folders(&folder)?
+                        .into_iter()
+                        .filter(|it| *it != folder),
+                ),
+            }
+        }
+        Ok::<_, CommandError>(folders.is_empty())
+    };
+    let is_complete = search().unwrap_or(false);
+    let has_more = !is_complete || exports.len() > LISTED_EXPORTS_MAX;
+    exports.truncate(LISTED_EXPORTS_MAX);
+    exports.extend(has_more.then(|| "any others".to_owned()));
+    if !exports.is_empty() {
+        findings.note(format!(
+            "{location} has an export of its own, so those in deeper folders were not checked: {}; give their folder, or add it \
+             by --incremental",
+            exports.join(", ")
+        ));
+    }
 }
 
 /// Whether the location has data files, directly or in `data`, and no other folder.

@@ -73,7 +73,8 @@ pub fn load(
     location: &str,
     findings: &Findings,
 ) -> Result<Option<Export>, CommandError> {
-    let folder = locate::find(&objects, location)?.ok_or_else(|| locate::not_found(location))?;
+    let folder =
+        locate::find(&objects, location, findings)?.ok_or_else(|| locate::not_found(location))?;
     let loader = ManifestLoader {
         number,
         objects: &objects,

@@ -117,3 +117,20 @@ fn the_newest_export_does_not_speak_for_another_table() {
     fs::write(summary, text.replace("table/Orders", "table/Users")).unwrap();
     expect(bucket.path(), RECENT, 2, "those of one table");
 }
+
+#[test]
+fn exports_in_deeper_folders_are_not_left_out_in_silence() {
+    let bucket = tempdir().unwrap();
+    let export = full(bucket.path(), 1);
+    let prefix = export
+        .ancestors()
+        .find(|it| it.join("AWSDynamoDB").is_dir())
+        .unwrap();
+    let deeper = changes(&prefix.join("daily"), 0);
+    expect(
+        prefix,
+        &[],
+        0,
+        deeper.file_name().unwrap().to_str().unwrap(),
+    );
+}

@@ -1,10 +1,9 @@
 //! `--regressions`: a folder of the user's, with the shrunk plans of earlier findings.
 
-use std::fs;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use lookback_command::{CommandError, counted, print};
+use lookback_gate::folder::Contents;
 use lookback_sim::{Finding, RunOptions};
 
 use super::command;
@@ -13,7 +12,9 @@ use super::systems::AnyPlan;
 /// How the file name of a plan ends.
 pub const PLAN_SUFFIX: &str = ".plan.json";
 
-/// Runs the plans in the folder, and returns whether any still has a finding. A missing folder has none.
+const OPTION: &str = "--regressions";
+
+/// Runs the plans in the folder and its subfolders, and returns whether any still has a finding. A missing folder has none.
 ///
 /// # Errors
 /// The folder or one of its plans cannot be read.
@@ -37,23 +38,20 @@ pub fn replay(folder: &Path) -> Result<bool, CommandError> {
     Ok(failing_count > 0)
 }
 
+/// A JSON file with another name counts if it is a plan. Says what it leaves out.
 fn load(folder: &Path) -> Result<Vec<(PathBuf, AnyPlan)>, CommandError> {
-    let to_error =
-        |path: &Path, why: String| CommandError(format!("--regressions {}: {why}", path.display()));
-    let entries = match fs::read_dir(folder) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.and_then(Iterator::collect::<Result<Vec<_>, _>>),
-    };
-    let entries = entries.map_err(|error| to_error(folder, error.to_string()))?;
-    let mut paths = Vec::from_iter(entries.iter().map(fs::DirEntry::path));
-    paths.retain(|path| path.to_string_lossy().ends_with(PLAN_SUFFIX));
-    paths.sort();
-    let plans = paths.into_iter().map(|path| {
+    let (mut contents, mut plans) = (Contents::of_optional(OPTION, folder)?, Vec::new());
+    for path in std::mem::take(&mut contents.json_files) {
         let text = lookback_command::read(&path).map_err(|error| error.to_string());
+        let name = path.to_string_lossy().to_ascii_lowercase();
         match text.and_then(|text| AnyPlan::from_json(&text)) {
-            Ok(plan) => Ok((path, plan)),
-            Err(why) => Err(to_error(&path, why)),
+            Ok(plan) => plans.push((path, plan)),
+            Err(why) if name.ends_with(PLAN_SUFFIX) => {
+                return Err(CommandError(format!("{OPTION} {}: {why}", path.display())));
+            }
+            Err(_) => contents.other_files.push(path),
         }
-    });
-    plans.collect()
+    }
+    contents.print_left_out(OPTION, folder);
+    Ok(plans)
 }

@@ -118,6 +118,17 @@ fn a_finding_is_kept_in_the_users_folder_and_fails_later_runs_until_it_is_fixed(
     let path = files.next().unwrap().unwrap().path();
     let later = format!("--system reference --seed 2 {options}");
     assert!(simulate(&later, 1).contains("1 saved plan in kept: 1 with a finding"));
+    let moved = folder.join("older/renamed.JSON");
+    std::fs::create_dir(folder.join("older")).unwrap();
+    std::fs::rename(&path, &moved).unwrap();
+    std::fs::write(folder.join("notes.json"), "{}").unwrap();
+    let printed = simulate(&later, 1);
+    assert!(
+        printed.contains("1 saved plan in kept: 1 with")
+            && printed.contains("leaves out notes.json"),
+        "{printed}"
+    );
+    std::fs::rename(&moved, &path).unwrap();
 
     let mut plan: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
     plan["reference"]["bug"] = Value::Null;

@@ -23,6 +23,9 @@ pub enum SelectionError {
         /// The most similar id that exists.
         nearest: Option<String>,
     },
+    /// No id matches this pattern, whatever the other criteria are.
+    #[error("--filter {0}: no case matches; `lookback cases` lists them")]
+    UnknownFilter(String),
     /// The criteria exclude every case.
     #[error("no case matches; `lookback cases` lists them")]
     Empty,
@@ -71,10 +74,13 @@ impl Selection {
     /// The cases that meet the criteria, in their given order.
     ///
     /// # Errors
-    /// An id is unknown, or no case is left.
+    /// An id or a filter is unknown, or no case is left.
     pub fn apply<'a>(&self, cases: &'a [Case]) -> Result<Vec<&'a Case>, SelectionError> {
         for id in &self.ids {
             find_case(cases, id)?;
+        }
+        if let Some(filter) = self.unused_filters(&Vec::from_iter(cases)).next() {
+            return Err(SelectionError::UnknownFilter(filter.clone()));
         }
         let selected: Vec<&Case> = cases.iter().filter(|case| self.includes(case)).collect();
         match (selected.is_empty(), self.tier) {

@@ -21,10 +21,7 @@ pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, CommandError> {
             path.display()
         ))
     };
-    if folder.try_exists().is_ok_and(|exists| !exists) {
-        return Ok(Vec::new());
-    }
-    let contents = Contents::of("--regressions", folder)?;
+    let contents = Contents::of_optional("--regressions", folder)?;
     contents.print_left_out("--regressions", folder);
     let mut cases = Vec::new();
     for path in contents.json_files {

@@ -1,14 +1,16 @@
 //! Where the files of the corpus come from.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use flate2::read::GzDecoder;
+use lookback_gate::folder::Contents;
 
 use super::CorpusError;
+
+const OPTION: &str = "--corpus";
 
 /// The embedded files, by their path relative to `corpus/`.
 static BUILT_IN: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
@@ -118,24 +120,17 @@ fn collect_json_files(
     folder: &Path,
     files: &mut Vec<(String, String)>,
 ) -> Result<(), CorpusError> {
-    let entries = fs::read_dir(folder).map_err(|error| unreadable(folder, &error.to_string()))?;
-    for entry in entries {
-        let path = entry
-            .map_err(|error| unreadable(folder, &error.to_string()))?
-            .path();
-        if path.is_dir() {
-            collect_json_files(root, &path, files)?;
-        } else if path
-            .extension()
-            .is_some_and(|extension| extension == "json")
-        {
-            let relative_path = path
-                .strip_prefix(root)
-                .unwrap_or(&path)
-                .to_string_lossy()
-                .replace('\\', "/");
-            files.push((relative_path, read(&path)?));
-        }
+    let contents = Contents::of(OPTION, folder).map_err(|error| unreadable(folder, &error.0))?;
+    // The other folders also hold histories and samples.
+    if folder.ends_with("cases") {
+        contents.print_left_out(OPTION, folder);
+    }
+    for path in contents.json_files {
+        let relative_path = path.strip_prefix(root).unwrap_or(&path);
+        files.push((
+            relative_path.to_string_lossy().replace('\\', "/"),
+            read(&path)?,
+        ));
     }
     Ok(())
 }
