@@ -47,8 +47,10 @@ mod rehearse;
 mod reports;
 mod responses;
 mod resume;
+mod shown_responses;
 #[cfg(unix)]
 mod sibling;
+mod slow_service;
 #[cfg(target_os = "linux")]
 mod smoke;
 mod soak;

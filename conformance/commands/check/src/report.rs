@@ -314,6 +314,7 @@ fn case_report(
         view,
         failure: run.failure,
         changes,
+        records: evidence::record_lines(corpus, &case.records),
     })
 }
 

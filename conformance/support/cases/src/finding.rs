@@ -187,6 +187,8 @@ pub enum Insight {
         /// What the missing items have in common, if others were imported.
         of_items: Option<Box<Insight>>,
     },
+    /// The FailureCode and the FailureMessage of an export or an import that should not have failed.
+    Failure { code: String, message: String },
     /// What the keys of a story say, and each write of one wrong key: when it was made, and its call.
     Story {
         sentence: String,

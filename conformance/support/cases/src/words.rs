@@ -260,12 +260,17 @@ fn insight_words(insight: &Insight) -> String {
         }
         Insight::FailedImport { code, message, of_items } => {
             let of_items = of_items.as_ref().map(|it| insight_words(it) + "; ").unwrap_or_default();
-            let parts = [(", with ", code), (": ", message)].into_iter().filter(|(_, it)| !it.is_empty());
-            let why = String::from_iter(parts.flat_map(|(joint, text)| [joint, text]));
-            format!("{of_items}the import has ended as FAILED{why}")
+            format!("{of_items}the import has ended as {}", failed(code, message))
         }
+        Insight::Failure { code, message } => format!("the service reports {}", failed(code, message)),
         Insight::Story { sentence, .. } => sentence.clone(),
     }
+}
+
+fn failed(code: &str, message: &str) -> String {
+    let parts = [(", with ", code), (": ", message)].into_iter();
+    let parts = parts.filter(|(_, it)| !it.is_empty());
+    "FAILED".to_owned() + &String::from_iter(parts.flat_map(|(joint, text)| [joint, text]))
 }
 
 /// The writes that made the item that [`insight`] is about.

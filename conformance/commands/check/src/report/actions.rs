@@ -179,8 +179,10 @@ fn baseline_changes(changes: &[CaseChange], now: &Judged) -> String {
 
 fn details(case: &JudgedCase) -> String {
     let why = shortened(&explanation(case), CASE_CHARS_MAX).replace("```", "'''");
+    let records = case.records.iter().map(|it| escape_html(it));
+    let records = String::from_iter(records.map(|it| format!("Record {it}\n\n")));
     format!(
-        "<details><summary><b>{}</b> {}: {}</summary>\n\n{} ({}, {})\n\n```text\n{why}\n```\n\n```sh\n{}\n```\n\n</details>\n\n",
+        "<details><summary><b>{}</b> {}: {}</summary>\n\n{} ({}, {})\n\n{records}```text\n{why}\n```\n\n```sh\n{}\n```\n\n</details>\n\n",
         verdict_label(case),
         case.id,
         escape_html(&case.title),

@@ -2,6 +2,7 @@
 
 use super::links;
 use crate::corpus::Corpus;
+use crate::corpus::record::Record;
 
 /// Where a reader finds a record by its id.
 const RECORDS_FOLDER: &str = "Lookback's corpus/records";
@@ -63,6 +64,20 @@ pub(crate) fn citation_lines(corpus: &Corpus, clause: &str, records: &[String]) 
         .collect()
 }
 
+/// One short line for each of `records`, for a report that has no room for sources.
+pub(super) fn record_lines(corpus: &Corpus, records: &[String]) -> Vec<String> {
+    let records = records.iter().filter_map(|id| corpus.records.get(id));
+    Vec::from_iter(records.map(|it| format!("{}: {}", it.id, observation(it))))
+}
+
+/// Some facts only name a situation, whose outcome is among the exact values.
+fn observation(record: &Record) -> String {
+    match &record.exact {
+        Some(exact) => format!("{}: {exact}", record.fact),
+        None => record.fact.clone(),
+    }
+}
+
 /// Replaces the tag at the start of a source with its full name.
 fn expand_source_tag(source: &str) -> String {
     let (tag, locator) = source.split_once(' ').unwrap_or((source, ""));
@@ -85,7 +100,7 @@ fn describe_citation(corpus: &Corpus, id: &str) -> Option<String> {
         let class = class.map_or("contested", |(_, description)| description);
         return Some(format!(
             "DynamoDB's behaviour, {class}: {} ({id} in {RECORDS_FOLDER})",
-            record.fact
+            observation(record)
         ));
     }
     let conflict = corpus.conflicts.get(id)?;

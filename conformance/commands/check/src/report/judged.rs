@@ -20,6 +20,9 @@ pub struct Found {
     /// How that differs from its known failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<Change>,
+    /// See [`JudgedCase::records`]. A stored report has them in its `evidence`.
+    #[serde(skip)]
+    pub records: Vec<String>,
 }
 
 /// One case, with its released view.
@@ -28,6 +31,8 @@ pub struct JudgedCase {
     pub view: CaseReport,
     pub failure: Option<Findings>,
     pub changes: Vec<Change>,
+    /// What DynamoDB was recorded to do. A case may demand that beyond its clause.
+    pub records: Vec<String>,
 }
 
 /// A whole run, with its released view.
@@ -57,7 +62,12 @@ impl Judged {
     /// A case that `found` lacks is read from its released view.
     pub fn new(view: Report, mut found: BTreeMap<String, Found>) -> Self {
         let cases = view.cases.iter().map(|case| match found.remove(&case.id) {
-            Some(Found { findings, changes }) => JudgedCase {
+            Some(Found {
+                findings,
+                changes,
+                records,
+            }) => JudgedCase {
+                records,
                 failure: case.failure.is_some().then_some(findings),
                 view: case.clone(),
                 changes,
@@ -89,7 +99,15 @@ impl Judged {
 pub(super) fn found_in(cases: &[JudgedCase]) -> BTreeMap<String, Found> {
     let found = cases.iter().filter_map(|case| {
         let (findings, changes) = (case.failure.clone()?, case.changes.clone());
-        Some((case.id.clone(), Found { findings, changes }))
+        let records = case.records.clone();
+        Some((
+            case.id.clone(),
+            Found {
+                findings,
+                changes,
+                records,
+            },
+        ))
     });
     found.collect()
 }

@@ -88,6 +88,7 @@ impl From<&CaseReport> for JudgedCase {
                 .filter_map(|it| Some(change_of(it, failure.as_ref()?)))
                 .collect(),
             view: view.clone(),
+            records: Vec::new(),
             failure,
         }
     }

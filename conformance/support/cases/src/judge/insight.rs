@@ -1,11 +1,11 @@
 //! Says why many items are wrong at once, so that a report can name the first thing that went wrong.
 
-use lookback_client::shortened;
+use lookback_client::{Answer, shortened};
 use lookback_traffic::story::{WrongKeys, explain};
 use serde_json::Value;
 
 use super::wrong::Compared;
-use crate::finding::{Blamed, Insight, Mismatch};
+use crate::finding::{Blamed, Finding, Insight, Mismatch};
 
 /// The longest call or reason that an insight keeps, in characters.
 const KEPT_CHARS_MAX: usize = 400;
@@ -32,6 +32,18 @@ pub fn of_files(export: &Value) -> Option<Insight> {
         }
         None => None,
     }
+}
+
+/// The service's own reason, if a finding is about an export or an import that it reports as FAILED.
+pub fn of_failure(finding: &Finding, answer: &Answer) -> Option<Insight> {
+    let job = finding.pointer()?.split('/').nth(1)?;
+    let text = |member| answer.json.as_ref()?.get(job)?.get(member)?.as_str();
+    let has_failed = text("ExportStatus").or(text("ImportStatus")) == Some("FAILED");
+    let [code, message] = ["FailureCode", "FailureMessage"]
+        .map(|it| shortened(text(it).unwrap_or_default(), KEPT_CHARS_MAX));
+    let is_told = !(code.is_empty() && message.is_empty());
+    (has_failed && is_told && finding.pointer()?.ends_with("Status"))
+        .then_some(Insight::Failure { code, message })
 }
 
 /// Whether an export without a file manifest has returned items that may be another's.

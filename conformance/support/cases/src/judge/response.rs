@@ -1,5 +1,7 @@
 //! Checks a response against an expectation.
 
+use std::collections::BTreeSet;
+
 use regex::Regex;
 use serde_json::Value;
 
@@ -251,8 +253,11 @@ fn mismatch_distance(findings: &[Finding]) -> (bool, usize, usize) {
     )
 }
 
+/// Each text once: a variable may stand for one that the case also lists.
 fn texts(texts: &OneOrMany) -> Vec<String> {
-    texts.texts().map(str::to_owned).collect()
+    let mut seen = BTreeSet::new();
+    let distinct = texts.texts().filter(|it| seen.insert(*it));
+    distinct.map(str::to_owned).collect()
 }
 
 #[cfg(test)]

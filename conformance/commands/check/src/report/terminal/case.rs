@@ -139,7 +139,10 @@ pub fn example(case: &JudgedCase, columns: Option<usize>) -> String {
         // The clause of a known failure is that of its old defect.
         match case.changes.is_empty() {
             false => line("new at", &words::step(finding)),
-            true => line("clause", &format!("{}: {}", case.clause, case.statement)),
+            true => {
+                line("clause", &format!("{}: {}", case.clause, case.statement));
+                case.records.iter().for_each(|it| line("record", it));
+            }
         }
         line("why", &words::insight(finding).unwrap_or_default());
         // The request of a comparison of items is only the Scan that has read them, unless another read differs.

@@ -7,12 +7,13 @@ use lookback_client::ledger::Ledger;
 use lookback_traffic::dataset::ContentsCache;
 use serde_json::Value;
 
+use super::assembled::{self, Assembled};
 use super::omitted_indexes::OmittedIndexes;
 use super::service_clock::clock_ahead_s;
 use crate::bind::{BindError, Bindings, mentions};
 use crate::case::{Case, Expectation, Quantity};
 use crate::finding::{Finding, Findings, Got, StepId, StepKind, Wanted};
-use crate::judge::response;
+use crate::judge::{insight, response};
 use crate::pattern::difference::shortened;
 use crate::run::Answer;
 use crate::run::Options;
@@ -126,12 +127,20 @@ impl Session<'_> {
     /// These findings at the current step, with the last request and its response.
     pub fn findings(&self, findings: Vec<Finding>) -> Findings {
         let mut findings = Findings(findings).in_step(&self.step_id());
+        let answer = self.last_exchange.as_ref().and_then(|it| it.1.as_ref());
+        let failure = findings
+            .0
+            .iter()
+            .find_map(|it| insight::of_failure(it, answer?));
         if let Some((first, (request, answer))) =
             findings.0.first_mut().zip(self.last_exchange.as_ref())
         {
             let body = shortened(&String::from_utf8_lossy(&request.body), DISPLAYED_CHARS_MAX);
-            first.request = Some(format!("{} {body}", request.operation));
-            first.response = answer.as_ref().map(Answer::shown);
+            // The last request has nothing to do with files.
+            let is_of_files = answer.as_ref().and_then(Assembled::of) == Some(Assembled::Files);
+            first.request = (!is_of_files).then(|| format!("{} {body}", request.operation));
+            first.response = answer.as_ref().map(assembled::shown);
+            first.insight = first.insight.take().or(failure);
         }
         findings
     }
@@ -242,7 +251,7 @@ impl Session<'_> {
     pub fn observe(&mut self, answer: &Answer) {
         self.observed.push(Observed {
             step: self.step(),
-            answer: answer.shown(),
+            answer: assembled::shown(answer),
         });
     }
 

@@ -3,6 +3,7 @@
 use lookback_client::pagination::Cursors;
 use serde_json::{Value, json};
 
+use super::assembled::Assembled;
 use super::session::{Session, Stop};
 use crate::run::Answer;
 use crate::target::Request;
@@ -85,7 +86,7 @@ impl Session<'_> {
         let (mut raw, body) = (first.raw, json!(page).to_string().into_bytes());
         adapt_headers(&mut raw.headers, &raw.body, &body);
         raw.body = body;
-        let filled = Answer::new(raw);
+        let filled = Assembled::Pages.marked(Answer::new(raw));
         self.last_exchange = Some((request.clone(), Some(filled.clone())));
         Ok(filled)
     }

@@ -18,6 +18,7 @@ use crate::judge::insight;
 use crate::judge::listed::{ListedItems, compare_records};
 use crate::judge::wrong::Compared;
 use crate::run::Answer;
+use crate::run::observe::assembled::Assembled;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::{Session, Stop};
 use crate::target::Request;
@@ -126,7 +127,7 @@ impl Session<'_> {
             differences.extend(blame::findings(self.step_id(), compared, &blames, insight));
         }
         if !differences.is_empty() {
-            self.replace_last_answer(&into_answer(export_document));
+            self.replace_last_answer(&Assembled::Files.marked(into_answer(export_document)));
             return Err(self.fail(differences));
         }
         let unread = unread.map(|difference| (difference, into_answer(export_document.clone())));
@@ -141,7 +142,7 @@ impl Session<'_> {
         // An empty list or `lack` would otherwise hold for an export that could not be read.
         match unread {
             Some((difference, answer)) => {
-                self.replace_last_answer(&answer);
+                self.replace_last_answer(&Assembled::Files.marked(answer));
                 Err(self.fail(vec![difference]))
             }
             None => Ok(()),

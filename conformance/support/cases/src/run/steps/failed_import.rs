@@ -1,9 +1,10 @@
-//! A table that is missing or lacks items because its import has FAILED is explained by that import.
+//! A table that is missing or lacks items because its import has FAILED is explained by that import, unless it had to fail.
 
 use lookback_client::shortened;
 use serde_json::{Value, json};
 
 use crate::case::Step;
+use crate::case::paths::flattened;
 use crate::finding::{Findings, Insight};
 use crate::run::observe::session::Session;
 use crate::target::{Caller, Request};
@@ -39,12 +40,34 @@ impl Session<'_> {
         let table = self.text(table).await.ok()?;
         let transcript = self.controls.transcript.as_ref()?;
         let arn = &transcript.table(transcript.state_of(&table)?)?.import_arn;
-        let request = Request::of("DescribeImport", &json!({ "ImportArn": arn.as_ref()? }));
+        let input = json!({ "ImportArn": arn.as_ref()? });
+        let request = Request::of("DescribeImport", &input);
         let answer = self.send(request, |_| false).await.ok()?;
         let description = answer.at("/ImportTableDescription")?;
         let text = |member| description.get(member).and_then(Value::as_str);
         let why = ["FailureCode", "FailureMessage"]
             .map(|it| shortened(text(it).unwrap_or_default(), REASON_CHARS_MAX));
-        (text("ImportStatus") == Some("FAILED")).then_some(why)
+        let has_failed = text("ImportStatus") == Some("FAILED");
+        (has_failed && !self.expects_failure(&input, text("FailureCode"))).then_some(why)
+    }
+
+    /// Whether a step demands FAILED, with this code if it names one, of the import that `input` describes.
+    fn expects_failure(&self, input: &Value, code: Option<&str>) -> bool {
+        flattened(&self.case.steps).into_iter().any(|step| {
+            let Step::Call(call) = step else { return false };
+            let bodies = call.expect.iter().chain(&call.until);
+            let mut patterns =
+                bodies.filter_map(|it| it.body.as_ref()?.get("ImportTableDescription"));
+            patterns.any(|pattern| {
+                let text = |member| pattern.get(member).and_then(Value::as_str);
+                text("ImportStatus") == Some("FAILED")
+                    && text("FailureCode")
+                        .zip(code)
+                        .is_none_or(|(wanted, got)| wanted == got)
+            }) && self
+                .bindings
+                .value(&call.input)
+                .is_ok_and(|it| it == *input)
+        })
     }
 }

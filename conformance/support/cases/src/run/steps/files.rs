@@ -12,6 +12,7 @@ use crate::case::files::{Compress, ObjectStep, ObjectsStep, POLICY_KEY, PutStep}
 use crate::case::{Case, Expectation, generated};
 use crate::judge::response;
 use crate::run::Answer;
+use crate::run::observe::assembled::Assembled;
 use crate::run::observe::session::{Session, Stop};
 use crate::target::RawAnswer;
 use crate::target::buckets::{Buckets, FetchedObject, S3Error};
@@ -146,7 +147,7 @@ impl<'a> Session<'a> {
         expect: Option<&Expectation>,
         bind: &std::collections::BTreeMap<String, String>,
     ) -> Result<(), Stop> {
-        let answer = into_answer(body);
+        let answer = Assembled::Files.marked(into_answer(body));
         if let Some(expectation) = expect {
             let expectation = self.expectation(expectation).await?;
             let differences = response::findings(&expectation, &answer);

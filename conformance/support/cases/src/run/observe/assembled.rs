@@ -1,0 +1,48 @@
+//! Steps also judge documents that Lookback has put together. A report never shows one as a response of the service.
+
+use lookback_client::shortened;
+
+use crate::run::Answer;
+
+/// The mark is a header, so that it stays with every copy of the document.
+const MARK: &str = "lookback-assembled-from";
+const SHOWN_CHARS_MAX: usize = 1500;
+
+/// What a document is made of.
+#[derive(Clone, Copy, PartialEq)]
+pub(in crate::run) enum Assembled {
+    Files,
+    Pages,
+}
+
+impl Assembled {
+    fn words(self) -> &'static str {
+        match self {
+            Self::Files => "what Lookback has read from S3",
+            Self::Pages => "several pages, which Lookback has joined",
+        }
+    }
+
+    pub fn marked(self, mut document: Answer) -> Answer {
+        let mark = (MARK.to_owned(), self.words().to_owned());
+        document.raw.headers.push(mark);
+        document
+    }
+
+    /// `None` for a response.
+    pub fn of(answer: &Answer) -> Option<Self> {
+        let mark = answer.header(MARK)?;
+        [Self::Files, Self::Pages]
+            .into_iter()
+            .find(|it| it.words() == mark)
+    }
+}
+
+/// A response, or a document with its origin, for a report.
+pub(in crate::run) fn shown(answer: &Answer) -> String {
+    let Some(origin) = Assembled::of(answer) else {
+        return answer.shown();
+    };
+    let body = String::from_utf8_lossy(&answer.raw.body);
+    format!("{}: {}", origin.words(), shortened(&body, SHOWN_CHARS_MAX))
+}
