@@ -160,3 +160,12 @@ fn a_missing_folder_of_regressions_is_named() {
         output.err
     );
 }
+
+#[test]
+fn a_misnamed_case_in_utf_16_is_an_error() {
+    let folder = folder(&[]);
+    let text = format!("\u{feff}{}", failing());
+    let bytes = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+    std::fs::write(folder.path().join("cases/wide.json.txt"), bytes).unwrap();
+    assert_eq!(run(&folder, CHECK).status, Some(2));
+}

@@ -1,6 +1,7 @@
 //! What a report shows as the service's response is its response, and what it gives as a reason or a demand is one.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use axum::response::Response;
 use lookback_conformance::server::Config;
@@ -63,13 +64,11 @@ async fn the_files_of_an_export_are_no_response() {
 
 #[tokio::test]
 async fn an_allowed_error_is_named_once() {
+    // The second restore is the one of a missing backup.
+    static RESTORES: AtomicUsize = AtomicUsize::new(0);
     let errs: Edit = |body| {
-        if body["message"].to_string().contains("targetTableName") {
-            static IS_FIRST: std::sync::atomic::AtomicBool =
-                std::sync::atomic::AtomicBool::new(true);
-            if !IS_FIRST.fetch_not(std::sync::atomic::Ordering::Relaxed) {
-                body["__type"] = json!("x#BackupNotFoundException");
-            }
+        if RESTORES.fetch_add(1, Ordering::Relaxed) % 2 == 1 {
+            body["__type"] = json!("x#BackupNotFoundException");
         }
     };
     let text = report(

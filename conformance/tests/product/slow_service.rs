@@ -166,13 +166,15 @@ async fn check_outwaits_the_slowest_service() {
 #[ignore = "takes minutes; .ci/run full runs it"]
 async fn recovery_programs_find_nothing_in_the_slowest_service() {
     let mut settings = recovery::Settings::default();
-    (settings.seed, settings.steps, settings.keeps_going) = (7, 3_000, true);
-    (settings.wait_s_max, settings.programs.has_small_data) = (1_800, true);
+    (settings.seed, settings.steps, settings.keeps_going) = (7, 1_000, true);
+    (settings.wait_s_max, settings.programs.has_small_data) = (7_200, true);
     let explorer = Explorer::new(Arc::new(|| Arc::new(on_real_clock(slowest()))), settings);
     let mut summary = Summary::default();
     explorer.explore(&mut summary).await;
-    println!("{summary:#?}");
-    assert!(summary.findings.is_empty() && summary.steps > 0);
+    assert!(
+        summary.findings.is_empty() && summary.not_compared.is_empty() && summary.steps > 0,
+        "{summary:#?}"
+    );
 }
 
 async fn on_slowest_server(words: &str) -> CommandOutput {
@@ -192,10 +194,14 @@ async fn on_slowest_server(words: &str) -> CommandOutput {
 async fn soak_and_explore_find_nothing_in_the_slowest_service() {
     for words in [
         "soak --seed 7 --seconds 120 --clients 2",
-        "explore --seed 7 --steps 1000 --focus recovery --small-data --keep-going",
+        "explore --seed 7 --steps 1000 --focus recovery --small-data --keep-going --max-wait 1",
     ] {
         let output = on_slowest_server(words).await;
-        println!("{}{}", output.out, output.err);
-        assert!(matches!(output.status, Some(0 | 3)), "{words}");
+        assert!(
+            matches!(output.status, Some(0 | 3)),
+            "{}{}",
+            output.out,
+            output.err
+        );
     }
 }

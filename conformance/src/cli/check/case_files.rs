@@ -93,8 +93,10 @@ fn is_misnamed_case(path: &Path) -> bool {
     let mut sample = Vec::new();
     let read =
         std::fs::File::open(path).and_then(|it| it.take(SAMPLE_BYTES).read_to_end(&mut sample));
+    // Without its zero bytes, ASCII in UTF-16 reads as UTF-8.
+    sample.retain(|byte| *byte != 0);
     let text = String::from_utf8_lossy(&sample);
-    let lines = || text.trim_start_matches('\u{feff}').lines();
+    let lines = || text.trim_start_matches(['\u{feff}', '\u{fffd}']).lines();
     let first = lines()
         .map(str::trim)
         .find(|it| !it.is_empty() && !it.starts_with("//"));

@@ -146,7 +146,7 @@ pub struct ExploreArgs {
     /// A feature or operation that the service does not offer, such as system-backups (docs/reports.md); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = RECOVERY)]
     pub lacks: Vec<String>,
-    /// On a real clock: the seconds that a program may wait in all, and for each status [default: 75; 1800 with --aws]
+    /// On a real clock: the seconds that a program may wait in all, and for each status [default: 75; 7200 with --aws]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400), help_heading = RECOVERY)]
     pub max_wait: Option<u64>,
     /// Use only tables of a few items: faster, but misses defects that need much data
@@ -286,7 +286,7 @@ impl ExploreArgs {
         settings.jobs = self.jobs.map_or(settings.jobs, usize::from);
         settings.keeps_going = self.keeps_going();
         settings.wait_s_max = self.max_wait.unwrap_or(if self.aws.aws {
-            1800
+            7200
         } else {
             settings.wait_s_max
         });

@@ -119,8 +119,8 @@ pub struct SoakArgs {
     #[arg(long, value_name = "NAME|FILE", default_value = "drawn", help_heading = LOAD_HEADING)]
     pub profile: String,
     /// How long unfinished backups, restores and exports may take after the load, and a new table to become ACTIVE, in
-    /// seconds; a movable clock is advanced by hours first [default: 120; 300 with --sql; 1800 with --aws]
-    #[arg(long, value_name = "S", default_value = DEFAULT_MAX_WAIT_S, hide_default_value = true, default_value_if("sql", IsPresent, "300"), default_value_if("aws", "true", "1800"), value_parser = parse_seconds, help_heading = LOAD_HEADING)]
+    /// seconds; a movable clock is advanced by hours first [default: 120; 300 with --sql; 7200 with --aws]
+    #[arg(long, value_name = "S", default_value = DEFAULT_MAX_WAIT_S, hide_default_value = true, default_value_if("sql", IsPresent, "300"), default_value_if("aws", "true", "7200"), value_parser = parse_seconds, help_heading = LOAD_HEADING)]
     pub max_wait: f64,
     /// The step limit of the search for a valid order of an item's operations; raise it if a search was given up
     #[arg(long, value_name = "N", default_value_t = lookback_checker::Options::default().steps_max, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Checker")]

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use lookback_command::{CommandError, counted, print};
 use lookback_gate::folder::Contents;
 use lookback_sim::{Finding, RunOptions};
+use serde_json::Value;
 
 use super::command;
 use super::systems::AnyPlan;
@@ -44,9 +45,12 @@ fn load(folder: &Path) -> Result<Vec<(PathBuf, AnyPlan)>, CommandError> {
     for path in std::mem::take(&mut contents.json_files) {
         let text = lookback_command::read(&path).map_err(|error| error.to_string());
         let name = path.to_string_lossy().to_ascii_lowercase();
+        // A file that is no JSON at all may be a damaged plan.
+        let value = text.as_ref().ok().and_then(|it| it.parse::<Value>().ok());
+        let is_plan = value.is_none_or(|it| it.get("seed").or(it.get("scenario")).is_some());
         match text.and_then(|text| AnyPlan::from_json(&text)) {
             Ok(plan) => plans.push((path, plan)),
-            Err(why) if name.ends_with(PLAN_SUFFIX) => {
+            Err(why) if is_plan || name.ends_with(PLAN_SUFFIX) => {
                 return Err(CommandError(format!("{OPTION} {}: {why}", path.display())));
             }
             Err(_) => contents.other_files.push(path),
