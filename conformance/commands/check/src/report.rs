@@ -316,6 +316,7 @@ fn case_report(
         view,
         failure: run.failure,
         changes,
+        records: evidence::record_lines(corpus, &case.records),
     })
 }
 
