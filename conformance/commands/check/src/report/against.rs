@@ -227,6 +227,9 @@ fn on_baseline(sighting: &Sighting<'_>, finding: &Finding, is_reached: bool) -> 
         (Some((status, body)), Place::Status | Place::Error | Place::Message | Place::Body) => {
             shortened(&format!("HTTP {status} {body}"), SHOWN_CHARS_MAX)
         }
+        _ if let Some(lesser) = baseline.below(sighting.address).next() => {
+            format!("a lesser defect: {}", words::difference(&lesser.example()))
+        }
         _ => {
             let check = sighting.address.iter().take(2).cloned().collect();
             let others = baseline

@@ -49,7 +49,7 @@ pub fn render(
                 Gate::Expectations => { (head::against_expectations(report, outcome)) }
                 Gate::Baseline(comparison) => { (comparison.section()) }
             }
-            (head::header(report, &Row::of_judged(corpus, report), outcome, before, changes.as_deref()))
+            (head::header(report, &Row::of_judged(corpus, report), outcome, before, changes.as_deref(), gate))
             (head::levels(&report.levels))
             @if let Some(changes) = &changes { (head::baseline_changes(changes, report)) }
             (head::causes(&causes))

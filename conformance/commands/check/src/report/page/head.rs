@@ -4,7 +4,7 @@
 use lookback_command::counted;
 use maud::{Markup, html};
 
-use super::percent;
+use super::{Gate, percent};
 use crate::expectations::Standing;
 use crate::report::causes::{Cause, failure_counts_by_tier, group_by, most_important};
 use crate::report::changes::{self, CaseChange};
@@ -31,6 +31,7 @@ pub fn header(
     outcome: &Outcome,
     before: Option<&Judged>,
     changes: Option<&[CaseChange]>,
+    gate: Gate<'_>,
 ) -> Markup {
     let (target, figures) = (&report.target, &report.figures);
     let unexpected = report.cases.iter();
@@ -77,7 +78,7 @@ pub fn header(
                     dd { (percent(figures.coverage)) }
                     dd.about { (figures.attempted) " of " (figures.specified) " attempted" (baseline_comparison(|it| it.coverage)) }
                 }
-                div {
+                div hidden[matches!(gate, Gate::Baseline(_))] {
                     dt { "Since the baseline" }
                     @match changes {
                         Some(changes) => { (change_counts(changes, report)) }
