@@ -100,12 +100,7 @@ async fn a_case_is_shown_with_what_demands_it() {
     )
     .await;
     assert!(text.contains("if no line feed separates them"), "{text}");
-    let drops_status: Edit = |body| body["BackupDetails"]["BackupStatus"] = json!("DELETED");
-    let text = report(
-        "CreateBackup",
-        drops_status,
-        "--filter backup-create/says-* --filter backup-describe/*",
-    )
-    .await;
+    let drops_table: Edit = |body| body["BackupDescription"]["SourceTableDetails"] = json!({});
+    let text = report("DescribeBackup", drops_table, "--filter backup-describe/*").await;
     assert!(text.contains("\n  record   "), "{text}");
 }

@@ -136,3 +136,33 @@ assert any(status() == 'ACTIVE' or time.sleep(20) for _ in range({polls_max}))",
         );
     }
 }
+
+#[test]
+fn a_script_has_to_wait_for_each_new_index() {
+    let code = CREATE_ORDERS.to_owned()
+        + "def wait():
+    while not READY(db.call('DescribeTable', TableName='orders')['Table']): time.sleep(20)
+def update(**request):
+    for attempt in range(ATTEMPTS):
+        try: return db.call('UpdateTable', **request)
+        except Exception as error: last = error
+    raise last
+wait()
+for name in ('one', 'two'):
+    key = dict(AttributeName=name)
+    index = dict(IndexName=name, KeySchema=[dict(key, KeyType='HASH')], Projection=dict(ProjectionType='ALL'))
+    update(TableName='orders', AttributeDefinitions=[dict(key, AttributeType='S')], GlobalSecondaryIndexUpdates=[dict(Create=index)])
+    wait()";
+    let options = "--seeds 4 --without lose_request,lose_answer,throttle,server_error,visibility";
+    let of_table = "(lambda it: it['TableStatus'] == 'ACTIVE')";
+    // An SDK makes a few attempts by itself, and a script that makes many has waited.
+    for (ready, attempts, status, text) in [
+        (of_table, "3", 1, "(update_time)"),
+        (of_table, "50", 0, "PASS"),
+        ("(lambda it: \"ING'\" not in str(it))", "1", 0, "PASS"),
+    ] {
+        let (folder, code) = (tempdir().unwrap(), code.replace("READY", ready));
+        let mut command = rehearse_python(&folder, options, &code.replace("ATTEMPTS", attempts));
+        assert_output(&run_to_end(&mut command), status, text);
+    }
+}

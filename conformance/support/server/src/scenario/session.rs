@@ -94,6 +94,8 @@ struct State {
     faults_by_request: BTreeMap<u64, u8>,
     /// The hashes of the reads that were served since the last write.
     reads: BTreeSet<u64>,
+    /// The last request, and how often it has come in a row.
+    repeated: (u64, u32),
     time: Time,
 }
 
@@ -135,6 +137,7 @@ impl Session {
             server: None,
             faults_by_request: BTreeMap::new(),
             reads: BTreeSet::new(),
+            repeated: (0, 0),
             time: Time::new(),
         });
         Arc::new(Self {
@@ -242,6 +245,12 @@ impl Session {
         self.state().set_ups.mark(mark);
     }
 
+    /// Whether the last request has come more often than an SDK sends it by itself, so that the client is waiting.
+    pub(crate) fn is_client_insisting(&self) -> bool {
+        const SDK_ATTEMPTS_MAX: u32 = 11;
+        self.state().repeated.1 > SDK_ATTEMPTS_MAX
+    }
+
     /// Whether the clock has to stay where DescribeTable finds a table ACTIVE, so that it cannot be backed up yet.
     pub(crate) fn stops_at_active(&self) -> bool {
         let scenario = &self.state().activity.scenario;
@@ -268,6 +277,15 @@ impl Session {
         let request = request_hash(operation, content);
         let state = &mut *self.state();
         state.activity.calls += 1;
+        let (last, count) = state.repeated;
+        state.repeated = (
+            request,
+            if last == request {
+                count.saturating_add(1)
+            } else {
+                1
+            },
+        );
         state.activity.has_created_table |= matches!(operation, "CreateTable" | "ImportTable");
         let nth = state
             .calls_by_operation

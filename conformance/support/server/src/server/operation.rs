@@ -40,6 +40,8 @@ pub struct OperationRequest {
     pub jump_us_max: i64,
     /// Whether it stays where DescribeTable finds a table ready, instead of jumping to the next event.
     pub stops_at_active: bool,
+    /// Whether the clock does not jump to the end of a new index, as a rehearsal needs.
+    pub shows_unready_index: bool,
 }
 
 /// The result of passing a request to the model once.
@@ -168,7 +170,15 @@ impl Model {
             && answer
                 .as_ref()
                 .is_some_and(|answer| has_transitional_status(&answer.body));
-        let limit_us = since_us.saturating_add(if kind == ClockKind::Auto {
+        // A waiter ends at the table's status, and an SDK retries a second index a few times. A jump at either would hide that a
+        // script does not wait for its index.
+        let is_shown = request.shows_unready_index
+            && answer.as_ref().is_some_and(|it| match request.name() {
+                "DescribeTable" => should_repeat && has_active_table(&it.body),
+                "UpdateTable" => it.status == 400 && is_throttled(&it.body),
+                _ => false,
+            });
+        let limit_us = since_us.saturating_add(if kind == ClockKind::Auto && !is_shown {
             request.jump_us_max
         } else {
             DESCRIBE_WAIT_US_MAX
@@ -226,6 +236,10 @@ fn has_transitional_status(body: &[u8]) -> bool {
                 .is_some_and(|rest| rest.starts_with('"'))
         })
     })
+}
+
+fn has_active_table(body: &[u8]) -> bool {
+    std::str::from_utf8(body).is_ok_and(|it| it.contains(r#""TableStatus":"ACTIVE""#))
 }
 
 /// Whether the response is a throttling or limit error.

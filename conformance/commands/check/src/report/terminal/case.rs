@@ -16,6 +16,7 @@ const ALIKE_MAX: usize = 3;
 const DIFFERENCE_CHARS_MAX: usize = 600;
 /// The length limit of each text of an example, in characters.
 const EXAMPLE_CHARS_MAX: usize = 420;
+const EXAMPLE_RECORDS_MAX: usize = 2;
 /// A traceback ends with its place, its code and its message.
 const EXAMPLE_PRINTED_LINES_MAX: usize = 3;
 
@@ -141,7 +142,11 @@ pub fn example(case: &JudgedCase, columns: Option<usize>) -> String {
             false => line("new at", &words::step(finding)),
             true => {
                 line("clause", &format!("{}: {}", case.clause, case.statement));
-                case.records.iter().for_each(|it| line("record", it));
+                let records = case.records.iter().take(EXAMPLE_RECORDS_MAX);
+                records.for_each(|it| line("record", it));
+                if let Some(more @ 1..) = case.records.len().checked_sub(EXAMPLE_RECORDS_MAX) {
+                    line("", &format!("and {more} more, which a repetition lists"));
+                }
             }
         }
         line("why", &words::insight(finding).unwrap_or_default());

@@ -83,6 +83,10 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
             .session
             .as_ref()
             .is_some_and(|it| it.stops_at_active()),
+        shows_unready_index: state
+            .session
+            .as_ref()
+            .is_some_and(|it| !it.is_client_insisting()),
         skips_waiting: parts.headers.contains_key(NO_WAIT_HEADER),
     };
     let Some(attempt) = request.execute(&state.scheduler, state.clock_kind).await else {
