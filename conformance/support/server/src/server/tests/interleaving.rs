@@ -22,8 +22,8 @@ use crate::server::http::{State, respond};
 use crate::server::new_service;
 use crate::storage::Store;
 
-/// Enough for several batches of a restore.
-const ITEM_COUNT: usize = 3_100;
+/// Enough for several batches of a restore, and for a backfill that outlasts the polls of its index.
+const ITEM_COUNT: usize = 4_200;
 const ACCOUNT: &str = "111122223333";
 const LARGE_TABLE_ARN: &str = "arn:aws:dynamodb:us-east-1:111122223333:table/large";
 
