@@ -21,8 +21,8 @@ use crate::program::{program, run_to_end};
 enum Defect {
     /// A restore to a point in time returns the present.
     IgnoresTime,
-    /// A restore to a point in time lacks its first item.
-    LosesFirstItem,
+    /// A restore to a point in time lacks an item that was written once, in the first round.
+    LosesOldItem,
     /// Every second restore to a point in time, by chance, lacks any one item.
     LosesByChance,
     CannotRestoreBackups,
@@ -53,7 +53,14 @@ fn lose_item(call: &mut Call<'_>, table: &Value, is_by_chance: bool) {
     let Some(items) = scanned["Items"].as_array().filter(|it| !it.is_empty()) else {
         return;
     };
-    let item = &items[if is_by_chance { chance(items.len()) } else { 0 }];
+    let oldest = items
+        .iter()
+        .position(|it| it.to_string().contains("k0001000"));
+    let item = &items[if is_by_chance {
+        chance(items.len())
+    } else {
+        oldest.unwrap_or(0)
+    }];
     let names = table["KeySchema"].as_array().unwrap().iter();
     let key = names.map(|it| it["AttributeName"].as_str().unwrap());
     let key = Value::from_iter(key.map(|name| (name, item[name].clone())));
@@ -76,7 +83,7 @@ fn respond(defects: &[Defect], restoring: &mut Vec<Value>, mut call: Call<'_>) -
             if let (Some(time), true) = (call.input.get_mut("RestoreDateTime"), has(IgnoresTime)) {
                 *time = json!(call.now_us as f64 / 1e6 - 0.001);
             }
-            if has(LosesFirstItem) || (has(LosesByChance) && chance(2) == 0) {
+            if has(LosesOldItem) || (has(LosesByChance) && chance(2) == 0) {
                 restoring.push(call.input["TargetTableName"].clone());
             }
             call.forward_input()
@@ -86,7 +93,7 @@ fn respond(defects: &[Defect], restoring: &mut Vec<Value>, mut call: Call<'_>) -
             let table = &serde_json::from_slice::<Value>(&answer.body).unwrap()["Table"];
             if table["TableStatus"] == "ACTIVE" {
                 restoring.retain(|it| *it != table["TableName"]);
-                lose_item(&mut call, table, !has(LosesFirstItem));
+                lose_item(&mut call, table, !has(LosesOldItem));
             }
             answer
         }
@@ -191,7 +198,7 @@ fn titles(comparison: &Comparison, standing: Standing) -> Vec<&str> {
 async fn known_defects_and_repairs_pass() {
     const ALL: &[Defect] = &[
         IgnoresTime,
-        LosesFirstItem,
+        LosesOldItem,
         CannotRestoreBackups,
         ScanAddsAttribute,
     ];
@@ -207,7 +214,7 @@ async fn known_defects_and_repairs_pass() {
 async fn a_known_defect_hides_no_new_loss_on_its_path() {
     let (comparison, saved) = compare(
         &[IgnoresTime],
-        &[IgnoresTime, LosesFirstItem],
+        &[IgnoresTime, LosesOldItem],
         Focus::Recovery,
     )
     .await;
@@ -249,7 +256,7 @@ async fn a_withdrawn_operation_is_worse() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_was_not_compared_does_not_pass() {
     for (baseline, change, focus) in [
         (&[][..], &[ThrottlesBackups][..], Focus::Recovery),

@@ -126,6 +126,56 @@ async fn a_saved_finding_fails_until_the_service_is_fixed() {
 }
 
 #[tokio::test]
+async fn the_first_programs_of_a_guided_run_judge_every_path() {
+    let mut settings = settings(50);
+    settings.is_guided = true;
+    let run = explore(service(IGNORES_RESTORE_TIME), settings)
+        .await
+        .recovery;
+    let rows = run.table_of_paths().into_iter().skip(1);
+    let rows = Vec::from_iter(
+        rows.map(|(name, it)| (name, it.unwrap().right.min(1), it.unwrap().wrong.min(1))),
+    );
+    let expected = [
+        ("backup", 1, 0),
+        ("SYSTEM backup", 1, 0),
+        ("point in time", 0, 1),
+        ("full export", 1, 0),
+        ("incremental export", 1, 0),
+        ("import", 1, 0),
+    ];
+    assert_eq!(rows, expected);
+}
+
+#[tokio::test]
+async fn a_wrong_live_table_is_in_the_table_and_keeps_no_path_from_being_judged() {
+    let adds_attribute: Defect = |_, operation, request| {
+        (operation == "PutItem").then(|| request["Item"]["added"] = json!({ "BOOL": true }));
+        None
+    };
+    let mut settings = settings(1);
+    settings.is_guided = true;
+    let run = explore(service(adds_attribute), settings).await.recovery;
+    let [live, backup] = [0, 1].map(|row| run.table_of_paths()[row].1.unwrap());
+    assert!(live.wrong > 0 && live.right == 0, "{live:?}");
+    assert_eq!((backup.right, backup.wrong), (1, 0));
+}
+
+#[test]
+fn minutes_end_a_run_whose_report_begins_with_the_paths() {
+    let options = "explore --endpoint model --focus recovery --small-data --minutes 0.01";
+    let ran = crate::program::lookback(&Vec::from_iter(options.split(' ')));
+    assert_eq!(ran.status, Some(0), "{}", ran.out);
+    let rows = ran.out.lines().take(8);
+    let right = rows.filter(|it| it.contains("  right data in "));
+    assert!(
+        ran.out.starts_with("what comes back\n") && right.count() == 7,
+        "{}",
+        ran.out
+    );
+}
+
+#[tokio::test]
 async fn recorded_expectations_excuse_known_failures_but_not_new_ones() {
     let baseline = explore(service(IGNORES_RESTORE_TIME), settings(400)).await;
     assert_eq!(baseline.exit_status(), 1);

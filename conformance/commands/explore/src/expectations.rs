@@ -86,6 +86,7 @@ impl Expectations {
                 .collect(),
             has_recorded_features: self.left_out.is_some(),
             judges_whole_programs: self.whole_programs,
+            ends_at_live_read: self.predates_whole_programs(),
         }
     }
 
@@ -156,6 +157,8 @@ pub struct Gate {
     /// Whether a program is judged after its first wrong data. Otherwise an expected loss would hide every later one.
     #[doc(hidden)]
     pub judges_whole_programs: bool,
+    /// Whether a wrong read of a live table counts as such data too, as it did when older files were written.
+    pub(crate) ends_at_live_read: bool,
 }
 
 impl Gate {

@@ -7,6 +7,7 @@ mod campaign;
 mod execute;
 mod itinerary;
 mod paths;
+mod polish;
 mod regressions;
 mod shrink;
 mod summary;

@@ -30,6 +30,7 @@ pub fn trial(
         let mut settings = Settings::default();
         settings.seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |seed| seed.parse().unwrap());
         settings.steps = 20_000;
+        settings.is_guided = true;
         settings.programs.has_small_data = runs_by_default;
         let explorer = Explorer::new(
             Arc::new(move || Arc::new(damaged_model(mechanism, source_origin, defect))),

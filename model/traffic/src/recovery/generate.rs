@@ -118,7 +118,23 @@ impl Programs {
     #[doc(hidden)]
     pub fn draw_plain(&self, seed: u64, path: Path) -> Program {
         let mut generator = Generator::new(SeededRng::new(seed, path as u64), self.wait_s_max);
-        generator.take_plainly(path);
+        let data = Dataset::new(Kind::Mixed, generator.rng.below(1_000_000)).with_count(3);
+        generator.take(path, data, Data::Plain);
+        generator.finish()
+    }
+
+    /// A short program that takes one kind of edge cases through a path.
+    #[doc(hidden)]
+    pub fn draw_data(&self, seed: u64, number: u64, kind: Kind, path: Path) -> Program {
+        let mut generator = Generator {
+            dataset_kind: kind,
+            ..Generator::new(SeededRng::new(seed, number), self.wait_s_max)
+        };
+        let data = generator.dataset();
+        match path {
+            Path::Import => generator.import_and_restore(data),
+            _ => generator.take(path, data, Data::Random),
+        };
         generator.finish()
     }
 

@@ -7,8 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{CaseReport, Report};
-use crate::expectations::Standing;
 use crate::expectations::changes::{Change, CountsAtPlace};
+use crate::expectations::{OWN, Standing};
 use crate::finding::{Finding, Findings, Tier};
 use crate::run::Verdict;
 use crate::words;
@@ -92,6 +92,14 @@ pub(super) fn found_in(cases: &[JudgedCase]) -> BTreeMap<String, Found> {
         Some((case.id.clone(), Found { findings, changes }))
     });
     found.collect()
+}
+
+/// How to run the case with this id, in few words. `--case` knows only the catalogue, so a user's case gets its whole command.
+pub(super) fn selector<'a>(cases: impl IntoIterator<Item = &'a JudgedCase>, id: &str) -> String {
+    let own = cases
+        .into_iter()
+        .find(|it| it.id == id && id.starts_with(OWN));
+    own.map_or_else(|| format!("--case {id}"), |it| it.repeat.clone())
 }
 
 impl JudgedCase {

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use lookback_command::counted;
 
 use super::causes::most_important;
+use super::judged::selector;
 use super::table::title;
 use super::{Judged, Report};
 use crate::case::Case;
@@ -162,7 +163,7 @@ impl Row {
         }
         let defects = defects.into_iter();
         row.live_defects = defects
-            .map(|((_, cause), id)| format!("{cause} (--case {id})"))
+            .map(|((_, cause), id)| format!("{cause} ({})", selector(&report.cases, id)))
             .collect();
         row
     }
@@ -205,8 +206,9 @@ impl Row {
                 .or_else(|| most_important(&findings).map(words::cause))
                 .or_else(|| case.why())?;
             Some(format!(
-                "{} (--case {id})",
-                shortened(&why, REASON_CHARS_MAX)
+                "{} ({})",
+                shortened(&why, REASON_CHARS_MAX),
+                selector(&report.cases, id)
             ))
         });
         Vec::from_iter(remark)

@@ -255,7 +255,8 @@ fn causes_section(report: &Judged, layout: Layout) -> Option<String> {
             cause.tier.word(),
             &format!("{} ({})", cause.title, cause.count_summary()),
         );
-        lines.command("", &format!("  --case {}", cause.cases.first()?));
+        let selector = super::judged::selector(&report.cases, cause.cases.first()?);
+        lines.command("", &format!("  {selector}"));
     }
     if let Some(more @ 1..) = causes.len().checked_sub(count_max) {
         lines.line(

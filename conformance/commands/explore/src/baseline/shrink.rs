@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use lookback_cases::case::{load, plain_data};
 use lookback_command::CommandError;
 use lookback_gate::baseline::Standing;
 use lookback_traffic::program::Program;
@@ -97,25 +96,15 @@ impl Builds<'_> {
         );
         let clause = loss.clause.as_deref().unwrap_or_default();
         let text = program.script().case_file(&loss.title, clause, &why);
-        let (text, loss) = self
-            .with_plain_data(&text, like)
-            .await
-            .unwrap_or((text, loss));
+        let is_worse = |case| async move {
+            let samples = [Sample::saved(case)];
+            let change = self.change.run(&samples).await.ok()?.pop()?;
+            self.loss_like(like, samples.first()?, &change).await
+        };
+        let (text, loss) = explorer.polish((text, loss), tries_max, is_worse).await;
         let name = Finding::new(loss.tier, loss.title.clone(), String::new()).file_name();
         suspect.loss = loss;
         Some((name, text))
-    }
-
-    /// The case with its requests and items spelled out, if it is then still worse, and passes on the model.
-    async fn with_plain_data(&self, case_file: &str, like: &Loss) -> Option<(String, Loss)> {
-        let parse = |text| load::parse("recovery/plain", "recovery/plain", text).ok();
-        let text = plain_data::text(&parse(case_file)?)?;
-        let case = parse(&text)?;
-        model_failure(&case).await.is_none().then_some(())?;
-        let samples = [Sample::saved(case)];
-        let change = self.change.run(&samples).await.ok()?.pop()?;
-        let loss = self.loss_like(like, samples.first()?, &change).await?;
-        Some((text.clone(), loss))
     }
 
     async fn shrink_items(

@@ -141,11 +141,17 @@ impl Explorer {
         on_finished: impl Fn(&Program),
     ) -> Result<Vec<Execution>, Abort> {
         let executions = self.execute(batch, wait_s_max, until, on_finished).await?;
-        if let Some(builds) = builds {
-            let followed = builds.follow(&executions, wait_s_max).await;
-            followed.map_err(Abort::Baseline)?;
-        }
-        Ok(executions)
+        let Some(builds) = builds else {
+            return Ok(executions);
+        };
+        let following = builds.follow(&executions, wait_s_max);
+        // A program that the baseline has no time for counts as not run. On a real clock, that would be a whole batch.
+        let followed = match until.filter(|_| self.has_movable_clock) {
+            Some(until) => tokio::time::timeout_at(until.into(), following).await.ok(),
+            None => Some(following.await),
+        };
+        let followed = followed.transpose().map_err(Abort::Baseline)?;
+        Ok(followed.map(|()| executions).unwrap_or_default())
     }
 
     /// Runs a small probe program for each feature. Returns the features that the service does not offer, and the paths that fail.

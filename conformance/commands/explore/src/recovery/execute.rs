@@ -6,12 +6,13 @@ use std::time::Instant;
 
 use lookback_cases::case::{Case, load};
 use lookback_cases::finding::{Blamed, RecoveryPath};
-use lookback_cases::released::outline::by_step;
+use lookback_cases::released::outline::{StepDifference, by_step};
 use lookback_cases::run::{
     CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_case, judge_many,
 };
 use lookback_cases::target::model::Model;
 use lookback_cases::tier::Tier;
+use lookback_cases::words;
 use lookback_command::CommandError;
 use lookback_traffic::recovery::situation::Path;
 use lookback_traffic::recovery::{Program, Script};
@@ -134,6 +135,14 @@ pub(crate) fn case_of(script: &Script, position: usize) -> Result<Case, Abort> {
 
 pub(super) const LIVE_TABLE: &str = "live table";
 
+/// What stays the same of a difference when its data is spelled out.
+pub(super) type Likeness = (Blamed, Tier, Option<String>);
+
+pub(super) fn likeness(difference: &StepDifference) -> Likeness {
+    let cause = (difference.tier != Tier::Data).then(|| difference.cause.clone());
+    (difference.blamed, difference.tier, cause)
+}
+
 pub(super) fn path_of(path: RecoveryPath) -> Path {
     match path {
         RecoveryPath::Backup => Path::Backup,
@@ -159,7 +168,7 @@ pub(crate) async fn model_failure(case: &Case) -> Option<String> {
 pub(super) fn explanation(run: &CaseResult) -> String {
     run.failure
         .as_ref()
-        .map(lookback_cases::words::summary)
+        .map(words::summary)
         .or(run.reason.clone())
         .unwrap_or_default()
 }
@@ -189,7 +198,11 @@ impl Execution {
             };
             // The paths are still judged after a defect of the live table.
             let is_live = difference.blamed.is_live_table();
-            if tier == Tier::Data && !is_live && !gate.judges_whole_programs {
+            let is_live_read = difference.blamed == Blamed::Step
+                && origin.path.is_none()
+                && difference.is_about_items;
+            let goes_on = is_live || (is_live_read && !gate.ends_at_live_read);
+            if tier == Tier::Data && !goes_on && !gate.judges_whole_programs {
                 step_with_wrong_data = Some(difference.step);
             }
             let step = difference
@@ -208,11 +221,22 @@ impl Execution {
                 _ if is_live => (LIVE_TABLE, "ITEM-024"),
                 _ => (own_subject, origin.clause),
             };
+            let mut all = self.run.failure.iter().flat_map(|it| it.counted());
+            let explained = all.find(|it| {
+                it.step.index == difference.step
+                    && it.insight.is_some()
+                    && !words::has_no_known_cause(it)
+            });
+            let insight = explained
+                .and_then(words::insight)
+                .map(|it| format!("{it}; "));
             findings.push(Finding {
+                likeness: Some(likeness(&difference)),
+                title: explained.map(words::cause),
                 program: Some(self.program.ending_at(origin.step)),
                 clause: clause.to_owned(),
                 step: difference.step,
-                is_of_live_table: is_live,
+                is_of_live_table: is_live || is_live_read,
                 path: match difference.blamed {
                     Blamed::Step => origin.path.filter(|_| tier == Tier::Data),
                     blamed => blamed.path().map(path_of),
@@ -222,7 +246,7 @@ impl Execution {
                 ..Finding::new(
                     tier,
                     format!("{subject}: {}", difference.cause),
-                    difference.detail,
+                    insight.unwrap_or_default() + &difference.detail,
                 )
             });
         }

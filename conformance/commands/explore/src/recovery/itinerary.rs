@@ -1,11 +1,13 @@
 //! Decides which recovery programs a run takes, and in which order.
 //!
 //! A *guided* run begins with one plain program for each path, its *opening*, and then has each pair of situation and path as a
-//! program of its own, between programs of random steps. A path that fails its probe or its opening is mostly left out. No other
+//! program of its own, between programs of random steps and programs that take one kind of data through one path.
+//! A path that fails its probe or its opening is mostly left out. No other
 //! result has a bearing on the programs, so they do not depend on how many run at once, or on which ends first.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use lookback_traffic::dataset::Kind;
 use lookback_traffic::recovery::situation::{Pair, Path};
 use lookback_traffic::recovery::{Feature, Program, Step, pairs_from};
 
@@ -21,6 +23,15 @@ const RANDOM_PROGRAM_INTERVAL: u64 = 4;
 /// Of so many programs, one still takes a path that is known to be wrong, because it may have a second defect.
 const WRONG_PATH_INTERVAL: u64 = 4;
 
+/// The kinds of data that are cheap enough to take through every path.
+const KINDS: [Kind; 5] = [
+    Kind::History,
+    Kind::Text,
+    Kind::Numbers,
+    Kind::Documents,
+    Kind::Bytes,
+];
+
 pub(super) struct Itinerary<'a> {
     settings: &'a Settings,
     has_movable_clock: bool,
@@ -32,6 +43,8 @@ pub(super) struct Itinerary<'a> {
     /// The pairs that have not had their turn in this round, and the number of rounds before it.
     pairs: VecDeque<Pair>,
     round: u64,
+    /// The kinds of data that have not been through a path.
+    kinds: VecDeque<(Kind, Path)>,
     /// How many programs were to take each wrong path; under `None`, the random programs.
     turns: BTreeMap<Option<Path>, u64>,
     number: u64,
@@ -48,8 +61,14 @@ impl<'a> Itinerary<'a> {
         // Nearly every service has on-demand backups, so they reach every situation soonest.
         let mut pairs = Vec::from_iter(pairs_from(settings.seed));
         pairs.sort_by_key(|it| it.path != Path::Backup);
+        let kinds = KINDS
+            .into_iter()
+            .filter(|_| !settings.programs.has_small_data);
         Self {
             settings,
+            kinds: kinds
+                .flat_map(|kind| Path::ALL.map(|it| (kind, it)))
+                .collect(),
             has_movable_clock,
             missing,
             wrong,
@@ -142,15 +161,29 @@ impl<'a> Itinerary<'a> {
                 false => program.without_paths(|it| self.wrong.contains(&it)),
             });
         }
+        if number >= PROGRAMS_BEFORE_GUIDANCE
+            && !number.is_multiple_of(2)
+            && let Some((kind, path)) = self.kinds.pop_front()
+        {
+            let program = generator.draw_data(seed, number, kind, path);
+            let is_offered = path == Path::Import || self.offered(&program) == program;
+            return (is_offered && self.takes(path, path)).then_some(program);
+        }
         let pair = self.next_pair()?;
         // The import of a pair reads an export.
-        let needs_wrong_export = pair.path == Path::Import && self.wrong.contains(&Path::Export);
-        let is_wrong = self.wrong.contains(&pair.path) || needs_wrong_export;
-        if is_wrong && !self.is_turn_of_wrong(Some(pair.path)) {
-            return None;
-        }
+        let first = match pair.path {
+            Path::Import => Path::Export,
+            path => path,
+        };
+        self.takes(first, pair.path).then_some(())?;
         let program = self.offered(&generator.draw_pair(seed, number, pair));
         matches!(program.steps().last(), Some(Step::Crossed { .. })).then_some(program)
+    }
+
+    /// Whether to run a program that takes items through `first` and then through `path`.
+    fn takes(&mut self, first: Path, path: Path) -> bool {
+        !(self.wrong.contains(&first) || self.wrong.contains(&path))
+            || self.is_turn_of_wrong(Some(path))
     }
 
     fn next_pair(&mut self) -> Option<Pair> {
@@ -165,5 +198,70 @@ impl<'a> Itinerary<'a> {
         let turns = self.turns.entry(path).or_default();
         *turns += 1;
         turns.is_multiple_of(WRONG_PATH_INTERVAL)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The programs of a run in which the opening of these paths fails. Openings end as late as they can.
+    fn programs(settings: &Settings, wrong: &[Path]) -> Vec<Program> {
+        let mut itinerary = Itinerary::new(settings, true, BTreeSet::new(), BTreeSet::new());
+        let mut programs = Vec::from_iter(std::iter::from_fn(|| itinerary.next()));
+        for path in Path::ALL {
+            itinerary.note_opening(path, wrong.contains(&path));
+        }
+        programs.extend(std::iter::from_fn(|| itinerary.next()));
+        programs.into_iter().map(|(_, it)| it).collect()
+    }
+
+    fn settings(is_guided: bool, steps: u64) -> Settings {
+        Settings {
+            seed: 7,
+            steps,
+            is_guided,
+            ..Settings::default()
+        }
+    }
+
+    fn pairs(programs: &[Program]) -> BTreeSet<Pair> {
+        let steps = programs.iter().flat_map(Program::steps);
+        let pairs = steps.filter_map(|step| match step {
+            Step::Crossed { pair, .. } => Some(*pair),
+            _ => None,
+        });
+        pairs.collect()
+    }
+
+    #[test]
+    fn the_default_steps_reach_every_pair_and_those_of_backups_first() {
+        let programs = programs(&settings(true, 10_000), &[]);
+        assert_eq!(pairs(&programs), Pair::all().collect());
+        let early = pairs(&programs[..PROGRAMS_BEFORE_GUIDANCE as usize]);
+        assert!(Pair::all().all(|it| it.path != Path::Backup || early.contains(&it)));
+    }
+
+    #[test]
+    fn most_later_programs_leave_out_a_wrong_path() {
+        let count = |wrong: &[Path]| {
+            let programs = programs(&settings(true, 5_000), wrong);
+            let later = programs.iter().skip(PROGRAMS_BEFORE_GUIDANCE as usize);
+            later
+                .filter(|it| it.without_paths(|it| it == Path::PointInTime) != **it)
+                .count()
+        };
+        let (usual, fewer) = (count(&[]), count(&[Path::PointInTime]));
+        assert!(0 < fewer && fewer < usual / 2, "{fewer} of {usual}");
+    }
+
+    #[test]
+    fn the_programs_of_expectations_depend_on_their_seed_alone() {
+        let settings = settings(false, 6_000);
+        let programs = programs(&settings, &Path::ALL);
+        assert!(programs.len() > PROGRAMS_BEFORE_GUIDANCE as usize);
+        for (number, program) in (0..).zip(programs) {
+            assert_eq!(program, settings.programs.draw(7, number));
+        }
     }
 }

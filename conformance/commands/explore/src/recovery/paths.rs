@@ -1,13 +1,16 @@
 //! Counts what came back right and wrong, on each path and in each situation.
 
+use std::collections::BTreeMap;
+
+use lookback_cases::case::Step as CaseStep;
 use lookback_cases::finding::RecoveryPath;
 use lookback_cases::tier::Tier;
 use lookback_traffic::recovery::situation::{Pair, Path};
 use lookback_traffic::recovery::{Feature, Origin, Step};
 use serde::{Deserialize, Serialize};
 
+use super::Summary;
 use super::execute::{Execution, LIVE_TABLE, path_of};
-use super::{Finding, Summary};
 use crate::expectations::Gate;
 
 /// The recoveries of one path that were judged, or the reads of live tables.
@@ -23,8 +26,14 @@ pub struct PathCounts {
 pub(super) struct Judged<'a> {
     pub path: Option<Path>,
     origin: &'a Origin,
-    /// What it has shown against its path or table.
-    wrong: Option<Finding>,
+    shown: Shown,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Shown {
+    RightItems,
+    WrongItems,
+    NoItems,
 }
 
 impl Execution {
@@ -42,36 +51,41 @@ impl Execution {
             .and_then(|it| it.step);
         let origins = self.script.origins().iter().enumerate();
         let origins = origins.take(last.map_or(usize::MAX, |it| it + 1));
-        let judged = origins.filter_map(|(step, origin)| {
+        let mut judged = Vec::<Judged<'_>>::new();
+        for ((step, origin), written) in origins.zip(&self.case.steps) {
             let own = Vec::from_iter(losses.iter().filter(|it| it.step == Some(step)));
-            let is_read = matches!(
-                self.case.steps.get(step)?,
-                lookback_cases::case::Step::Items(_)
-            );
-            let path = match origin.path {
-                None if is_read && origin.subject == LIVE_TABLE => None,
-                path => Some(path?),
-            };
-            let is_own = |it: &Finding| match path {
-                Some(_) => it.path == path,
-                None => it.is_of_live_table,
-            };
-            let wrong = own
+            let mut culprits = BTreeMap::new();
+            for finding in own
                 .iter()
-                .find(|it| is_own(it))
-                .map(|it| Finding::clone(it));
-            // A path that has passed on what the live table showed is right, but another's loss says nothing.
-            let is_right = (origin.compares_items || path.is_none())
-                && !origin.may_be_empty
-                && self.has_reached(step)
-                && own.iter().all(|it| it.is_of_live_table);
-            (wrong.is_some() || is_right).then_some(Judged {
+                .filter(|it| it.path.is_some() || it.is_of_live_table)
+            {
+                culprits
+                    .entry(finding.path)
+                    .or_insert(finding.has_wrong_items);
+            }
+            judged.extend(culprits.into_iter().map(|(path, has_wrong_items)| Judged {
                 path,
                 origin,
-                wrong,
-            })
-        });
-        judged.collect()
+                shown: if has_wrong_items {
+                    Shown::WrongItems
+                } else {
+                    Shown::NoItems
+                },
+            }));
+            // A path that has passed on what the live table showed is right, but another's loss says nothing.
+            let is_right = match origin.path {
+                Some(_) => origin.compares_items && own.iter().all(|it| it.is_of_live_table),
+                None => matches!(written, CaseStep::Items(_)) && own.is_empty(),
+            };
+            if is_right && !origin.may_be_empty && self.has_reached(step) {
+                judged.push(Judged {
+                    path: origin.path,
+                    origin,
+                    shown: Shown::RightItems,
+                });
+            }
+        }
+        judged
     }
 
     /// The pairs that the program has tried, each with whether it has got through without a loss.
@@ -105,12 +119,12 @@ fn name(path: Option<Path>) -> &'static str {
 impl Summary {
     pub(super) fn count(&mut self, judged: &Judged<'_>) {
         let counts = self.paths.entry(name(judged.path).to_owned()).or_default();
-        match &judged.wrong {
-            Some(finding) if finding.has_wrong_items => counts.wrong += 1,
-            Some(_) => counts.no_data += 1,
-            None => counts.right += 1,
+        match judged.shown {
+            Shown::RightItems => counts.right += 1,
+            Shown::WrongItems => counts.wrong += 1,
+            Shown::NoItems => counts.no_data += 1,
         }
-        if judged.wrong.is_none() && judged.path.is_some() {
+        if judged.shown == Shown::RightItems && judged.path.is_some() {
             *self
                 .verified
                 .entry(judged.origin.subject.clone())

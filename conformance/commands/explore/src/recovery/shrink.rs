@@ -4,12 +4,11 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt as _;
 use futures::stream::FuturesOrdered;
-use lookback_cases::case::load;
-use lookback_cases::case::plain_data;
-use lookback_cases::tier::Tier;
+use lookback_cases::case::Case;
+use lookback_cases::released::outline::by_step;
 use lookback_traffic::recovery::Program;
 
-use super::execute::{Execution, model_failure};
+use super::execute::{Execution, likeness, model_failure};
 use super::{Explorer, Finding};
 
 /// The batch size for a service without a movable clock, where waits take real time. Its candidates run concurrently, so that
@@ -53,16 +52,26 @@ impl Explorer {
             .await;
         // The case cites `finding.clause`: the id of the documented promise that the service broke, if there is one.
         let case_file = program.script().case_file(
-            &finding.cause,
+            finding.title.as_ref().unwrap_or(&finding.cause),
             &finding.clause,
             &format!("Found by `{command}`: {detail}"),
         );
+        let fails_alike = |case: Case| async move {
+            let (cases, wait_s_max) = ([case], self.settings.wait_s_max);
+            let run = self
+                .run_cases(&cases, wait_s_max, |_| {})
+                .await
+                .ok()?
+                .pop()?;
+            let mut differences = by_step(&run.failure?).into_iter();
+            differences
+                .any(|it| Some(likeness(&it)) == finding.likeness)
+                .then_some(())
+        };
+        let (case_file, ()) = self.polish((case_file, ()), tries_max, fails_alike).await;
         Some(Reproduction {
             program,
-            case_file: self
-                .with_plain_data(&case_file, finding.tier)
-                .await
-                .unwrap_or(case_file),
+            case_file,
             tries,
         })
     }
@@ -112,19 +121,6 @@ impl Explorer {
             tokio::task::yield_now().await;
         }
         (best, tried.len() as u32)
-    }
-
-    /// The case with its requests and items spelled out, if it then still fails on the service, and passes on the model.
-    async fn with_plain_data(&self, case_file: &str, tier: Tier) -> Option<String> {
-        let parse = |text| load::parse("recovery/plain", "recovery/plain", text).ok();
-        let text = plain_data::text(&parse(case_file)?).filter(|_| !self.is_interrupted())?;
-        let cases = [parse(&text)?];
-        let runs = self
-            .run_cases(&cases, self.settings.wait_s_max, |_| {})
-            .await
-            .ok()?;
-        let fails_alike = runs.first()?.failure.as_ref()?.tier() == tier;
-        (fails_alike && model_failure(cases.first()?).await.is_none()).then(|| text.clone())
     }
 
     /// How many findings can be shrunk at once.

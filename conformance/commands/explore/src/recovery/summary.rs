@@ -10,6 +10,7 @@ use lookback_traffic::recovery::situation::Path;
 use serde::{Deserialize, Serialize};
 
 use super::PathCounts;
+use super::execute::Likeness;
 use crate::expectations::Gate;
 use crate::report::truncate;
 
@@ -40,6 +41,12 @@ pub struct Finding {
     pub(super) step: Option<usize>,
     #[serde(skip)]
     pub(super) is_of_live_table: bool,
+    /// What a case that is made from its program must still show.
+    #[serde(skip)]
+    pub(super) likeness: Option<Likeness>,
+    /// The defect behind the wrong items, if it is known. `cause` keeps the words that expectations have recorded.
+    #[serde(skip)]
+    pub(super) title: Option<String>,
     /// The path that has returned wrong items, or none.
     #[serde(skip)]
     pub(super) path: Option<Path>,
@@ -72,6 +79,8 @@ impl Finding {
             program: None,
             step: None,
             is_of_live_table: false,
+            likeness: None,
+            title: None,
             path: None,
             has_wrong_items: false,
             former_cause: None,
@@ -230,7 +239,7 @@ impl fmt::Display for Summary {
             let tried = all - unreached.len();
             writeln!(
                 out,
-                "  in {right} of {all} pairs of situation and path ({tried} were tried)"
+                "  in {right} of {all} pairs of situation and path ({tried} tried)"
             )?;
         }
         for (heading, lines) in [

@@ -75,12 +75,16 @@ impl Datasets {
     fn writes(&mut self, step: &Value) -> Option<Vec<Value>> {
         let input = step
             .get("in")
-            .filter(|it| it.get("expiring_at").or(it.get("activity")).is_none())?;
+            .filter(|it| it.get("expiring_at").is_none())?;
+        let activity = match input.get("activity") {
+            None => Activity::Write,
+            Some(it) => (*it == json!(Activity::Plain)).then_some(Activity::Plain)?,
+        };
         let (table, data) = (
             input.get("table")?.as_str()?,
             self.get(input.get("data")?)?.clone(),
         );
-        let calls = data.next_writes(Activity::Write).into_iter().map(|write| {
+        let calls = data.next_writes(activity).into_iter().map(|write| {
             literal(write.body(&data.schema(), ""))?;
             let input = write.body(&data.schema(), table);
             let error = match (write.expected, write.operation) {
@@ -96,7 +100,7 @@ impl Datasets {
         for (name, _) in bound.filter(|(_, pointer)| *pointer == "/data") {
             self.0.insert(
                 format!("${{{name}}}"),
-                data.after(Activity::Write, BTreeSet::new()),
+                data.after(activity, BTreeSet::new()),
             );
         }
         calls

@@ -54,16 +54,26 @@ impl Generator {
         }
     }
 
-    /// Adds the steps that take plain items through a path while nothing else goes on. They are changed after the capture.
-    pub(super) fn take_plainly(&mut self, path: Path) -> Option<()> {
-        let data = Dataset::new(Kind::Mixed, self.rng.below(1_000_000)).with_count(3);
-        // This situation sets up no table, and its own steps are not added.
-        let situation = RecoveredBefore;
-        let mut crossing = Crossing::new(self, Pair { situation, path }, Data::Plain, (data, 0));
+    /// Adds the steps that take a table through a path while nothing else goes on. Its items are changed after the capture.
+    pub(super) fn take(&mut self, path: Path, data: Dataset, writes: Data) -> Option<()> {
+        let mut crossing = Crossing::without_situation(self, path, data, writes);
         crossing.prepare()?;
-        let capture = crossing.capture_undisturbed(crossing.table)?;
-        crossing.wait_for_lag()?;
-        crossing.bring_back(capture).map(drop)
+        crossing.bring_back_undisturbed()
+    }
+
+    /// Adds the steps that import files, and then restore that table to a time at which no write has touched its items.
+    pub(super) fn import_and_restore(&mut self, data: Dataset) -> Option<()> {
+        let mut crossing =
+            Crossing::without_situation(self, Path::PointInTime, data.clone(), Data::Random);
+        crossing.table = crossing.add_new(|id| Step::ImportFiles {
+            data,
+            format: Format::Json,
+            compression: None,
+            objects: 2,
+            target: NewTable { id, name: id },
+        })?;
+        crossing.set_recovery(Some(35))?;
+        crossing.bring_back_undisturbed()
     }
 
     /// Random writes, and the position of a global index in their schema.
@@ -128,6 +138,23 @@ impl<'a> Crossing<'a> {
             earlier_backup: 0,
             other_backups: Vec::new(),
         }
+    }
+
+    fn without_situation(
+        generator: &'a mut Generator,
+        path: Path,
+        data: Dataset,
+        writes: Data,
+    ) -> Self {
+        // This situation sets up no table, and its own steps are never added.
+        let situation = RecoveredBefore;
+        Self::new(generator, Pair { situation, path }, writes, (data, 0))
+    }
+
+    fn bring_back_undisturbed(&mut self) -> Option<()> {
+        let capture = self.capture_undisturbed(self.table)?;
+        self.wait_for_lag()?;
+        self.bring_back(capture).map(drop)
     }
 
     /// Returns the id of the table or export that holds the items of the state during the situation.

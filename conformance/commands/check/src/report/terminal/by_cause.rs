@@ -50,7 +50,7 @@ pub(super) fn render(
             cause.count_summary()
         );
         let block = block(&title, &Vec::from_iter(members.copied()), columns);
-        let parts = [&text, &block, &left_out(later, columns), &others];
+        let parts = [&text, &block, &left_out(later, cases, columns), &others];
         let line_count: usize = parts.iter().map(|it| it.lines().count()).sum();
         if line_count > lines_max && !text.is_empty() {
             break;
@@ -58,7 +58,7 @@ pub(super) fn render(
         text += &block;
         remaining = later;
     }
-    text + &left_out(remaining, columns) + &others
+    text + &left_out(remaining, cases, columns) + &others
 }
 
 /// A title, and the smallest of its cases.
@@ -85,7 +85,7 @@ fn size(case: &JudgedCase) -> impl Ord + '_ {
 }
 
 /// Counts the causes that have no room, by tier, and names the first ones.
-fn left_out(causes: &[Cause], columns: Option<usize>) -> String {
+fn left_out(causes: &[Cause], cases: &[&JudgedCase], columns: Option<usize>) -> String {
     if causes.is_empty() {
         return String::new();
     }
@@ -103,8 +103,9 @@ fn left_out(causes: &[Cause], columns: Option<usize>) -> String {
         ),
     );
     let named = causes.iter().take(NAMED_CAUSES_MAX).filter_map(|it| {
+        let selector = crate::report::judged::selector(cases.iter().copied(), it.cases.first()?);
         Some(wrapped(
-            &format!("   {} (--case {})", it.title, it.cases.first()?),
+            &format!("   {} ({selector})", it.title),
             5,
             columns,
         ))
