@@ -31,9 +31,9 @@ pub(super) struct Judged<'a> {
 
 #[derive(Clone, Copy, PartialEq)]
 enum Shown {
-    RightItems,
-    WrongItems,
-    NoItems,
+    Right,
+    Wrong,
+    Nothing,
 }
 
 impl Execution {
@@ -67,9 +67,9 @@ impl Execution {
                 path,
                 origin,
                 shown: if has_wrong_items {
-                    Shown::WrongItems
+                    Shown::Wrong
                 } else {
-                    Shown::NoItems
+                    Shown::Nothing
                 },
             }));
             // A path that has passed on what the live table showed is right, but another's loss says nothing.
@@ -81,7 +81,7 @@ impl Execution {
                 judged.push(Judged {
                     path: origin.path,
                     origin,
-                    shown: Shown::RightItems,
+                    shown: Shown::Right,
                 });
             }
         }
@@ -120,11 +120,11 @@ impl Summary {
     pub(super) fn count(&mut self, judged: &Judged<'_>) {
         let counts = self.paths.entry(name(judged.path).to_owned()).or_default();
         match judged.shown {
-            Shown::RightItems => counts.right += 1,
-            Shown::WrongItems => counts.wrong += 1,
-            Shown::NoItems => counts.no_data += 1,
+            Shown::Right => counts.right += 1,
+            Shown::Wrong => counts.wrong += 1,
+            Shown::Nothing => counts.no_data += 1,
         }
-        if judged.shown == Shown::RightItems && judged.path.is_some() {
+        if judged.shown == Shown::Right && judged.path.is_some() {
             *self
                 .verified
                 .entry(judged.origin.subject.clone())
