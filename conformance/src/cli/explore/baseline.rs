@@ -67,7 +67,9 @@ impl Session<'_> {
         signals: Signals,
     ) -> Result<u8, CommandError> {
         let (args, focus) = (self.args, self.args.focus()?);
-        let (pair, plan) = self.plan_item_programs(change, reference, matchers, seed)?;
+        let (pair, mut plan) = self.plan_item_programs(change, reference, matchers, seed)?;
+        // Once the job is red, the rest of `--minutes` is better spent on shrinking.
+        plan.keeps_going = args.keep_going;
         let build = |name, service: &Service| {
             let mut settings = self.recovery_settings(seed, service)?;
             settings.gate.judges_whole_programs = true;
