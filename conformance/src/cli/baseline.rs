@@ -74,5 +74,6 @@ impl BaselineArgs {
 
 /// Says that an error is the baseline's, which no change can be blamed for.
 pub fn of_baseline(error: CommandError) -> CommandError {
-    CommandError(format!("the baseline: {error}"))
+    let text = error.0.replacen("--start-cmd", "--baseline-cmd", 1);
+    CommandError(format!("the baseline: {text}"))
 }

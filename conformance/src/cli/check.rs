@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use lookback_command::{Signals, print_diagnostic};
+use lookback_gate::baseline::publish_error;
 use lookback_runner::check::{ExpectationFile, Selection};
 use lookback_runner::recording::Recorder;
 use lookback_runner::specification;
@@ -60,7 +61,8 @@ pub async fn run(args: &CheckArgs) -> Result<u8, CommandError> {
 
     let mut check = Check::prepare(args, &corpus_source, &corpus, &selection, &case_files)?;
     if args.against.name().is_some() {
-        return Box::pin(check.run_against_baseline()).await;
+        let ended = Box::pin(check.run_against_baseline()).await;
+        return ended.inspect_err(|error| publish_error("check", args.junit.as_ref(), error));
     }
     if let Some(status) = check.report_if_complete()? {
         return Ok(status);

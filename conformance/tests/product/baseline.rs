@@ -59,7 +59,10 @@ async fn service(defect: Defect) -> (Running, String) {
             });
         }
         match error.map(|it| json!({ "__type": it }).to_string()) {
-            Some(error) => Response::builder().status(400).body(error.into()).unwrap(),
+            Some(error) => Response::builder()
+                .status(if error.contains("Internal") { 500 } else { 400 })
+                .body(error.into())
+                .unwrap(),
             None => proxy::relay(response),
         }
     };
@@ -132,6 +135,34 @@ async fn an_operation_that_goes_is_worse_and_one_that_comes_shows_its_defects() 
     );
     let nothing = against(LACKS_RESTORES, LACKS_RESTORES, folder.path(), RESTORE).await;
     assert_eq!(nothing.status, Some(3), "{}", nothing.out);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn server_errors_that_a_retry_gets_past_are_worse() {
+    const FAILS_AT_TIMES: Defect = |operation, _, _, count| {
+        let strikes = || count.fetch_add(1, Ordering::Relaxed) % 2 == 0;
+        (operation == "DescribeBackup" && strikes()).then_some("InternalServerError")
+    };
+    let folder = tempfile::tempdir().unwrap();
+    let CommandOutput { status, out, .. } =
+        against(|_, _, _, _| None, FAILS_AT_TIMES, folder.path(), RESTORE).await;
+    assert!(
+        status == Some(1) && out.contains("DescribeBackup returns HTTP 500"),
+        "{out}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_baseline_that_does_not_respond_is_named_in_the_junit_report() {
+    let (folder, (_server, url)) = (tempfile::tempdir().unwrap(), service(LOSES_ONE).await);
+    let closed = crate::closed_port::url();
+    let options = format!("--baseline-endpoint {closed} --endpoint {url} {RESTORE} --junit r.xml");
+    assert_eq!(check(folder.path(), options).await.status, Some(2));
+    let xml = std::fs::read_to_string(folder.path().join("r.xml")).unwrap();
+    assert!(
+        xml.contains("<error") && xml.contains("the baseline: "),
+        "{xml}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

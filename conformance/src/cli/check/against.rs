@@ -184,7 +184,7 @@ impl Check<'_> {
                 .or(args.at.endpoint.clone())
                 .unwrap_or_default(),
             extent: format!(
-                "{} in {took_s:.0} s; {} did not pass, and ran on the baseline too",
+                "{} in {took_s:.0} s, {} of them on the baseline too",
                 counted(runs.len(), "case"),
                 trial.case_count()
             ),

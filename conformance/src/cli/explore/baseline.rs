@@ -128,9 +128,22 @@ impl Session<'_> {
         let saved = monitor.watch(|| "shrinking".to_owned(), saving).await?;
 
         // As without a baseline, item programs alone judge a service that has no recovery.
-        let entries = builds
+        let mut entries = builds
             .entries(summary.programs > 0, focus != Focus::Recovery)
             .await;
+        // No step is blamed for a crash in a clean-up, and the baseline has not got every program.
+        let crashes =
+            |service: &Service| service.started.as_ref().map_or(0, |it| it.1.crash_count());
+        if crashes(change) > 0 && crashes(baseline) == 0 {
+            let title = format!(
+                "the change has crashed {}, and the baseline never",
+                counted(crashes(change), "time")
+            );
+            entries.push(
+                Entry::new(Standing::Undecided, title)
+                    .with("hint", "`lookback check` names the request"),
+            );
+        }
         let total_s = self.started.elapsed().as_secs_f64();
         let comparison = Comparison {
             baseline: args.baseline.name().unwrap_or_default().to_owned(),

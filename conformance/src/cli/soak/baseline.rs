@@ -125,7 +125,10 @@ pub async fn run(args: &SoakArgs, seed: u64) -> Result<u8, CommandError> {
             turn.seconds = load.seconds.min(2.0 * turn.seconds);
         }
         turn.seed = seed.wrapping_add(number);
-        print_diagnostic(&format!("progress: turn {number} for {}", open.join("; ")));
+        print_diagnostic(&format!(
+            "progress: repetition {number} for {}",
+            open.join("; ")
+        ));
         let pair = builds.run(&mut turn, false).await?;
         is_interrupted = pair.is_interrupted;
         if !is_interrupted {

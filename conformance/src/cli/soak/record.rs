@@ -8,7 +8,7 @@ use lookback_command::{counted, print_diagnostic};
 use lookback_launch::started::Launcher;
 
 use super::args::SoakArgs;
-use super::target::{SoakTarget, fresh_prefix};
+use super::target::SoakTarget;
 use super::{LoadSettings, command};
 use crate::cli::aws::Location;
 use crate::cli::owned::{Completion, supervise};
@@ -104,10 +104,10 @@ impl Started {
             clients: load.clients,
             seconds: load.seconds,
             wait_s_max: args.max_wait,
-            prefix: soak_target
-                .owned
-                .as_ref()
-                .map_or_else(fresh_prefix, |run| run.prefix.clone()),
+            prefix: soak_target.owned.as_ref().map_or_else(
+                || crate::run::Options::new().prefix,
+                |run| run.prefix.clone(),
+            ),
             restart: args.restart_cmd.clone(),
             header: Header {
                 version: VERSION,

@@ -1,6 +1,6 @@
 //! Connects `lookback soak` to its target, directly and through the fault proxy.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use lookback_client::ConnectOptions;
 use lookback_launch::started::{Instance, Launcher};
@@ -127,7 +127,9 @@ impl SoakTarget {
             None => Arc::new(endpoint),
         };
         // A request that the proxy delays, or that a restart cuts off, may create something after its call has ended.
-        let own = || OwnedRun::on_endpoint(endpoint.clone(), &fresh_prefix(), &args.at).searching();
+        let own = || {
+            OwnedRun::on_endpoint(endpoint.clone(), &Options::new().prefix, &args.at).searching()
+        };
         let owned = (args.at.endpoint.is_some() || args.persistent).then(own);
         Ok(Self {
             target: owned.as_ref().map_or(endpoint, |it| it.target.clone()),
@@ -138,19 +140,6 @@ impl SoakTarget {
             instance,
             _embedded_server: server,
         })
-    }
-}
-
-/// The start of the names of a run. It is a time, so two builds that begin together, and may share an S3, would get the same.
-pub fn fresh_prefix() -> String {
-    static LAST: Mutex<String> = Mutex::new(String::new());
-    let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
-    loop {
-        let prefix = Options::new().prefix;
-        if prefix != *last {
-            last.clone_from(&prefix);
-            return prefix;
-        }
     }
 }
 

@@ -5,6 +5,7 @@
 //! `--resume` runs start with `r`. Their cases may wait for weeks, so their resources are kept unless selected explicitly.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use lookback_client::ledger::has_prefix;
@@ -50,7 +51,12 @@ pub fn new_resumable_prefix() -> String {
 
 /// The current time in milliseconds, in base 36, and a suffix: short, and sorted by start time.
 fn run_id() -> String {
+    // The two builds of a gate begin together, and may share an S3.
+    static LAST_MS: AtomicU64 = AtomicU64::new(0);
     let mut rest = now_ms();
+    while LAST_MS.swap(rest, Ordering::Relaxed) == rest {
+        rest = now_ms();
+    }
     let mut digits = Vec::new();
     while rest > 0 {
         digits.push(char::from_digit((rest % 36) as u32, 36).unwrap_or('0'));

@@ -89,7 +89,7 @@ pub struct Trail {
     pub steps: BTreeMap<String, bool>,
     /// The status and the body of each short response to a call, by the position of its step.
     pub responses: BTreeMap<String, (u16, serde_json::Value)>,
-    /// What has ended the case or caused a detour without failing it, such as an operation that is not offered.
+    /// What has ended the case, or caused a detour or a retry, without failing it, such as an operation that is not offered.
     pub refusals: Vec<Finding>,
     /// The canonical keys of generated items whose history is not the planned one, because a write got the wrong response.
     pub diverged_keys: BTreeSet<String>,

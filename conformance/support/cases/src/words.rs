@@ -348,6 +348,10 @@ pub fn cause(finding: &Finding) -> String {
             }
         }
         _ if finding.got == Got::OtherFormat => format!("{culprit}: ExportFormat is ignored"),
+        _ if let Got::NoResponse { has_crashed } = finding.got => match has_crashed {
+            true => format!("{operation} crashes the service"),
+            false => format!("{operation} gets no response"),
+        },
         (_, Place::Read(it)) if finding.got.is_error() => {
             let by = read(&Read {
                 by: it.by,

@@ -221,5 +221,21 @@ impl Comparison {
     }
 }
 
+/// Tells CI that the builds could not be compared, so that no report of an earlier run stands for this one. The caller reports the
+/// error itself, which matters more than one of these files.
+pub fn publish_error(command: &str, junit: Option<&PathBuf>, error: &CommandError) {
+    let entry = Entry::new(Standing::Undecided, "the builds could not be compared");
+    let comparison = Comparison {
+        entries: vec![entry.with("why", error.to_string())],
+        extent: "nothing".to_owned(),
+        ..Comparison::default()
+    };
+    if let Some(path) = junit {
+        let xml = junit::render(command, 0.0, comparison.tests(command), (NOT_JUDGED, ""));
+        drop(files::write_junit(path, xml));
+    }
+    drop(comparison.tell_github(command));
+}
+
 #[cfg(test)]
 mod tests;

@@ -9,6 +9,7 @@ mod proof;
 mod sharing;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 use std::time::{Duration, Instant};
 
 use lookback_client::{ConnectOptions, Need, Target as _};
@@ -51,6 +52,7 @@ pub struct Launcher {
     /// By how much the service's timestamps were behind its clock in the proof.
     lag_s: f64,
     is_persistent: bool,
+    crash_count: Arc<AtomicUsize>,
 }
 
 impl Launcher {
@@ -76,6 +78,7 @@ impl Launcher {
             mover: None,
             lag_s: 0.0,
             is_persistent: false,
+            crash_count: Arc::default(),
         };
         let mut why_not = None;
         if !launcher.lacks.contains(&Need::MovableClock) {

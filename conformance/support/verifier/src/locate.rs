@@ -56,7 +56,7 @@ fn search(
     let mut exports = Vec::new();
     let mut queue = VecDeque::from([(objects.place.folder.clone(), 0)]);
     let (mut folders_searched, mut has_direct_export) = (0, false);
-    let mut deeper = VecDeque::new();
+    let (mut deeper, mut named_as_exports) = (VecDeque::new(), Vec::new());
     while let Some((folder, depth)) = queue.pop_front() {
         // An export directly under the given prefix takes precedence over deeper ones.
         if has_direct_export && depth > 1 {
@@ -77,6 +77,14 @@ fn search(
             exports.push(folder);
             continue;
         }
+        if folder.rsplit('/').next() == Some("AWSDynamoDB") {
+            named_as_exports.extend(
+                objects
+                    .children(&folder)?
+                    .into_iter()
+                    .filter(|it| has_export_id(it)),
+            );
+        }
         // Keys with a leading slash appear as a child with the folder's own path.
         for child in objects
             .folders(&folder)?
@@ -93,8 +101,29 @@ fn search(
     if exports.is_empty() && has_data_files(objects)? {
         exports.push(objects.place.folder.clone());
     }
+    let is_unread = |it: &&String| {
+        let is_packed_copy = || exports.iter().any(|export| it.starts_with(export.as_str()));
+        exports.len() <= exports_max && !is_packed_copy() && !deeper.contains(it)
+    };
+    for path in named_as_exports
+        .iter()
+        .filter(is_unread)
+        .take(LISTED_EXPORTS_MAX)
+    {
+        findings.unverified(&format!(
+            "{} has the name of an export, but is no folder with {SUMMARY_MANIFEST} or {STARTED_MARKER}; restore or unpack it, or move it away",
+            objects.shown(path)
+        ));
+    }
     note_deeper(objects, location, deeper, findings);
     Ok(exports)
+}
+
+/// Whether a name begins as the id of an export does, such as `01795286390133-23ef7cc7`.
+fn has_export_id(path: &str) -> bool {
+    let name = path.rsplit('/').next().unwrap_or_default();
+    name.split_once('-')
+        .is_some_and(|(time, _)| time.len() >= 13 && time.bytes().all(|it| it.is_ascii_digit()))
 }
 
 /// Names the exports in and below `folders`. The user may not be allowed to read those, so an error only ends the search.

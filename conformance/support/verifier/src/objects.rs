@@ -126,6 +126,22 @@ impl Objects {
         Ok(folders.map(|path| path.to_string()).collect())
     }
 
+    /// The folders and the files directly in a folder.
+    pub(crate) fn children(&self, folder: &str) -> Result<Vec<String>, CommandError> {
+        let prefix = self.path(folder)?;
+        let listed = self
+            .runtime
+            .block_on(self.place.store.list_with_delimiter(Some(&prefix)));
+        let listed = listed.map_err(|error| self.read_error(folder, &error))?;
+        let files = listed.objects.into_iter().map(|it| it.location);
+        Ok(listed
+            .common_prefixes
+            .into_iter()
+            .chain(files)
+            .map(|it| it.to_string())
+            .collect())
+    }
+
     /// Opens an object for streaming. Returns `None` if it does not exist.
     ///
     /// # Errors

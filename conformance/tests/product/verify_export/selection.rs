@@ -134,3 +134,20 @@ fn exports_in_deeper_folders_are_not_left_out_in_silence() {
         deeper.file_name().unwrap().to_str().unwrap(),
     );
 }
+
+#[test]
+fn an_export_that_has_lost_its_manifests_or_is_packed_keeps_the_job_from_passing() {
+    let bucket = tempdir().unwrap();
+    full(bucket.path(), 2);
+    changes(bucket.path(), 1);
+    let newest = changes(bucket.path(), 0);
+    let name = newest.file_name().unwrap().to_str().unwrap();
+    let archive = newest.with_extension("tar.gz");
+    fs::write(&archive, "").unwrap();
+    expect(bucket.path(), &[], 0, "sound");
+    fs::remove_dir_all(&newest).unwrap();
+    expect(bucket.path(), &[], 2, name);
+    fs::remove_file(&archive).unwrap();
+    fs::create_dir(&newest).unwrap();
+    expect(bucket.path(), &[], 2, name);
+}

@@ -154,7 +154,7 @@ fn entry(suspect: &Suspect<'_>, cases: &BTreeMap<&str, &JudgedCase>) -> Option<E
     });
     entry = entry.with("step", words::step(&finding));
     // The case's clause and insight may be about a defect that the baseline has too.
-    if sighting.baseline.defects.is_empty() {
+    if sighting.baseline.defects.is_empty() && finding.step.index.is_some() {
         entry = entry.with("clause", format!("{}: {}", case.clause, case.statement));
         if let Some(insight) = words::insight(&sighting.defect.finding) {
             entry = entry.with("why", insight);

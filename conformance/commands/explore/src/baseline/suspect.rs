@@ -113,7 +113,7 @@ impl Suspect {
             ("case", saved),
             ("step", &self.loss.place),
             ("clause", clause),
-            ("turns", &turns.words()),
+            ("evidence", &turns.words()),
         ];
         let facts = facts.into_iter().filter(|(_, text)| !text.is_empty());
         facts.fold(entry, |entry, (label, text)| entry.with(label, text))

@@ -43,7 +43,7 @@ impl Suspect {
             ),
             _ => self.turns.words(),
         };
-        let mut entry = Entry::new(standing, subject.title()).with("turns", turns);
+        let mut entry = Entry::new(standing, subject.title()).with("evidence", turns);
         entry.facts.extend(
             facts
                 .into_iter()

@@ -4,7 +4,7 @@ mod clock;
 mod restarts;
 
 use std::net::TcpStream;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
@@ -45,6 +45,7 @@ pub struct Instance {
     jumps: Mutex<Jumps>,
     care: Mutex<Care>,
     is_persistent: AtomicBool,
+    crash_count: Arc<AtomicUsize>,
     /// Whether a request may have changed a persistent service since it was started.
     has_changed: AtomicBool,
     /// The operation before which it was first restarted in the current case.
@@ -232,6 +233,7 @@ impl Instance {
             jumps: Mutex::default(),
             care: Mutex::default(),
             is_persistent: launcher.is_persistent.into(),
+            crash_count: launcher.crash_count.clone(),
             has_changed: false.into(),
             first_restart: Mutex::default(),
             running: Mutex::new(Some(running)),
@@ -309,12 +311,19 @@ impl Instance {
         let _ = tokio::task::spawn_blocking(move || drop(running)).await;
     }
 
+    /// How often [`Self::keep_running`] has found that a process of this service had ended, in any of its instances.
+    #[doc(hidden)]
+    pub fn crash_count(&self) -> usize {
+        self.crash_count.load(Ordering::Relaxed)
+    }
+
     /// From now on, restarts the process whenever it ends by itself.
     pub fn keep_running(self: &Arc<Self>) {
         let weak = Arc::downgrade(self);
         tokio::spawn(async move {
             while let Some(instance) = weak.upgrade() {
                 if instance.has_ended() {
+                    instance.crash_count.fetch_add(1, Ordering::Relaxed);
                     let (name, output) = (&instance.description.name, instance.output_tail());
                     tracing::warn!(
                         "{name} has ended, and is started again. Its output ends with:\n{output}"

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::propagation;
 use super::session::{Session, Stop};
-use crate::finding::{Finding, Place, Wanted};
+use crate::finding::{Finding, Place, StepId, Wanted};
 use crate::recording::Event;
 use crate::recording::tape::CONTROL_STEP;
 use crate::run::Answer;
@@ -114,6 +114,9 @@ impl Session<'_> {
             if !retries.map_err(|error| Stop::Indeterminate(error.to_string()))? {
                 break answer;
             }
+            if answer.raw.status == 500 {
+                self.note_retried_error(request, &answer);
+            }
             if answer.raw.status >= 500 && !is_idempotent && !is_read(&request.operation) {
                 let difference = Finding::new(
                     Place::Status,
@@ -143,6 +146,21 @@ impl Session<'_> {
             )));
         }
         Ok(answer)
+    }
+
+    /// An HTTP 500 that a retry gets past fails no case. But a change may have it where its baseline never does.
+    fn note_retried_error(&mut self, request: &Request, answer: &Answer) {
+        let step = StepId::of_any_call("steps/any", &request.operation);
+        if self.trail.refusals.iter().all(|it| it.step != step) {
+            let error = Finding::new(
+                Place::Status,
+                Wanted::words("its regular response"),
+                answer.into(),
+            );
+            self.trail
+                .refusals
+                .extend(self.findings(vec![error]).in_step(&step).0);
+        }
     }
 
     async fn send_once(&mut self, request: &Request) -> Result<Answer, Stop> {
