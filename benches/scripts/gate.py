@@ -36,7 +36,8 @@ def gate(options: argparse.Namespace, slower_pct: float) -> int:
         if not path.exists():
             sys.exit(run.stderr)
         report = json.loads(path.read_text())
-    findings = " ".join(line.strip() for line in run.stdout.splitlines() if line.startswith(("got worse", "not judged", "  evidence")))
+    starts = ("got worse", "not judged", "  evidence")
+    findings = " ".join(line.strip() for line in run.stdout.splitlines() if line.startswith(starts))
     print(f"{slower_pct:g} % slower: status {run.returncode} after {report['took_s']:.0f} s. {findings}", flush=True)
     return run.returncode
 
