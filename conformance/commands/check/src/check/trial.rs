@@ -24,6 +24,8 @@ const CASES_MAX: usize = 3;
 const RUNS_MAX: usize = 6;
 const TURN_S: f64 = 10.0;
 const TURNS_MAX: usize = 30;
+/// The limit for all suspects together. A defect whose cause is worded differently each time raises new ones without end.
+const ALL_TURNS_MAX: usize = 4 * TURNS_MAX;
 /// After how many turns a suspect that has not shown again is given up: wrong data, and anything else.
 const QUIET_TURNS_MAX: [usize; 2] = [10, 4];
 /// How often a case runs again that one build has not finished, since chance may have stopped it.
@@ -189,7 +191,7 @@ impl Trial {
         let ids = run_counts.into_iter();
         let ids = Vec::from_iter(ids.flat_map(|(id, count)| vec![id.to_owned(); count]));
         let causes = open.iter().map(|it| it.cause.clone()).collect();
-        (!ids.is_empty()).then_some(Turn { ids, causes })
+        (!ids.is_empty() && self.turns.len() < ALL_TURNS_MAX).then_some(Turn { ids, causes })
     }
 
     /// The cases that repeat a suspect, each with the number of its runs.

@@ -146,3 +146,25 @@ fn a_time_out_decides_nothing() {
         assert_eq!(standing(baseline, change, 0), expected);
     }
 }
+
+#[test]
+fn a_trial_ends_although_each_run_has_another_cause() {
+    let rejected = |number: usize| {
+        let mut run = result("a", Some(vec![1]));
+        let finding = &mut run.failure.as_mut().unwrap().0[0];
+        (finding.kind, finding.got) = (Kind::NotReturned, Got::Words(format!("error {number}")));
+        vec![run]
+    };
+    let right = || vec![result("a", Some(Vec::new()))];
+    let mut trial = Trial::new(Tier::Wording, right(), rejected(0));
+    while let Some(turn) = trial.next_turn() {
+        assert!(trial.turn_count() < ALL_TURNS_MAX);
+        trial.note(turn, right(), rejected(trial.turn_count() + 1));
+    }
+    assert!(
+        trial
+            .suspects()
+            .iter()
+            .any(|it| it.standing == Some(Standing::Undecided))
+    );
+}
