@@ -184,6 +184,7 @@ const MODEL: &str = "Reference model, where no endpoint is given";
 #[derive(Clone, Debug, Default, Args)]
 #[command(group(ArgGroup::new("without_baseline").multiple(true).conflicts_with("baseline_build").args([
     "expectations", "update_expectations", "target", "baseline", "gate_on_level", "aws", "resume", "record", "replay",
+    "strict", "verbose",
 ])))]
 pub struct CheckArgs {
     /// Where the target listens

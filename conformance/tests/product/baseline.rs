@@ -166,9 +166,17 @@ async fn a_baseline_that_does_not_respond_is_named_in_the_junit_report() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn builds_that_would_not_be_treated_alike_are_rejected() {
+async fn options_that_a_comparison_cannot_honour_are_rejected() {
     let (folder, url) = (tempfile::tempdir().unwrap(), crate::closed_port::url());
     for (options, advice) in [
+        (
+            "--baseline-cmd a{port} --start-cmd a{port} --level survives".to_owned(),
+            "needs a soak",
+        ),
+        (
+            "--baseline-cmd a{port} --start-cmd a{port} --strict".to_owned(),
+            "cannot be used with",
+        ),
         (
             format!("--baseline-cmd a{{port}} --endpoint {url}"),
             "needs --start-cmd",

@@ -116,6 +116,12 @@ impl Check<'_> {
     /// Runs the gate, reports it, and returns the exit status.
     pub(super) async fn run_against_baseline(&self) -> Result<u8, CommandError> {
         let (args, started, mut signals) = (self.args, Instant::now(), listen()?);
+        if let Some(level) = self.selection.level.filter(|it| it.soak) {
+            return Err(CommandError(format!(
+                "--level {} needs a soak; run `lookback check` without it, and `lookback soak --faults`, each with the baseline",
+                level.name
+            )));
+        }
         let (start_cmd, at) = args.against.in_place_of(&args.start_cmd, &args.at)?;
         let of_main = CheckArgs {
             start_cmd,
