@@ -92,18 +92,24 @@ impl Explorer {
                 running.push(async move {
                     let executions =
                         self.run_batch(batch, settings.wait_s_max, until, builds, count_progress);
-                    (position, opened, executions.await)
+                    let confirmed = match executions.await {
+                        Ok(executions) => Ok(self.confirm(executions).await),
+                        Err(abort) => Err(abort),
+                    };
+                    (position, opened, confirmed)
                 });
             }
             let Some((position, opened, executions)) = running.next().await else {
                 return Ok(());
             };
             let executions = executions?;
-            if let Some((path, execution)) = opened.zip(executions.first()) {
+            if let Some((path, (execution, _))) = opened.zip(executions.first()) {
                 itinerary.note_opening(path, execution.wrong_paths().contains(&path));
             }
             if let Ok(mut paths) = self.judged_paths.lock() {
-                let judged = executions.iter().flat_map(|it| it.judged(&settings.gate));
+                let judged = executions
+                    .iter()
+                    .flat_map(|(it, _)| it.judged(&settings.gate));
                 paths.extend(judged.filter_map(|it| it.path));
             }
             ended.insert(position, executions);
@@ -111,12 +117,12 @@ impl Explorer {
             while let Some(executions) = ended.remove(&recorded_count) {
                 recorded_count += 1;
                 let is_wanted = builds.is_some() || !has_enough(summary);
-                for execution in executions {
+                for (execution, model_failure) in executions {
                     summary
                         .leftovers
                         .extend_from_slice(&execution.run.leftovers);
                     if is_wanted {
-                        self.record(summary, execution).await;
+                        self.record(summary, &execution, model_failure);
                     }
                 }
             }
@@ -206,8 +212,21 @@ impl Explorer {
         Ok((missing, wrong))
     }
 
+    /// Each execution with the reason why the reference model fails its case too, if it has findings and the model does.
+    async fn confirm(&self, executions: Vec<Execution>) -> Vec<(Execution, Option<String>)> {
+        let mut confirmed = Vec::new();
+        for execution in executions {
+            let failure = match execution.findings(&self.settings.gate).is_empty() {
+                true => None,
+                false => model_failure(&execution.case).await,
+            };
+            confirmed.push((execution, failure));
+        }
+        confirmed
+    }
+
     /// Adds one program's results to `summary`. Its findings count only if the reference model passes the same case.
-    async fn record(&self, summary: &mut Summary, execution: Execution) {
+    fn record(&self, summary: &mut Summary, execution: &Execution, model_failure: Option<String>) {
         summary.programs += 1;
         summary.steps += execution.program.steps().len() as u64;
         for judged in execution.judged(&self.settings.gate) {
@@ -231,10 +250,7 @@ impl Explorer {
                     .map(|(_, reason)| reason.to_owned()),
             );
         }
-        if findings.is_empty() {
-            return;
-        }
-        if let Some(reason) = model_failure(&execution.case).await {
+        if let Some(reason) = model_failure {
             summary.not_compared.push(format!("a program that the reference model fails too, which is a defect of Lookback: {reason}"));
         } else {
             findings

@@ -156,10 +156,16 @@ pub(super) fn path_of(path: RecoveryPath) -> Path {
 
 /// Runs a case on the reference model, and returns why it does not pass; `None` if it passes.
 pub(crate) async fn model_failure(case: &Case) -> Option<String> {
-    let (model, options) = (Model::new(Default::default()), Options::new());
-    match Box::pin(judge_case(&model, case, 0, &options)).await {
-        Ok(run) if run.verdict == Verdict::Pass => None,
-        Ok(run) => Some(explanation(&run)),
+    let case = case.clone();
+    // The model never yields. In the caller's task it would hold up the programs that run on the service.
+    let judged = tokio::spawn(async move {
+        let (model, options) = (Model::new(Default::default()), Options::new());
+        Box::pin(judge_case(&model, &case, 0, &options)).await
+    });
+    match judged.await {
+        Ok(Ok(run)) if run.verdict == Verdict::Pass => None,
+        Ok(Ok(run)) => Some(explanation(&run)),
+        Ok(Err(error)) => Some(error.to_string()),
         Err(error) => Some(error.to_string()),
     }
 }
