@@ -10,6 +10,7 @@ mod recount;
 mod replay;
 mod rerun;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -19,7 +20,7 @@ use lookback_runner::check::{ExpectationFile, Selection};
 use lookback_runner::recording::Recorder;
 use lookback_runner::specification;
 
-use super::args::CheckArgs;
+use super::args::{CheckArgs, Profile};
 use super::owned::Completion;
 use super::progress::Progress;
 use super::setup::TargetSetup;
@@ -204,6 +205,39 @@ impl<'a> Check<'a> {
         Ok(Some(setup))
     }
 
+    /// The cases that this run may leave out, each with those that replace it. Expectations hold a case to its verdict, and
+    /// the quick profile has time for every case with little data.
+    fn replacements(&self) -> BTreeMap<String, Vec<String>> {
+        let may_leave_out = self.args.profile == Profile::Quick
+            && self.selection.ids.is_empty()
+            && self.args.record.is_none();
+        let file = self.expectation_file.expectations();
+        let is_costly = |id: &String| {
+            let mut cases = self.cases.iter();
+            self.args.is_smoke() || cases.any(|it| it.id == *id && it.has_bulk_data())
+        };
+        let mut replacements = self.corpus.replacements();
+        replacements.retain(|id, _| {
+            may_leave_out
+                && is_costly(id)
+                && !file
+                    .is_some_and(|it| it.ran.contains_key(id) || it.expectations.contains_key(id))
+        });
+        replacements
+    }
+
+    /// How many cases have not run because their replacements found every item right.
+    fn replaced_count(&self, runs: &[CaseResult]) -> usize {
+        let run = |id: &String| runs.iter().find(|it| it.id == *id);
+        let is_right = |id| run(id).is_some_and(CaseResult::has_only_right_items);
+        let replacements = self.replacements();
+        let replaced = self.cases.iter().filter(|case| {
+            let ids = replacements.get(&case.id);
+            run(&case.id).is_none() && ids.is_some_and(|it| it.iter().all(is_right))
+        });
+        replaced.count()
+    }
+
     /// Runs the cases for which the target's clock leaves time, and cleans up.
     async fn run_cases(
         &mut self,
@@ -239,6 +273,7 @@ impl<'a> Check<'a> {
         let recorder = args.record.as_deref().map(create).transpose()?;
         let shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
         let shared = shared.with_started_service(setup.started.is_some());
+        let shared = shared.with_replacements(self.replacements());
         options.shared = Arc::new(shared.with_recorder(recorder.clone()));
 
         // Expectations and recordings are about every case, and not only about the table of paths.
@@ -365,6 +400,7 @@ impl<'a> Check<'a> {
                 self.selection,
                 self.corpus,
                 spared_count,
+                self.replaced_count(&results.runs),
             ));
         }
         Ok(outcome.status)

@@ -77,7 +77,7 @@ impl CheckArgs {
     }
 
     /// Whether `--profile` includes a case. With a movable clock waits are free: at `--endpoint` all cases are included, and
-    /// with `--start-cmd` those that wait are included if their data is small.
+    /// with `--start-cmd` those that wait are included if their data is small, or serves several paths.
     pub fn has_time_for(&self, case: &Case, has_movable_clock: bool) -> bool {
         // With these options a wait for the lag would take place, instead of ending its case as unsupported.
         let waits_s = match self.aws.aws || self.resume.is_some() || case.has_bulk_data() {
@@ -88,7 +88,10 @@ impl CheckArgs {
             Profile::Full => true,
             Profile::Quick if has_movable_clock && self.start_cmd.is_none() => true,
             Profile::Quick if waits_s <= QUICK_WAITS_S => !case.is_slow(),
-            Profile::Quick => has_movable_clock && !case.is_slow() && !case.has_bulk_data(),
+            Profile::Quick => {
+                let is_cheap = !case.has_bulk_data() || case.has_shared_table();
+                has_movable_clock && !case.is_slow() && is_cheap
+            }
         }
     }
 
@@ -114,11 +117,12 @@ impl CheckArgs {
 }
 
 /// The last line of a smoke run: what it has left out of the selection, and how to run that. `spared_count` cases of the profile
-/// have not run, because their paths were already wrong.
+/// have not run: `replaced_count` because others have shown the same, and the rest because their paths were already wrong.
 pub(super) fn left_out_by_smoke(
     selection: &Selection,
     corpus: &Corpus,
     spared_count: usize,
+    replaced_count: usize,
 ) -> String {
     let mut whole = selection.clone();
     whole.smoke = None;
@@ -126,7 +130,10 @@ pub(super) fn left_out_by_smoke(
     let outside_count = corpus.cases.iter().filter(is_left_out).count();
     let parts = [
         (outside_count, "(errors, settings, expiry, more data)"),
-        (spared_count, "of paths that were already wrong"),
+        (
+            spared_count.saturating_sub(replaced_count),
+            "of paths that were already wrong",
+        ),
     ];
     let parts = parts.iter().filter(|(count, _)| *count > 0);
     match Vec::from_iter(parts.map(|(count, what)| format!("{} {what}", counted(*count, "case")))) {

@@ -93,7 +93,9 @@ impl DataMutant {
             Some("csv") => "\"CSV\"",
             _ => "",
         };
+        let same = self.clone();
         Some(Goal {
+            run: Box::new(move |case| same.run(case)),
             name: self.name(),
             may_catch: Box::new(move |case| {
                 case.capability() == group

@@ -39,6 +39,7 @@ mod blame;
 mod content;
 mod control;
 mod data;
+mod dimensions;
 mod dropped_settings;
 mod errors;
 mod evidence;
@@ -180,6 +181,7 @@ fn main() {
     trials.extend(control::trials(whole_corpus));
     trials.extend(evidence::trials(whole_corpus));
     trials.extend(stories::trials(whole_corpus));
+    trials.extend(dimensions::trials(whole_corpus));
     trials.extend(shared_prefix::trials(whole_corpus));
     trials.extend(gate::trials(whole_corpus));
     let released_gate = Box::leak(Box::new(gate::of_release(whole_corpus)));

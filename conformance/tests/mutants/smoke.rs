@@ -11,13 +11,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
+use lookback_conformance::case::dimension::Dimension;
 use lookback_conformance::case::paths::RecoveryPath;
 use lookback_conformance::case::{Case, Need};
 use lookback_conformance::cli::args::{CheckArgs, Profile};
 use lookback_conformance::corpus::Corpus;
 use lookback_conformance::expectations::Expectations;
 use lookback_conformance::report::paths::{self, Row};
-use lookback_conformance::run::CaseRun;
+use lookback_conformance::run::{CaseResult, CaseRun};
 use lookback_conformance::target::model::Model;
 use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
 use lookback_conformance::tier::Tier;
@@ -55,6 +56,7 @@ pub struct Goal {
     /// A cheap filter of the cases that are worth running.
     pub may_catch: Box<dyn Fn(&Case) -> bool>,
     pub catches: Box<dyn Fn(&Case) -> bool>,
+    pub run: Box<dyn Fn(&Case) -> CaseRun>,
 }
 
 fn quick() -> CheckArgs {
@@ -68,6 +70,13 @@ fn quick() -> CheckArgs {
 /// Whether a case may be in the profile: it is quick, and waits for no real timer.
 fn is_eligible(case: &Case) -> bool {
     quick().has_time_for(case, true) && !case.waits_for_expiry() && case.unspecified.is_none()
+}
+
+/// Whether a case is in the profile beside the computed ones. It may be left out or unsupported, so no mutant depends on it.
+fn is_further(case: &Case) -> bool {
+    let dimension = Dimension::of_story(&case.id).filter(|_| case.capability() != "data-chain");
+    case.replaces().next().is_some()
+        || dimension.is_some_and(|it| !matches!(it, Dimension::Writes | Dimension::Age))
 }
 
 /// Whether the quick profile runs a case to its end without a movable clock.
@@ -111,6 +120,7 @@ pub fn assert_catches_if_data_is_wrong(
         shows_wrong_data(run, mutant.clause)
             && is_about_data(case, mutant.clause)
             && is_eligible(case)
+            && !is_further(case)
     };
     let ids = Vec::from_iter(runs.iter().filter(counts).map(|run| run.id.as_str()));
     if !ids.is_empty() && !matches!(mutant.layer, Layer::Http(_)) {
@@ -134,7 +144,9 @@ fn goals(mutants: &'static [Mutant], corpus: &'static Corpus) -> Vec<Goal> {
         // The paths of a case of the mutant's clause that shows wrong data. Their stories may take that case's place.
         let paths = LazyCell::new(move || {
             let cases = corpus.cases.iter();
-            let mut cases = cases.filter(|it| is_about_data(it, mutant.clause) && is_eligible(it));
+            let mut cases = cases.filter(|it| {
+                is_about_data(it, mutant.clause) && is_eligible(it) && !is_further(it)
+            });
             let case = cases.find(|it| catches(mutant, it));
             case.map(RecoveryPath::all_of).unwrap_or_default()
         });
@@ -145,6 +157,7 @@ fn goals(mutants: &'static [Mutant], corpus: &'static Corpus) -> Vec<Goal> {
                     || (case.is_story() && !paths.is_disjoint(&RecoveryPath::all_of(case)))
             }),
             catches: Box::new(|case| catches(mutant, case)),
+            run: Box::new(|case| runner::run(&mutant.layer, &[case]).remove(0)),
         }
     });
     goals.chain(data::smoke_goals()).collect()
@@ -190,7 +203,10 @@ struct Candidate<'c> {
 fn compute(mutants: &'static [Mutant], corpus: &'static Corpus) -> SmokeProfile {
     let goals = goals(mutants, corpus);
     let (mut caught, mut cases) = (BTreeSet::new(), BTreeMap::new());
-    let eligible = corpus.cases.iter().filter(|case| is_eligible(case));
+    let eligible = corpus
+        .cases
+        .iter()
+        .filter(|case| is_eligible(case) && !is_further(case));
     let stages: (Vec<&Case>, Vec<&Case>) = eligible.partition(|case| runs_on_a_real_clock(case));
     for stage in <[_; 2]>::from(stages) {
         let (stories, others): (Vec<&Case>, Vec<&Case>) =
@@ -239,7 +255,8 @@ fn compute(mutants: &'static [Mutant], corpus: &'static Corpus) -> SmokeProfile 
             }
         }
     }
-    for id in FURTHER_CASES {
+    let further = corpus.cases.iter().filter(|it| is_further(it));
+    for id in further.map(|it| it.id.as_str()).chain(FURTHER_CASES) {
         cases.entry(id.to_owned()).or_default();
     }
     SmokeProfile { cases }
@@ -269,6 +286,12 @@ pub fn trials(
         {
             assert!(profile.includes(story), "{}: {REMEDY}", story.id);
         }
+        for id in corpus.replacements().keys() {
+            assert!(
+                profile.cases.contains_key(id),
+                "{id} is replaced, but not in the profile"
+            );
+        }
         for (id, names) in &profile.cases {
             let case = corpus.cases.iter().find(|case| case.id == *id);
             assert!(case.is_some_and(is_eligible), "{id}: {REMEDY}");
@@ -276,6 +299,23 @@ pub fn trials(
                 assert!(goals.iter().any(|it| it.name == *name), "{name}: {REMEDY}");
             }
         }
+    });
+    let is_covered = trial("smoke-loses-no-mutant-by-replacements", move || {
+        let (goals, mut missed) = (goals(mutants, corpus), Vec::new());
+        for (replaced, ids) in corpus.replacements() {
+            for goal in goals
+                .iter()
+                .filter(|it| profile.cases[&replaced].contains(&it.name))
+            {
+                let mut runs = ids
+                    .iter()
+                    .map(|id| (goal.run)(crate::control::case(corpus, id)));
+                if runs.all(|it| CaseResult::from(&it).has_only_right_items()) {
+                    missed.push(&goal.name);
+                }
+            }
+        }
+        assert!(missed.is_empty(), "{missed:?}");
     });
     let tables = ["ministack", "moto", "roto"].map(|target| {
         let path = folder.join(format!("targets/{target}.json"));
@@ -294,7 +334,11 @@ pub fn trials(
             assert_eq!(table(&part), table(corpus));
         })
     });
-    let mut trials = vec![is_cheapest.with_ignored_flag(true), is_well_formed];
+    let mut trials = vec![
+        is_cheapest.with_ignored_flag(true),
+        is_covered.with_ignored_flag(true),
+        is_well_formed,
+    ];
     trials.extend(tables);
     trials
 }

@@ -202,7 +202,10 @@ impl MutantBuilder {
     }
 
     /// Keeps a second table beside each one, which gets what `slip` makes of a call, if anything.
-    fn tells_history(self, slip: impl Fn(&mut Model, Call) -> Option<Call> + ThreadSafe) -> Mutant {
+    pub fn tells_history(
+        self,
+        slip: impl Fn(&mut Model, Call) -> Option<Call> + ThreadSafe,
+    ) -> Mutant {
         self.handles(move |model, call| {
             if call.is("CreateTable") && !tables(model).iter().any(|it| it == call.table_name()) {
                 model.append_remembered("tables", call.table_name().into());

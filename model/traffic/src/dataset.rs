@@ -10,6 +10,7 @@
 mod cache;
 mod contents;
 mod documents;
+mod explain;
 mod items;
 mod mixed;
 mod operations;

@@ -1,12 +1,17 @@
 //! Stories: small tables in which every key stands for one combination of how it was written, when, and what it holds
 //! (docs/generated-data.md). One restore then proves hundreds of facts, and the wrong keys say what the defect is.
 //!
-//! - `keys` generates the combinations, and `writes` and `statements` their requests;
+//! - `keys` and `hard_keys` generate the combinations, and `writes` and `statements` their requests;
 //! - `teller` and `recoveries` turn a plot into the steps of a case, and keep track of what each table holds;
-//! - `plots` and `imports` are the stories themselves;
+//! - `plots` and `imports` are the first stories of each path;
+//! - `dimensions` and `hurried` are the plots that `crossing` tells on every path;
 //! - `explain` finds what wrong items have in common.
 
+mod crossing;
+mod dimensions;
 mod explain;
+mod hard_keys;
+mod hurried;
 mod imports;
 mod keys;
 mod plots;
@@ -17,8 +22,11 @@ mod teller;
 mod tests;
 mod writes;
 
+use std::sync::LazyLock;
+
 use serde_json::{Map, Value};
 
+use crossing::Path;
 pub use explain::{Explanation, WrongKeys, explain};
 pub use statements::without_statements;
 use teller::Teller;
@@ -26,9 +34,30 @@ use teller::Teller;
 /// Writes an item in DynamoDB JSON as a line of Ion, without its line feed. This crate does not know that format.
 pub type IonLine = fn(&Value) -> String;
 
-type Plot = fn(IonLine) -> Teller;
+type Plot = Box<dyn Fn(IonLine) -> Teller + Send + Sync>;
 
-const STORIES: [(&str, Plot); 17] = [
+static STORIES: LazyLock<Vec<(String, Plot)>> = LazyLock::new(|| {
+    let own = OF_ONE_PATH.map(|(name, plot)| (name.to_owned(), Box::new(plot) as Plot));
+    let crossed = OF_EVERY_PATH.into_iter().flat_map(|(dimension, plot)| {
+        Path::ALL.map(|(path, name)| {
+            let plot: Plot = Box::new(move |_| plot(path));
+            (format!("{name}-{dimension}"), plot)
+        })
+    });
+    own.into_iter().chain(crossed).collect()
+});
+
+type Named<Argument> = (&'static str, fn(Argument) -> Teller);
+
+const OF_EVERY_PATH: [Named<Path>; 5] = [
+    ("keys", dimensions::keys),
+    ("restored", dimensions::restored),
+    ("imported", dimensions::imported),
+    ("changes", dimensions::changes),
+    ("hurried", hurried::plot),
+];
+
+const OF_ONE_PATH: [Named<IonLine>; 18] = [
     ("backup-short", |_| plots::backup_short()),
     ("backup-long", |_| plots::backup_long()),
     ("system-backup-short", |_| plots::system_backup_short()),
@@ -46,15 +75,16 @@ const STORIES: [(&str, Plot); 17] = [
     ("import-ion", imports::ion),
     ("import-csv", imports::csv),
     ("import-zstd", imports::zstd),
+    ("import-keys", |_| dimensions::import_keys()),
 ];
 
 /// The name of every story.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    STORIES.iter().map(|(name, _)| *name)
+    STORIES.iter().map(|(name, _)| name.as_str())
 }
 
 /// The members `tables`, `buckets`, `needs` and `steps` of the case that tells a story. `None` if there is no such story.
 pub fn case_members(name: &str, ion_line: IonLine) -> Option<Map<String, Value>> {
-    let (_, plot) = STORIES.iter().find(|(known, _)| *known == name)?;
+    let (_, plot) = STORIES.iter().find(|(known, _)| known == name)?;
     Some(plot(ion_line).into_case_members())
 }

@@ -7,6 +7,8 @@
 
 pub mod check;
 mod datasets;
+#[doc(hidden)]
+pub mod dimension;
 pub mod error;
 pub mod expectation;
 pub mod files;

@@ -208,8 +208,13 @@ pub enum Insight {
     /// What the keys of a story say, and each write of one wrong key: when it was made, and its call.
     Story {
         sentence: String,
+        /// Whether the sentence is more than a count.
+        #[serde(default)]
+        names_cause: bool,
         writes: Vec<String>,
     },
+    /// What the wrong ones among generated items have in common, and the right ones lack.
+    Generated(String),
 }
 
 /// Whose fault a finding is.

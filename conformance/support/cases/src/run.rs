@@ -122,6 +122,8 @@ pub struct Shared {
     recorder: Option<Arc<Recorder>>,
     /// If set, only the cases that it asks for run.
     summons: Option<Arc<Summons>>,
+    /// The cases that may be left out, each with those that replace it together.
+    replacements: BTreeMap<String, Vec<String>>,
     /// Whether Lookback has started the service, and will stop it.
     service_ends_with_run: bool,
     /// If set, a prefix that overrides [`Options::prefix`], and the counter that numbers the cases.
@@ -149,6 +151,16 @@ impl Shared {
     pub fn with_started_service(self, service_ends_with_run: bool) -> Self {
         Self {
             service_ends_with_run,
+            ..self
+        }
+    }
+
+    /// Lets a run on instances with movable clocks leave out these cases, once their replacements have found every item right.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_replacements(self, replacements: BTreeMap<String, Vec<String>>) -> Self {
+        Self {
+            replacements,
             ..self
         }
     }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::finding::{Finding, Findings, Kind};
+use crate::finding::{Finding, Findings, Kind, Tier};
 use crate::words;
 use reason::ReasonKind;
 pub use reason::{CONTINUED_LATE, CUT_SHORT, NOT_SHOWN};
@@ -117,6 +117,15 @@ impl CaseResult {
     /// Whether the case failed, and the service returned wrong items.
     pub(crate) fn has_wrong_items(&self) -> bool {
         self.failure.as_ref().is_some_and(Findings::has_wrong_items)
+    }
+
+    /// Whether the case has compared all its items, and found them right. A response may still have been wrong.
+    #[doc(hidden)]
+    pub fn has_only_right_items(&self) -> bool {
+        match &self.failure {
+            Some(failure) => failure.0.iter().all(|it| it.tier() > Some(Tier::Data)),
+            None => self.verdict == Verdict::Pass,
+        }
     }
 
     /// Whether the case failed with HTTP 5xx.

@@ -268,7 +268,7 @@ fn insight_words(insight: &Insight) -> String {
             format!("{of_items}the import has ended as {}", failed(code, message))
         }
         Insight::Failure { code, message } => format!("the service reports {}", failed(code, message)),
-        Insight::Story { sentence, .. } => sentence.clone(),
+        Insight::Story { sentence, .. } | Insight::Generated(sentence) => sentence.clone(),
     }
 }
 
@@ -320,13 +320,26 @@ pub fn summary(findings: &Findings) -> String {
     texts.join("; ")
 }
 
+/// Whether [`insight`] does more than count the wrong items.
+pub fn names_cause(finding: &Finding) -> bool {
+    match &finding.insight {
+        Some(Insight::Story { names_cause, .. }) => *names_cause,
+        other => other.is_some(),
+    }
+}
+
 /// Whether [`cause`] can only say that the items are wrong.
 pub fn has_no_known_cause(finding: &Finding) -> bool {
     matches!(finding.kind, Kind::Listed { .. } | Kind::Generated { .. })
         && finding.shows_wrong_items()
         && matches!(
             finding.insight,
-            None | Some(Insight::Story { .. } | Insight::NoManifest | Insight::EarlierRead(_))
+            None | Some(
+                Insight::Story { .. }
+                    | Insight::Generated(_)
+                    | Insight::NoManifest
+                    | Insight::EarlierRead(_)
+            )
         )
 }
 

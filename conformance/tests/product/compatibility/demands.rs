@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 /// The members of a case or a step that do not decide which responses it accepts.
-const REMARKS: [&str; 7] = [
-    "$schema", "title", "why", "note", "clauses", "records", "quick",
+const REMARKS: [&str; 8] = [
+    "$schema", "title", "why", "note", "clauses", "records", "quick", "replaces",
 ];
 
 #[derive(Serialize, Deserialize)]

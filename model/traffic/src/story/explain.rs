@@ -1,13 +1,14 @@
 //! Says what the wrong items of a story have in common, and the right ones lack.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 
 use lookback_protocol::wire::AnswerItem;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::STORIES;
+use super::hard_keys::ANY_PART;
 use super::keys::{HOLDINGS, Route, Twist};
 use super::teller::{Comparison, DAY_S, Teller, Write};
 use super::writes;
@@ -32,6 +33,8 @@ pub struct WrongKeys<'a> {
 pub struct Explanation {
     /// Such as "all 14 items that were last written more than 35 days earlier are missing".
     pub sentence: String,
+    /// Whether the right items rule out other explanations. Otherwise the sentence only counts the wrong ones.
+    pub names_cause: bool,
     /// The key of one wrong item.
     pub example: Value,
     /// Every write of that key up to the comparison: when it was made, and its step without the writes of other keys.
@@ -46,8 +49,9 @@ pub fn explain(note: &str, expected: &[Value], wrong: WrongKeys<'_>) -> Option<E
     let partition_key = first.get("keys").unwrap_or(first).pointer("/pk/S")?;
     partition_key.as_str().filter(|it| it.contains('/'))?;
     // A wrong service fails many comparisons, and telling the stories costs more than explaining one.
-    static TOLD: [OnceLock<Teller>; STORIES.len()] = [const { OnceLock::new() }; _];
-    STORIES.iter().zip(&TOLD).find_map(|((_, plot), told)| {
+    static TOLD: LazyLock<Vec<OnceLock<Teller>>> =
+        LazyLock::new(|| STORIES.iter().map(|_| OnceLock::new()).collect());
+    STORIES.iter().zip(&*TOLD).find_map(|((_, plot), told)| {
         let teller = told.get_or_init(|| plot(|_| String::new()));
         let mut comparisons = teller.comparisons.iter().filter(|it| it.subject == note);
         let comparison = comparisons.find(|it| it.expected.values().eq(expected))?;
@@ -78,7 +82,14 @@ fn explain_in(
 
     let facts = (0..keys.len()).map(|key| (key, facts(teller, comparison, key)));
     // A key that has not been written yet cannot come back.
-    let facts: Facts = facts.filter(|(_, it)| !it.is_empty()).collect();
+    let mut facts: Facts = facts.filter(|(_, it)| !it.is_empty()).collect();
+    // Of two keys that are taken for one, one may well come back right.
+    let pair = |key: &usize| Some(teller.keys.get(*key)?.twin?.pair);
+    let wrong_pairs = BTreeSet::from_iter(all.iter().filter_map(pair));
+    facts.retain(|key, _| {
+        all.contains(key) || !pair(key).is_some_and(|it| wrong_pairs.contains(&it))
+    });
+    let narrowest = |wrong, among| narrowest(wrong, among, wrong_pairs.len());
     let (present, absent): (Facts, Facts) =
         (facts.clone().into_iter()).partition(|(key, _)| comparison.expected.contains_key(key));
     let kinds = [
@@ -98,6 +109,7 @@ fn explain_in(
     if groups.len() > 1 && (together.is_exact() || together.conditions == [CHANGED_LATER]) {
         groups = vec![(together, ["is wrong", "are wrong"])];
     }
+    let names_cause = groups.iter().any(|(it, _)| it.is_telling());
     let noun = comparison.start.as_ref().map_or("item", |_| "record");
     let mut clauses = Vec::from_iter(groups.iter().map(|(it, verb)| it.clause(noun, *verb)));
     let foreign = Vec::from_iter(
@@ -125,6 +137,7 @@ fn explain_in(
     });
     Some(Explanation {
         sentence: clauses.join("; "),
+        names_cause,
         example: teller.keys.get(example)?.attributes.clone(),
         calls: calls.collect(),
     })
@@ -140,7 +153,7 @@ fn how(write: &Write) -> impl Iterator<Item = &'static str> {
     let twist = match write.way.twist {
         Twist::ByArn => Some("through the table's ARN"),
         Twist::Elsewhere => Some("in another table"),
-        Twist::None | Twist::Rejected | Twist::Partiql => None,
+        Twist::None | Twist::Rejected | Twist::Partiql | Twist::Literal => None,
     };
     let operation = write.change.operation(write.way).1;
     let action = write.way.action.words().1;
@@ -184,8 +197,18 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
             Route::Import => "came",
             _ => "were last written",
         };
-        let phrases = times.into_iter().flatten().chain(how(last));
+        if state.restored_position.is_some_and(|it| position < it) {
+            facts.push(("came", "with the restore of their table"));
+        }
+        let events = teller.events.iter();
+        let events = events.filter(|it| it.position <= comparison.position);
+        let events = events.map(|it| match position < it.position {
+            true => it.before,
+            false => it.after,
+        });
+        let phrases = times.into_iter().flatten().chain(events).chain(how(last));
         facts.extend(phrases.map(|it| (verb, it)));
+        facts.extend(losses(&accepted, start.map(|it| it.position)));
         if let Some(start) = start {
             facts.push(match teller.item(start, key) {
                 Some(_) => ("existed", "at the start of the period"),
@@ -212,6 +235,34 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
     }
     if let Some(key) = teller.keys.get(key).filter(|_| !facts.is_empty()) {
         facts.extend(key.facts.iter().map(|it| (*it, "")));
+        facts.extend(
+            key.twin
+                .iter()
+                .flat_map(|it| [(ANY_PART, it.fact.1), it.fact]),
+        );
+    }
+    facts
+}
+
+/// Whether an item has lost attributes by these writes, each with its position, and whether before the start of a period.
+fn losses(writes: &[(usize, &Write)], start_position: Option<usize>) -> Vec<Fact> {
+    let mut facts = Vec::new();
+    for [(_, earlier), (position, write)] in writes.array_windows() {
+        let kept = write.change.result.as_ref();
+        let had = earlier.change.result.as_ref().and_then(Value::as_object);
+        let mut names = had.into_iter().flat_map(|it| it.keys());
+        let is_last = writes.last().is_some_and(|(last, _)| last == position);
+        let verb = match kept {
+            Some(kept) if names.any(|it| kept.get(it).is_none()) => "lost an attribute",
+            None if had.is_some() && !is_last => "were deleted and came back",
+            _ => continue,
+        };
+        facts.push((verb, ""));
+        facts.extend(start_position.map(|start| match *position < start {
+            true => (verb, "before the period"),
+            false => (verb, "in the period"),
+        }));
+        facts.push((verb, write.way.action.words().1));
     }
     facts
 }
@@ -223,8 +274,9 @@ struct Group {
     wrong_count: usize,
 }
 
-/// The smallest group around the wrong keys, with as few conditions as it takes.
-fn narrowest(wrong: &BTreeSet<usize>, among: &Facts) -> Group {
+/// The smallest group around the wrong keys, with as few conditions as it takes. It has none if right keys meet them as often as
+/// wrong ones. Each of `pair_count` wrong pairs is evidence of its own.
+fn narrowest(wrong: &BTreeSet<usize>, among: &Facts, pair_count: usize) -> Group {
     let mut wrong_facts = wrong.iter().map(|key| among.get(key));
     let mut common = wrong_facts.next().flatten().cloned().unwrap_or_default();
     for facts in wrong_facts {
@@ -247,18 +299,35 @@ fn narrowest(wrong: &BTreeSet<usize>, among: &Facts) -> Group {
     for fact in common {
         let open = choices
             .iter()
-            .filter(|it| it.len() < CONDITIONS_MAX.min(wrong.len()));
+            .filter(|it| it.len() < CONDITIONS_MAX.min(wrong.len() + pair_count));
         let longer = Vec::from_iter(open.map(|it| [it.as_slice(), &[fact]].concat()));
         choices.extend(longer);
     }
-    let groups = choices.into_iter().map(group);
-    let best = groups.min_by_key(|it| (it.count, it.conditions.len()));
-    best.unwrap_or_else(|| group(Vec::new()))
+    let groups = Vec::from_iter(choices.into_iter().map(group));
+    let size = |it: &Group| (it.count, it.conditions.len());
+    let best = groups.iter().min_by_key(|it| size(it));
+    let Some(best) = best.filter(|it| it.is_telling()) else {
+        return group(Vec::new());
+    };
+    // Other facts that select the same keys are mostly other words for one cause, but a kind of value is a second suspect.
+    let mut conditions = best.conditions.clone();
+    let rivals = groups.iter().filter(|it| size(it) == size(best));
+    for fact in rivals.flat_map(|it| &it.conditions) {
+        if HOLDINGS.iter().any(|it| it.fact == fact.0) && !conditions.contains(fact) {
+            conditions.push(*fact);
+        }
+    }
+    group(conditions)
 }
 
 impl Group {
     fn is_exact(&self) -> bool {
         self.count == self.wrong_count
+    }
+
+    /// Whether it is more than a count.
+    fn is_telling(&self) -> bool {
+        self.is_exact() || (!self.conditions.is_empty() && 2 * self.wrong_count > self.count)
     }
 
     fn clause(&self, noun: &str, [singular, plural]: [&str; 2]) -> String {

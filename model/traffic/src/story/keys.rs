@@ -2,6 +2,8 @@
 
 use serde_json::{Value, json};
 
+use super::hard_keys::Twin;
+
 /// The kind of request that carries a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Route {
@@ -23,6 +25,11 @@ pub(super) enum Action {
     Add,
     Remove,
     Legacy,
+    /// An update of `v` alone, and one of `x` alone.
+    Touch,
+    Amend,
+    /// An update that leaves only the key.
+    Strip,
     /// Two writes within one second, which a history of whole seconds cannot order.
     PutAndDelete,
     DeleteAndPut,
@@ -42,6 +49,8 @@ pub(super) enum Twist {
     /// The same request writes this key to another table.
     Elsewhere,
     Partiql,
+    /// PartiQL without parameters.
+    Literal,
 }
 
 /// How a key is written.
@@ -59,8 +68,12 @@ pub(super) enum Cast {
     All,
     /// The four basic actions on each route.
     Few,
+    /// The four basic actions, each in a request of its own.
+    Basic,
     /// The three statements of PartiQL on each route.
     Statements,
+    /// The same with literals, each in a request of its own.
+    Literals,
     /// Only this action, on so many keys.
     Only(Action, usize),
 }
@@ -89,6 +102,9 @@ impl Action {
             Self::Add => ("add", "with ADD"),
             Self::Remove => ("remove", "with REMOVE and DELETE"),
             Self::Legacy => ("legacy", "with AttributeUpdates"),
+            Self::Touch => ("touch", "with SET"),
+            Self::Amend => ("amend", "with SET"),
+            Self::Strip => ("strip", "with a REMOVE of every attribute"),
             Self::PutAndDelete => ("put-delete", "right after another write"),
             Self::DeleteAndPut => ("delete-put", "right after another write"),
             Self::Churn => ("churn", "hundreds of times"),
@@ -130,6 +146,7 @@ impl Way {
             (Cast::All, Twist::Elsewhere) => {
                 self.action == Action::Insert && self.route != Route::Single
             }
+            (Cast::Basic, twist) => is_basic && twist == Twist::None && self.route == Route::Single,
             (_, twist) => is_basic && twist == Twist::None,
         };
         is_possible && is_new
@@ -142,7 +159,7 @@ impl Way {
             Route::Transaction => "transact-",
         };
         let twist = match self.twist {
-            Twist::None | Twist::Partiql => "",
+            Twist::None | Twist::Partiql | Twist::Literal => "",
             Twist::ByArn => "-arn",
             Twist::Rejected => "-rejected",
             Twist::Elsewhere => "-elsewhere",
@@ -155,6 +172,13 @@ impl Cast {
     fn ways(self) -> Vec<Way> {
         if let Self::Only(action, count) = self {
             return vec![Way::plain(Route::Batch, action); count];
+        }
+        if self == Self::Literals {
+            let ways = [Action::Insert, Action::Amend, Action::Delete].map(|action| Way {
+                twist: Twist::Literal,
+                ..Way::plain(Route::Single, action)
+            });
+            return ways.into();
         }
         let mut ways = Vec::new();
         for twist in [
@@ -222,11 +246,11 @@ impl SortKey {
         }
     }
 
-    fn value(self, text: &str) -> Value {
+    pub fn value(self, text: &str) -> Value {
         json!({ self.descriptor(): text })
     }
 
-    fn plain(self) -> Value {
+    pub fn plain(self) -> Value {
         self.value(if self == Self::Bytes { "AQ==" } else { "1" })
     }
 
@@ -269,6 +293,11 @@ pub(super) struct Key {
     /// When the item is put that `way` changes.
     pub prepared: Option<When>,
     pub held: Value,
+    /// Attributes that only its prepared item has.
+    pub further: Value,
+    /// A write after its own.
+    pub sequel: Option<(When, Action)>,
+    pub twin: Option<Twin>,
     /// What is true of it at any time, each as the end of "the items that ...".
     pub facts: Vec<&'static str>,
 }
@@ -282,7 +311,19 @@ impl Key {
             when,
             prepared: None,
             held: Value::Null,
+            further: Value::Null,
+            sequel: None,
+            twin: None,
             facts: Vec::new(),
+        }
+    }
+
+    /// A key whose item is put once.
+    pub fn kept(partition_key: &str, sort_key: Value, when: When) -> Self {
+        let way = Way::plain(Route::Batch, Action::Keep);
+        Self {
+            prepared: Some(when),
+            ..Self::new(partition_key, sort_key, way, when)
         }
     }
 }
@@ -291,7 +332,13 @@ impl Key {
 pub(super) fn generate(sort: SortKey, chapters: &[Chapter]) -> Vec<Key> {
     let mut keys = Vec::new();
     for (number, &(when, cast, earlier)) in chapters.iter().enumerate() {
-        let mut holdings = HOLDINGS.iter().cycle().skip(number);
+        // Not every value has a literal.
+        let count = if cast == Cast::Literals {
+            1
+        } else {
+            usize::MAX
+        };
+        let mut holdings = HOLDINGS.iter().take(count).cycle().skip(number);
         let earliest = earlier.first();
         let mut earlier = earlier.iter().cycle().skip(number);
         let mut add = |way: Way, name: Option<String>, sort_key, fact: Option<&'static str>| {

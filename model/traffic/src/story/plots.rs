@@ -5,24 +5,24 @@ use serde_json::{Value, json};
 use super::imports;
 use super::keys::Cast::{All, Few, Only, Statements};
 use super::keys::{Action, SortKey, When};
-use super::recoveries::{BAND, Kept, Margin, SECONDS};
+use super::recoveries::{BAND, Kept, PERIOD, SECONDS};
 use super::teller::{Comparison, NEIGHBOUR, TABLE, Teller};
 use super::writes::{EXPIRES, TIER, with};
 
-const FORMER: When = ("former", "in a former table of the same name");
-const SUCCESSOR: When = ("successor", "in a later table of the same name");
-const BEFORE: When = ("before", "before recovery was first turned on");
-const ONCE: When = ("once", "before recovery was turned off for a while");
-const OFF: When = ("off", "while recovery was off for a while");
-const FIRST: When = ("first", "in the first round of writes");
-const SECOND: When = ("second", "in the second round of writes");
-const THIRD: When = ("third", "in the third round of writes");
+pub(super) const FORMER: When = ("former", "in a former table of the same name");
+pub(super) const SUCCESSOR: When = ("successor", "in a later table of the same name");
+pub(super) const BEFORE: When = ("before", "before recovery was first turned on");
+pub(super) const ONCE: When = ("once", "before recovery was turned off for a while");
+pub(super) const OFF: When = ("off", "while recovery was off for a while");
+pub(super) const FIRST: When = ("first", "in the first round of writes");
+pub(super) const SECOND: When = ("second", "in the second round of writes");
+pub(super) const THIRD: When = ("third", "in the third round of writes");
 const PARTIQL: When = ("partiql", "through PartiQL");
 const CHURN: When = ("often", "in a long run of batches");
 const SAME_SIZE: When = ("same-size", "in a round that adds and removes no item");
-const LAST: When = ("last", "in the last round of writes");
+pub(super) const LAST: When = ("last", "in the last round of writes");
 const COPY: When = ("copy", "in a restored table");
-const IMPORTED: When = ("imported", "when the table was created");
+pub(super) const IMPORTED: When = ("imported", "when the table was created");
 
 impl Teller {
     /// Writes before recovery is on, while it is on, and while it is off again, and leaves it on.
@@ -152,7 +152,7 @@ pub(super) fn system_backup_short() -> Teller {
     it.set_recovery(TABLE, true);
     it.tell(FIRST, TABLE);
     it.pause(BAND);
-    let backup = it.delete_with_system_backup();
+    let backup = it.delete_with_system_backup(TABLE);
     it.create_table(TABLE);
     it.tell(SUCCESSOR, TABLE);
     it.restore_backup(&backup, "copy", "the restore of the SYSTEM backup");
@@ -177,7 +177,7 @@ pub(super) fn system_backup_long() -> Teller {
     it.tell(LAST, TABLE);
     it.tell(PARTIQL, TABLE);
     it.pause(BAND);
-    let backup = it.delete_with_system_backup();
+    let backup = it.delete_with_system_backup(TABLE);
     let copy = it.restore_backup(&backup, "copy", "the restore of the SYSTEM backup");
     it.tell(COPY, &copy);
     it.create_table(TABLE);
@@ -378,8 +378,6 @@ pub(super) fn export_filter() -> Teller {
     it.exports(vec![(condition, partition)]);
     it
 }
-
-const PERIOD: Margin = (900, "The shortest period of an incremental export");
 
 pub(super) fn incremental() -> Teller {
     let chapters = [

@@ -9,8 +9,10 @@ use super::writes::with;
 pub(super) type Margin = (u64, &'static str);
 pub(super) const BAND: Margin = (61, "Outside the one-minute band (CONSISTENCY-001)");
 pub(super) const SECONDS: Margin = (5, "A point in time has the resolution of a second");
+pub(super) const PERIOD: Margin = (900, "The shortest period of an incremental export");
 
 /// A backup or an instant: the variable that names it, and what the table held.
+#[derive(Clone)]
 pub(super) struct Kept(pub String, pub State);
 
 impl Teller {
@@ -34,16 +36,18 @@ impl Teller {
         kept
     }
 
+    pub fn request_backup(&mut self, name: &str, table: &str) -> Kept {
+        self.push(json!({
+            "call": "CreateBackup",
+            "in": { "TableName": table, "BackupName": format!("${{unique:{name}}}") },
+            "bind": { name: "/BackupDetails/BackupArn" },
+        }));
+        Kept(format!("${{{name}}}"), self.state(table))
+    }
+
     /// Requests backups one right after the other, and waits for all of them.
     pub fn backups<const N: usize>(&mut self, requests: [(&str, &str); N]) -> [Kept; N] {
-        let backups = requests.map(|(name, table)| {
-            self.push(json!({
-                "call": "CreateBackup",
-                "in": { "TableName": table, "BackupName": format!("${{unique:{name}}}") },
-                "bind": { name: "/BackupDetails/BackupArn" },
-            }));
-            Kept(format!("${{{name}}}"), self.state(table))
-        });
+        let backups = requests.map(|(name, table)| self.request_backup(name, table));
         for Kept(arn, _) in &backups {
             self.push(json!({
                 "call": "DescribeBackup",
@@ -55,12 +59,15 @@ impl Teller {
         backups
     }
 
-    pub fn delete_with_system_backup(&mut self) -> Kept {
-        let state = self.state(TABLE);
-        self.delete_table(TABLE);
+    pub fn delete_with_system_backup(&mut self, table: &str) -> Kept {
+        let state = self.delete_table(table);
+        self.find_system_backup(table, state)
+    }
+
+    pub fn find_system_backup(&mut self, table: &str, state: State) -> Kept {
         self.push(json!({
             "call": "ListBackups",
-            "in": { "TableName": TABLE, "BackupType": "SYSTEM" },
+            "in": { "TableName": table, "BackupType": "SYSTEM" },
             "until": { "body": { "BackupSummaries": { "$contains": [{ "$type": "object" }] } } },
             "within_s": 300,
             "bind": { "system": "/BackupSummaries/0/BackupArn" },
@@ -68,26 +75,50 @@ impl Teller {
         Kept("${system}".to_owned(), state)
     }
 
-    /// Starts a restore. Returns the name of the copy.
-    fn start_restore(&mut self, call: &str, input: Value, name: &str, state: &State) -> String {
-        let copy = format!("${{case}}-{name}");
+    pub fn start_restore(
+        &mut self,
+        call: &str,
+        input: Value,
+        copy: &str,
+        state: &State,
+        subject: &str,
+    ) {
         let input = with(&input, json!({ "TargetTableName": copy }));
-        self.push(json!({ "call": call, "in": input }));
-        self.set_state(&copy, state);
-        copy
+        self.push(json!({ "call": call, "in": input, "note": subject }));
+        self.set_state(copy, state);
     }
 
-    fn check_copy(&mut self, copy: &str, state: &State, subject: &str) {
+    pub fn check_copy(&mut self, copy: &str, state: &State, subject: &str) {
         self.await_table(copy, "ACTIVE");
         let comparison = self.comparison(subject, state);
         self.compare(json!({ "items": copy }), "are", comparison);
     }
 
-    pub fn restore_backup(&mut self, Kept(arn, state): &Kept, name: &str, subject: &str) -> String {
-        let input = json!({ "BackupArn": arn });
-        let copy = self.start_restore("RestoreTableFromBackup", input, name, state);
+    /// Returns the name of the copy.
+    fn restore(
+        &mut self,
+        call: &str,
+        input: Value,
+        name: &str,
+        state: &State,
+        subject: &str,
+    ) -> String {
+        let copy = format!("${{case}}-{name}");
+        self.start_restore(call, input, &copy, state, subject);
         self.check_copy(&copy, state, subject);
         copy
+    }
+
+    pub fn restore_backup(&mut self, Kept(arn, state): &Kept, name: &str, subject: &str) -> String {
+        let input = json!({ "BackupArn": arn });
+        self.restore("RestoreTableFromBackup", input, name, state, subject)
+    }
+
+    /// Restores a backup under the name of a deleted table.
+    pub fn restore_in_place(&mut self, Kept(arn, state): &Kept, table: &str, subject: &str) {
+        let input = json!({ "BackupArn": arn });
+        self.start_restore("RestoreTableFromBackup", input, table, state, subject);
+        self.check_copy(table, state, subject);
     }
 
     pub fn restore_instant(
@@ -98,41 +129,67 @@ impl Teller {
         subject: &str,
     ) -> String {
         let input = json!({ "SourceTableName": table, "RestoreDateTime": kept.0 });
-        let copy = self.start_restore("RestoreTableToPointInTime", input, name, &kept.1);
-        self.check_copy(&copy, &kept.1, subject);
-        copy
+        self.restore("RestoreTableToPointInTime", input, name, &kept.1, subject)
     }
 
     pub fn restore_latest(&mut self) {
         let input = json!({ "SourceTableArn": "${t.arn}", "UseLatestRestorableTime": true });
-        let state = self.state(TABLE);
-        let copy = self.start_restore("RestoreTableToPointInTime", input, "latest", &state);
-        self.check_copy(&copy, &state, "the restore to the latest restorable time");
+        let (state, subject) = (
+            self.state(TABLE),
+            "the restore to the latest restorable time",
+        );
+        self.restore(
+            "RestoreTableToPointInTime",
+            input,
+            "latest",
+            &state,
+            subject,
+        );
+    }
+
+    /// Binds `name` to the ARN of the export.
+    pub fn start_export(&mut self, name: &str, members: &Value, subject: &str) {
+        self.has_bucket = true;
+        let input = json!({ "TableArn": "${t.arn}", "S3Bucket": BUCKET, "S3Prefix": name });
+        let call = json!({
+            "call": "ExportTableToPointInTime",
+            "in": with(&input, members.clone()),
+            "bind": { name: "/ExportDescription/ExportArn" },
+            "note": subject,
+        });
+        // A service may lack filters, but it must not accept one and ignore it.
+        let leniency = members.get("FilterSpecification").map(|_| {
+            json!({ "expect": { "status": 200 }, "else_unspecified": "this FilterSpecification is rejected" })
+        });
+        self.push(with(&call, json!(leniency)));
+    }
+
+    /// Returns the ARN of each export, with its comparison.
+    pub fn start_exports(
+        &mut self,
+        exports: Vec<(Value, Comparison)>,
+    ) -> Vec<(String, Comparison)> {
+        let numbered = (self.comparisons.len()..).zip(exports);
+        let started = numbered.map(|(number, (members, comparison))| {
+            let name = format!("export_{number}");
+            self.start_export(&name, &members, &comparison.subject);
+            (format!("${{{name}}}"), comparison)
+        });
+        started.collect()
+    }
+
+    pub fn check_exports(&mut self, started: Vec<(String, Comparison)>) {
+        for (arn, mut comparison) in started {
+            comparison.position = self.log.len();
+            let list = comparison.start.as_ref().map_or("are", |_| "changes");
+            self.compare(json!({ "export": arn }), list, comparison);
+        }
     }
 
     /// Starts all exports, so that they share their time, and then compares each.
     pub fn exports(&mut self, exports: Vec<(Value, Comparison)>) {
-        self.has_bucket = true;
-        let first = self.comparisons.len();
-        for (number, (members, _)) in (first..).zip(&exports) {
-            let name = format!("export_{number}");
-            let input = json!({ "TableArn": "${t.arn}", "S3Bucket": BUCKET, "S3Prefix": name });
-            let call = json!({
-                "call": "ExportTableToPointInTime",
-                "in": with(&input, members.clone()),
-                "bind": { name: "/ExportDescription/ExportArn" },
-            });
-            // A service may lack filters, but it must not accept one and ignore it.
-            let leniency = members.get("FilterSpecification").map(|_| {
-                json!({ "expect": { "status": 200 }, "else_unspecified": "this FilterSpecification is rejected" })
-            });
-            self.push(with(&call, json!(leniency)));
-        }
-        for (number, (_, comparison)) in (first..).zip(exports) {
-            let step = json!({ "export": format!("${{export_{number}}}") });
-            let list = comparison.start.as_ref().map_or("are", |_| "changes");
-            self.compare(step, list, comparison);
-        }
+        let started = self.start_exports(exports);
+        self.check_exports(started);
     }
 
     /// The request and the records of an incremental export.

@@ -2,19 +2,43 @@
 
 use serde_json::{Value, json};
 
-/// For each kind of write: its text before and after the quoted table name, and the attributes that its parameters stand for.
+/// A kind of write: its text before and after the quoted table name, and the attributes that its parameters stand for.
+type Form = (
+    &'static str,
+    &'static str,
+    &'static str,
+    &'static [&'static str],
+);
+
 #[rustfmt::skip]
-const FORMS: [(&str, &str, &str, &[&str]); 3] = [
+const FORMS: [Form; 3] = [
     ("Put", "INSERT INTO \"", "\" VALUE {'pk': ?, 'sk': ?, 'v': ?, 'x': ?}", &["pk", "sk", "v", "x"]),
     ("Update", "UPDATE \"", "\" SET v = ? SET x = ? WHERE pk = ? AND sk = ?", &["v", "x", "pk", "sk"]),
     ("Delete", "DELETE FROM \"", "\" WHERE pk = ? AND sk = ?", &["pk", "sk"]),
 ];
+
+/// Statements with literals are for a service that knows little PartiQL, so their update has one clause.
+#[rustfmt::skip]
+const SHORT_UPDATE: Form = ("Update", "UPDATE \"", "\" SET x = ? WHERE pk = ? AND sk = ?", &["x", "pk", "sk"]);
 
 /// The members `Statement` and `Parameters` of a write. `item` is its result, or the key that it deletes.
 pub(super) fn statement(kind: &str, table: &str, item: &Value) -> Option<Value> {
     let (_, start, end, names) = FORMS.iter().find(|it| it.0 == kind)?;
     let parameters = Vec::from_iter(names.iter().map(|it| item.get(it)));
     Some(json!({ "Statement": format!("{start}{table}{end}"), "Parameters": parameters }))
+}
+
+/// The same with literals. The values are numbers, and text without quotes.
+pub(super) fn literal_statement(kind: &str, table: &str, item: &Value) -> Option<Value> {
+    let mut forms = [&SHORT_UPDATE].into_iter().chain(&FORMS);
+    let (_, start, end, names) = forms.find(|it| it.0 == kind)?;
+    let mut end = (*end).to_owned();
+    for name in *names {
+        let text = |descriptor| item.get(name)?.get(descriptor)?.as_str();
+        let quoted = text("S").map(|it| format!("'{it}'"));
+        end = end.replacen('?', quoted.as_deref().or(text("N"))?, 1);
+    }
+    Some(json!({ "Statement": format!("{start}{table}{end}") }))
 }
 
 /// The TransactWriteItems that has the effect of a story's request in PartiQL. `None` for any other request.
@@ -27,23 +51,78 @@ pub fn without_statements(input: &Value) -> Option<Value> {
     Some(json!({ "TransactItems": actions? }))
 }
 
+/// The values that stand in `text` where `form` has question marks.
+fn literals(form: &str, text: &str) -> Option<Vec<Value>> {
+    let mut parts = form.split('?');
+    let mut rest = text.strip_prefix(parts.next()?)?;
+    let mut values = Vec::new();
+    for part in parts {
+        let (value, after) = match rest.strip_prefix('\'') {
+            Some(quoted) => {
+                let (text, after) = quoted.split_once('\'')?;
+                (json!({ "S": text }), after)
+            }
+            None => {
+                let length = rest.bytes().take_while(u8::is_ascii_digit).count();
+                let (digits, after) = rest.split_at_checked(length).filter(|_| length > 0)?;
+                (json!({ "N": digits }), after)
+            }
+        };
+        values.push(value);
+        rest = after.strip_prefix(part)?;
+    }
+    rest.is_empty().then_some(values)
+}
+
 fn action(statement: &Value) -> Option<Value> {
     let text = statement.get("Statement")?.as_str()?;
-    let parameters = statement.get("Parameters")?.as_array()?;
-    FORMS.iter().find_map(|&(kind, start, end, names)| {
-        let table = text.strip_prefix(start)?.strip_suffix(end)?;
-        let item = Value::from_iter(names.iter().copied().zip(parameters.iter().cloned()));
+    let mut forms = FORMS.iter().chain([&SHORT_UPDATE]);
+    forms.find_map(|&(kind, start, end, names)| {
+        let rest = text.strip_prefix(start)?;
+        let (table, rest) = rest.split_at_checked(rest.find('"')?)?;
+        let values = match statement.get("Parameters") {
+            Some(parameters) => parameters.as_array().filter(|_| rest == end)?.clone(),
+            None => literals(end, rest)?,
+        };
+        let item = Value::from_iter(names.iter().copied().zip(values));
         let key = json!({ "pk": item.get("pk")?, "sk": item.get("sk")? });
         let members = match kind {
             "Put" => json!({ "TableName": table, "Item": item }),
             "Delete" => json!({ "TableName": table, "Key": key }),
-            _ => json!({
-                "TableName": table,
-                "Key": key,
-                "UpdateExpression": "SET v = :v, x = :x",
-                "ExpressionAttributeValues": { ":v": item.get("v")?, ":x": item.get("x")? },
-            }),
+            _ => {
+                let set = names.iter().filter(|it| key.get(it).is_none());
+                let clauses = Vec::from_iter(set.clone().map(|it| format!("{it} = :{it}")));
+                let values = set.map(|it| Some((format!(":{it}"), item.get(it)?.clone())));
+                json!({
+                    "TableName": table,
+                    "Key": key,
+                    "UpdateExpression": format!("SET {}", clauses.join(", ")),
+                    "ExpressionAttributeValues": values.collect::<Option<Value>>()?,
+                })
+            }
         };
         Some(json!({ kind: members }))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_statement_with_literals_has_the_effect_of_one_with_parameters() {
+        let item = json!({ "pk": { "S": "a/b" }, "sk": { "S": "1" }, "v": { "N": "12" }, "x": { "S": "a" } });
+        for kind in ["Put", "Delete"] {
+            let [literal, plain] = [literal_statement, statement]
+                .map(|it| without_statements(&it(kind, "t", &item).unwrap()).unwrap());
+            assert_eq!(literal, plain);
+        }
+        let update = literal_statement("Update", "t", &item).unwrap();
+        let text = "UPDATE \"t\" SET x = 'a' WHERE pk = 'a/b' AND sk = '1'";
+        assert_eq!(update, json!({ "Statement": text }));
+        let members = &without_statements(&update).unwrap()["TransactItems"][0]["Update"];
+        assert_eq!(members["UpdateExpression"], "SET x = :x");
+        let other = json!({ "Statement": format!("{text} RETURNING ALL OLD *") });
+        assert_eq!(without_statements(&other), None);
+    }
 }

@@ -41,6 +41,8 @@ pub(super) struct State {
     pub position: usize,
     /// The length of the log when recovery was last turned on.
     pub enabled_position: Option<usize>,
+    /// The length of the log when the table was restored.
+    pub restored_position: Option<usize>,
     pub at_s: u64,
 }
 
@@ -59,8 +61,17 @@ pub(super) struct Comparison {
     pub position: usize,
 }
 
+/// Something that has happened to [`TABLE`], with its phrases for earlier and for later writes.
+pub(super) struct Event {
+    /// The length of the log.
+    pub position: usize,
+    pub before: &'static str,
+    pub after: &'static str,
+}
+
 pub(super) struct Teller {
-    sort: SortKey,
+    pub sort: SortKey,
+    pub events: Vec<Event>,
     pub keys: Vec<Key>,
     pub log: Vec<Write>,
     pub comparisons: Vec<Comparison>,
@@ -91,6 +102,7 @@ impl Teller {
         Self {
             sort,
             keys: keys::generate(sort, chapters),
+            events: Vec::new(),
             log: Vec::new(),
             comparisons: Vec::new(),
             has_filter: false,
@@ -124,6 +136,15 @@ impl Teller {
         self.push(json!({ "wait_s": seconds, "why": why }));
     }
 
+    pub fn note_event(&mut self, before: &'static str, after: &'static str) {
+        let position = self.log.len();
+        self.events.push(Event {
+            position,
+            before,
+            after,
+        });
+    }
+
     pub fn state(&self, table: &str) -> State {
         State {
             position: self.log.len(),
@@ -132,10 +153,11 @@ impl Teller {
         }
     }
 
-    /// Takes note of a new table with the items of `state`.
+    /// Takes note of a restored table with the items of `state`.
     pub fn set_state(&mut self, table: &str, state: &State) {
         let state = State {
             enabled_position: None,
+            restored_position: Some(self.log.len()),
             ..state.clone()
         };
         self.tables.insert(table.to_owned(), state);
@@ -193,10 +215,18 @@ impl Teller {
         self.push(json!({ "table": table, "becomes": status, "within_s": 1800 }));
     }
 
-    pub fn delete_table(&mut self, table: &str) {
+    /// Returns what the table held.
+    pub fn request_deletion(&mut self, table: &str) -> State {
         self.push(json!({ "call": "DeleteTable", "in": { "TableName": table } }));
-        self.await_table(table, "GONE");
+        let state = self.state(table);
         self.tables.remove(table);
+        state
+    }
+
+    pub fn delete_table(&mut self, table: &str) -> State {
+        let state = self.request_deletion(table);
+        self.await_table(table, "GONE");
+        state
     }
 
     pub fn create_table(&mut self, table: &str) {
@@ -253,7 +283,26 @@ impl Teller {
         let old = self.tables.get(table).and_then(|it| self.item(it, number));
         let version = self.version(number, true);
         let key = self.keys.get(number);
-        key.map_or_else(Vec::new, |key| Change::all_of(key, &version, old))
+        key.map_or_else(Vec::new, |key| {
+            Change::all_of(key, key.way.action, &version, old)
+        })
+    }
+
+    /// Sends the writes of a chapter that follow the own write of their key.
+    fn tell_sequels(&mut self, when: When, table: &str) {
+        for number in 0..self.keys.len() {
+            let Some((key, (_, action))) = (self.keys.get(number))
+                .and_then(|it| Some((it, it.sequel.filter(|(at, _)| *at == when)?)))
+            else {
+                continue;
+            };
+            let old = self.tables.get(table).and_then(|it| self.item(it, number));
+            let version = self.version(self.keys.len() + number, true);
+            let way = Way::plain(Route::Single, action);
+            for change in Change::all_of(key, action, &version, old) {
+                self.send(when, table, &[(number, way, change)]);
+            }
+        }
     }
 
     /// Adds a write to the log, and to the table that it reaches.
@@ -299,6 +348,7 @@ impl Teller {
             }
             self.send(when, table, writes);
         }
+        self.tell_sequels(when, table);
     }
 
     /// Puts the versions before the last one.
@@ -308,7 +358,8 @@ impl Teller {
             is_selected: None,
         };
         let keys = writes.iter().filter_map(|(key, ..)| self.keys.get(*key));
-        let changes = Vec::from_iter(keys.flat_map(|key| Change::all_of(key, &version, None)));
+        let changes =
+            Vec::from_iter(keys.flat_map(|key| Change::all_of(key, Action::Churn, &version, None)));
         let changes = Vec::from_iter(changes.iter().map(|it| (table, it)));
         let step = writes::step(Way::plain(Route::Batch, Action::Churn), &changes);
         let versions = Vec::from_iter(1..CHURN_VERSIONS);
@@ -320,7 +371,7 @@ impl Teller {
         let address = |way: &Way| match way.twist {
             Twist::ByArn => "${t.arn}",
             Twist::Elsewhere => NEIGHBOUR,
-            Twist::None | Twist::Rejected | Twist::Partiql => table,
+            Twist::None | Twist::Rejected | Twist::Partiql | Twist::Literal => table,
         };
         let changes = Vec::from_iter(writes.iter().map(|(_, way, it)| (address(way), it)));
         if let Some((_, way, _)) = writes.first() {

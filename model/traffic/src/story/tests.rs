@@ -35,7 +35,7 @@ fn explained(teller: &Teller, comparison: usize, is_wrong: impl Fn(&str) -> bool
 
 #[test]
 fn keys_are_distinct_and_each_is_written_and_each_story_is_recognised() {
-    for (story, plot) in STORIES {
+    for (story, plot) in STORIES.iter() {
         let teller = plot(|_| String::new());
         let keys = BTreeSet::from_iter(teller.keys.iter().map(|it| it.attributes.to_string()));
         assert_eq!(keys.len(), teller.keys.len(), "{story}");
@@ -224,6 +224,47 @@ fn the_second_comparison_of_a_list_knows_the_writes_since_the_first() {
     let is_wrong = |key: &str| key.starts_with("copy/") && key.contains("nested/");
     assert_eq!(
         explained(&teller, 1, is_wrong).sentence,
-        "both items that were changed afterwards with an update inside a map and a list in a restored table are missing"
+        "both items that were changed afterwards with an update inside a map and a list in a restored table and hold empty values, \
+         null and false are missing"
     );
+}
+
+#[test]
+fn the_keys_explain_each_dimension() {
+    use super::crossing::Path::PointInTime;
+    use super::dimensions::{changes, keys, restored};
+
+    let check = |teller: Teller, comparison, is_wrong: fn(&str) -> bool, sentence: &str| {
+        let explanation = explained(&teller, comparison, is_wrong);
+        assert_eq!(explanation.sentence, sentence);
+        assert!(explanation.names_cause);
+    };
+    check(
+        keys(PointInTime),
+        0,
+        |key| key == "first/pair-0/Ann ",
+        "the only one of the items that were last written while recovery was on and have a partition key that differs from \
+         another one only by a space at its end is missing",
+    );
+    check(
+        changes(PointInTime),
+        1,
+        |key| key.contains("/index/") && !key.ends_with("fit"),
+        "all 3 items that do not fit the new index are missing",
+    );
+    check(
+        restored(PointInTime),
+        1,
+        |key| key.starts_with("source/"),
+        "22 of the 27 items that came with the restore of their table are missing",
+    );
+}
+
+#[test]
+fn wrong_items_without_anything_in_common_get_no_cause() {
+    let is_wrong =
+        |key: &str| key.starts_with("first/insert/") || key.starts_with("before/batch-replace/");
+    let explanation = explained(&plots::point_in_time_short(), 1, is_wrong);
+    assert!(!explanation.names_cause, "{}", explanation.sentence);
+    assert!(!explanation.sentence.contains("that"));
 }

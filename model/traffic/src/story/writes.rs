@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::keys::{Action, Key, Route, Twist, Way};
-use super::statements::statement;
+use super::statements::{literal_statement, statement};
 
 /// The attribute that a filtered export selects by, and the value that it selects.
 pub(super) const TIER: (&str, &str) = ("tier", "gold");
@@ -71,15 +71,15 @@ impl Change {
             Action::Nested => json!({ "doc": doc }),
             Action::Remove => json!({ "doc": doc, "tags": tags }),
             Action::Add | Action::Replace => json!({ "tags": tags }),
-            Action::Set => json!({ "x": null }),
-            _ => json!({}),
+            Action::Set | Action::Amend => json!({ "x": null }),
+            _ => key.further.clone(),
         };
         let item = with(&version.item(key), json!({ "sk": key.first_sort_key }));
         Self::put(with(&item, further))
     }
 
-    /// The key's own writes, on the item `old`.
-    pub fn all_of(key: &Key, version: &Version, old: Option<&Value>) -> Vec<Self> {
+    /// The writes of an action, on the item `old`.
+    pub fn all_of(key: &Key, action: Action, version: &Version, old: Option<&Value>) -> Vec<Self> {
         let (v, by_key) = (&version.number, json!({ "Key": key.attributes }));
         let put = || Self::put(version.item(key));
         let delete = || Self {
@@ -101,7 +101,7 @@ impl Change {
                 "ExpressionAttributeValues": with(&values, json!({ ":v": v })),
             })
         };
-        match key.way.action {
+        match action {
             Action::Insert | Action::Replace | Action::Churn => vec![put()],
             Action::Keep => Vec::new(),
             Action::Delete => vec![delete()],
@@ -117,6 +117,15 @@ impl Change {
             Action::Upsert | Action::Set => update(
                 expression(", x = :x", json!({ ":x": key.held })),
                 json!({ "x": key.held }),
+            ),
+            Action::Touch => update(expression("", json!({})), json!({})),
+            Action::Amend => update(
+                json!({ "UpdateExpression": "SET x = :x", "ExpressionAttributeValues": { ":x": key.held } }),
+                json!({ "v": old.and_then(|it| it.get("v")), "x": key.held }),
+            ),
+            Action::Strip => update(
+                json!({ "UpdateExpression": "REMOVE v, x" }),
+                json!({ "v": null, "x": null }),
             ),
             Action::Nested => update(
                 expression(", doc.l[0] = :v, doc.k = :v", json!({})),
@@ -142,7 +151,7 @@ impl Change {
 
     /// The operation that sends it, and that as a phrase.
     pub fn operation(&self, way: Way) -> (&'static str, &'static str) {
-        let is_statement = way.twist == Twist::Partiql;
+        let is_statement = matches!(way.twist, Twist::Partiql | Twist::Literal);
         match (way.route, self.kind) {
             (Route::Single, _) if is_statement => ("ExecuteStatement", "by ExecuteStatement"),
             (Route::Batch, _) if is_statement => {
@@ -164,7 +173,11 @@ impl Change {
 /// The step that sends changes, each to its table, in one request of this way. A single write takes one change.
 pub(super) fn step(way: Way, changes: &[(&str, &Change)]) -> Value {
     let operation = changes.first().map(|(_, it)| it.operation(way).0);
-    if way.twist == Twist::Partiql {
+    if matches!(way.twist, Twist::Partiql | Twist::Literal) {
+        let statement = match way.twist {
+            Twist::Literal => literal_statement,
+            _ => statement,
+        };
         let mut statements = changes.iter().filter_map(|(table, it)| {
             statement(
                 it.kind,

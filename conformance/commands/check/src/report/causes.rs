@@ -1,5 +1,7 @@
-//! Groups failing cases by root cause, in the order in which to fix them: wrong data first, then by the number of cases that a
-//! fix would make pass. Those on weak evidence come last.
+//! Groups failing cases by root cause, in the order in which to fix them: wrong data first, one cause of each path at a time, then
+//! by the number of cases that a fix would make pass. Those on weak evidence come last.
+
+mod order;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -14,6 +16,8 @@ use crate::finding::{Finding, mask_volatile};
 use crate::run::Verdict;
 use crate::tier::Tier;
 use crate::words;
+pub(super) use order::size;
+use order::{Lead, Turns};
 
 /// The failing cases whose most important difference is the same.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -33,6 +37,9 @@ pub struct Cause {
     /// Whether all its cases rest on weak evidence.
     #[serde(skip)]
     pub(super) is_weak: bool,
+    /// That of its best example.
+    #[serde(skip)]
+    lead: Lead,
 }
 
 impl Cause {
@@ -86,6 +93,7 @@ pub(super) fn group_by<'a>(
                     .any(|by| (&by.step, by.blamed) == (&it.step, it.blamed))
         });
         let is_symptom = most_important(&findings).is_some_and(words::has_no_known_cause);
+        let lead = Lead::of(case, &findings);
         let findings = findings.into_iter();
         let ranked_titles =
             findings.filter_map(|it| Some((rank(it)?, mask_volatile(&words::cause(it)))));
@@ -102,9 +110,15 @@ pub(super) fn group_by<'a>(
                 gained: 0,
                 is_symptom,
                 is_weak: true,
+                lead,
             });
+        let position = match lead < cause.lead {
+            true => 0,
+            false => cause.cases.len(),
+        };
+        cause.lead = cause.lead.min(lead);
         cause.is_weak &= case.strength.is_weak();
-        cause.cases.push(case.id.clone());
+        cause.cases.insert(position, case.id.clone());
         // `gained` counts the cases that fixing this cause alone would make pass. If items are missing because a request
         // failed, their title ends with the title of that error, so `ends_with` counts the two as one difference.
         cause.gained += usize::from(
@@ -114,8 +128,21 @@ pub(super) fn group_by<'a>(
         );
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
-    groups.sort_by_key(|((rank, _), it)| (it.is_weak, *rank, Reverse((it.gained, it.cases.len()))));
-    groups.into_iter().map(|(_, cause)| cause).collect()
+    groups.sort_by_key(|((rank, _), it)| {
+        (
+            it.is_weak,
+            *rank,
+            it.lead,
+            Reverse((it.gained, it.cases.len())),
+        )
+    });
+    let mut turns = Turns::default();
+    let mut causes = Vec::from_iter(groups.into_iter().map(|(_, it)| {
+        let turn = (it.tier == Tier::Data).then(|| turns.take(it.lead));
+        (turn, it)
+    }));
+    causes.sort_by_key(|(turn, it)| (it.is_weak, it.tier, *turn));
+    causes.into_iter().map(|(_, cause)| cause).collect()
 }
 
 /// All cases of a report: the failing ones in the order of their causes, where a known failure that has changed counts

@@ -190,6 +190,14 @@ impl LevelReport {
     pub(super) fn of_cases(corpus: &Corpus, cases: &[JudgedCase]) -> Vec<Self> {
         let results_by_id: BTreeMap<&str, &JudgedCase> =
             cases.iter().map(|case| (case.id.as_str(), case)).collect();
+        let replacements = corpus.replacements();
+        let is_replaced = |case: &Case| {
+            let has_run = |id: &String| results_by_id.contains_key(id.as_str());
+            !has_run(&case.id)
+                && replacements
+                    .get(&case.id)
+                    .is_some_and(|it| it.iter().all(has_run))
+        };
         let level_report = |level: Level| {
             let mut report = Self {
                 name: level.name.to_owned(),
@@ -200,7 +208,7 @@ impl LevelReport {
             for case in corpus
                 .cases
                 .iter()
-                .filter(|case| Level::of(case) == Some(level))
+                .filter(|case| Level::of(case) == Some(level) && !is_replaced(case))
             {
                 match level.verdict(case, results_by_id.get(case.id.as_str()).copied()) {
                     None => continue,

@@ -5,6 +5,7 @@
 
 mod counts;
 mod proof;
+mod seen;
 mod shows;
 
 use std::collections::BTreeMap;
@@ -16,6 +17,7 @@ use super::judged::selector;
 use super::table::title;
 use super::{Judged, Report};
 use crate::case::Case;
+use crate::case::dimension::Dimension;
 use crate::case::paths::is_data_case_id;
 use crate::corpus::Corpus;
 use crate::expectations::Expectations;
@@ -62,7 +64,7 @@ pub struct Row {
     live_defects: Vec<String>,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Cell {
     /// The name of the path, or `live table`.
     pub name: &'static str,
@@ -74,6 +76,8 @@ pub(super) struct Cell {
     /// The number of cases that have shown it to be right or wrong.
     compared_count: usize,
     was_tried: bool,
+    /// What right data says nothing about.
+    unjudged: Vec<Dimension>,
 }
 
 /// The columns: each path, then `None` for several paths in one case.
@@ -226,7 +230,11 @@ impl Row {
             .any(|it| it.was_tried && it.name != LIVE_TABLE);
         let is_selection = report.profile.starts_with("selection");
         let is_shown = |it: &Cell| has_tried_a_path && (it.was_tried || !is_selection);
-        self.cells.iter().copied().filter(is_shown).collect()
+        self.cells
+            .iter()
+            .filter(|it| is_shown(it))
+            .cloned()
+            .collect()
     }
 
     fn new<'a>(
@@ -251,7 +259,11 @@ impl Row {
         let (mut cells, mut blocked) = (vec![live_cell(&live, has_own_case)], Vec::new());
         let mut are_exports_offered = true;
         for column in columns() {
-            let own = cases.iter().filter(|(_, it, _)| *it == Some(column));
+            let shares = |case: &Case| {
+                case.has_shared_table()
+                    && column.is_some_and(|it| RecoveryPath::all_of(case).contains(&it))
+            };
+            let own = (cases.iter()).filter(|(case, it, _)| *it == Some(column) || shares(case));
             let shown = own.map(|(case, _, ending)| {
                 (
                     *case,
@@ -262,6 +274,10 @@ impl Row {
             });
             let shown = Vec::from_iter(shown);
             let mut cell = path_cell(column, &shown);
+            if let Some(path) = column.filter(|_| cell.answer == Answer::RightData) {
+                let has_ended_early = |case: &Case| ending(case).is_some_and(|it| it.is_early());
+                cell.unjudged = seen::unjudged(path, &shown, has_ended_early);
+            }
             // Cases of incremental exports are skipped without a simulated clock. Both kinds of export use the same operation,
             // so a service without full exports has no incremental ones either.
             match (column, cell.answer) {
@@ -307,6 +323,7 @@ impl Cell {
             no_data_count: count(&[Shows::NoData]),
             compared_count: count(&wrong) + count(&[Shows::RightData]),
             was_tried: count(&[Shows::NotRun]) < shown.len(),
+            unjudged: Vec::new(),
         }
     }
 
@@ -336,6 +353,10 @@ impl Cell {
             (Answer::NotProved(missing), _) => format!("{}: no case has {missing}", self.word()),
             (Answer::RightForPaths, _) => {
                 format!("{}, as far as the cases of the paths use it", self.word())
+            }
+            _ if !self.unjudged.is_empty() => {
+                let names = Vec::from_iter(self.unjudged.iter().map(|it| it.words()));
+                format!("{}; not judged: {}", self.word(), names.join(", "))
             }
             (_, 0) => self.word().to_owned(),
             (_, count) if count == self.no_data_count => format!("no data in {counts}"),
@@ -417,6 +438,7 @@ pub fn markdown(rows: &[Row]) -> String {
         .filter(|row| !row.title.contains("no longer measured"));
     let marked_up = |cell: &Cell| match cell.answer {
         Answer::WrongData => "**wrong data**",
+        _ if !cell.unjudged.is_empty() => "right data, in part",
         _ => cell.word(),
     };
     table.extend(

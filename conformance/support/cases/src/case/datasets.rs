@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use lookback_traffic::dataset::{Activity, Dataset};
 use serde_json::{Value, json};
 
+use super::dimension::REPLACES;
 use super::generated::{self, Indexes};
 use super::walk::{Problem, deserialize_at};
 use super::{programs, stories};
@@ -57,6 +58,7 @@ pub(super) fn expand(mut file: Value) -> Result<Vec<(String, Value)>, Problem> {
         let quick = spec
             .as_object_mut()
             .and_then(|members| members.remove(QUICK));
+        let replaced = spec.as_object_mut().and_then(|it| it.remove(REPLACES));
         let is_quick: bool =
             deserialize_at(&format!("{at}/{QUICK}"), quick.unwrap_or(json!(true)))?;
         let dataset =
@@ -76,6 +78,9 @@ pub(super) fn expand(mut file: Value) -> Result<Vec<(String, Value)>, Problem> {
         }
         if let (false, Some(members)) = (is_quick, case.as_object_mut()) {
             members.insert(QUICK.to_owned(), json!(false));
+        }
+        if let Some((ids, members)) = replaced.zip(case.as_object_mut()) {
+            members.insert(REPLACES.to_owned(), ids);
         }
         cases.push((format!("-{kind}"), case));
     }
@@ -131,6 +136,7 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
                 "layout": { "type": "integer", "minimum": 0, "description": "For the kind mixed: the seed of its keys and indexes." },
                 "count": { "type": "integer", "minimum": 0, "description": "Drawn values, items or versions, according to the kind." },
                 "quick": { "type": "boolean", "description": "false: the quick profile leaves it out, except at an endpoint with a movable clock." },
+                "replaces": { "$ref": "#/properties/replaces" },
                 "flat": { "type": "boolean", "description": "The first round leaves only what CSV can hold." },
             },
         },

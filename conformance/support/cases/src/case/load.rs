@@ -103,6 +103,7 @@ fn deserialize_case(mut value: Value) -> Result<Case, Problem> {
         ));
     };
     members.remove(datasets::QUICK);
+    members.remove(super::dimension::REPLACES);
     let steps = match members.insert("steps".to_owned(), Value::Array(Vec::new())) {
         Some(Value::Array(steps)) => steps,
         Some(_) => {

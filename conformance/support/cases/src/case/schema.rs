@@ -6,6 +6,7 @@ use super::{Case, load};
 pub fn text() -> String {
     let mut schema = schemars::schema_for!(Case);
     super::datasets::add_to_schema(&mut schema);
+    super::dimension::add_to_schema(&mut schema);
     super::programs::add_to_schema(&mut schema);
     super::stories::add_to_schema(&mut schema);
     // Adds the `version` member of the file format.

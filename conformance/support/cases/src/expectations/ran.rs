@@ -9,7 +9,9 @@ use crate::released;
 use crate::verdict::{CaseResult, Verdict};
 
 /// The members of a case file that do not decide which responses it accepts.
-const REMARKS: [&str; 6] = ["$schema", "title", "why", "note", "clauses", "records"];
+const REMARKS: [&str; 7] = [
+    "$schema", "title", "why", "note", "clauses", "records", "replaces",
+];
 
 /// The way of running cases. It grows when an unchanged case can find more in an unchanged service. Release 0.2.0 had the first.
 const REVISION: u32 = 3;

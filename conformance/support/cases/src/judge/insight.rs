@@ -1,11 +1,17 @@
 //! Says why many items are wrong at once, so that a report can name the first thing that went wrong.
 
+use std::collections::BTreeSet;
+
 use lookback_client::{Answer, shortened};
+use lookback_protocol::wire::AnswerItem;
 use lookback_traffic::story::{WrongKeys, explain};
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::wrong::Compared;
-use crate::finding::{Blamed, Finding, Insight, Mismatch};
+use crate::case::{Case, ExportStep, Step};
+use crate::finding::{Blamed, Finding, Insight, Mismatch, Place, Read, RecoveryPath};
+use crate::transcript::Items;
 
 /// The longest call or reason that an insight keeps, in characters.
 const KEPT_CHARS_MAX: usize = 400;
@@ -121,6 +127,54 @@ pub fn of_story(
             }
             _ => format!("in {}, {}", note?, explanation.sentence),
         },
+        names_cause: explanation.names_cause,
         writes: writes.collect(),
     })
+}
+
+/// What a story was asking for when its request was rejected.
+pub fn of_rejection(case: &Case, step: &Step, finding: &Finding) -> Option<Insight> {
+    let Step::Call(call) = step else { return None };
+    let is_recovery = case.is_story() && RecoveryPath::started_by(case, step).is_some();
+    let subject = call
+        .note
+        .as_ref()
+        .filter(|_| is_recovery && finding.is_wrong_rejection())?;
+    Some(Insight::Story {
+        sentence: format!("the service rejects {subject}"),
+        names_cause: true,
+        writes: Vec::new(),
+    })
+}
+
+/// A story says what it has joined, where an export is right and the records that it is compared with are not.
+pub fn of_joined(case: &Case, step: &ExportStep) -> Option<Insight> {
+    let subject = step.note.as_ref().filter(|_| case.is_story())?;
+    Some(Insight::Story {
+        sentence: format!("the expected records come from {subject}"),
+        names_cause: true,
+        writes: Vec::new(),
+    })
+}
+
+/// What the wrong items of a dataset that lead the report have in common.
+pub fn of_generated(items: &Items, compared: &Compared, blames: &[Blamed]) -> Option<Insight> {
+    let Items::Generated(dataset) = items else {
+        return None;
+    };
+    // Other reads return only a part of the items.
+    let is_whole = compared.place == Place::Read(Read::default()) && !compared.is_aborted;
+    let (schema, leading) = (dataset.schema(), blames.iter().min().filter(|_| is_whole)?);
+    let wrongs = compared
+        .wrongs
+        .iter()
+        .zip(blames)
+        .filter(|(_, it)| *it == leading);
+    let keys = wrongs.map(|(it, _)| schema.key(&*AnswerItem::deserialize(&it.key).ok()?));
+    let keys = keys.collect::<Option<BTreeSet<_>>>()?;
+    let common = dataset.common_to(&keys)?;
+    Some(Insight::Generated(format!(
+        "the wrong items are those that {common}, {} in all",
+        keys.len()
+    )))
 }

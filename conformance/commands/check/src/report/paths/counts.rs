@@ -20,6 +20,7 @@ pub fn table_of_counts(
             no_data_count,
             compared_count: right_count + wrong_count + no_data_count,
             was_tried: true,
+            unjudged: Vec::new(),
         };
         let noun = match (name, cell.compared_count) {
             (LIVE_TABLE, 1) => "read",

@@ -42,6 +42,12 @@ impl<'a> Ending<'a> {
             differences: failure.map(KnownDifferences::of),
         }
     }
+
+    /// Whether a defect or a time-out has kept the case from comparing items.
+    pub fn is_early(&self) -> bool {
+        let mut entries = entries(self).into_iter().flatten();
+        self.verdict == Verdict::Indeterminate || entries.any(|it| it.kind == Kind::NotCompared)
+    }
 }
 
 /// What a case shows unless it has failed in a known way.

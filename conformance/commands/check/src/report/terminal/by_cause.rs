@@ -1,11 +1,10 @@
 //! Many cases in few lines: their most important causes, each with its smallest example.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use lookback_command::counted;
 
 use super::case;
-use crate::case::paths::is_data_case_id;
 use crate::report::JudgedCase;
 use crate::report::causes::{self, Cause};
 use crate::run::Verdict;
@@ -63,25 +62,9 @@ pub(super) fn render(
 
 /// A title, and the smallest of its cases.
 fn block(title: &str, cases: &[&JudgedCase], columns: Option<usize>) -> String {
-    let example = cases.iter().min_by_key(|case| size(case));
+    let example = cases.iter().min_by_key(|case| causes::size(case));
     let example = example.map(|case| case::example(case, columns));
     wrapped(title, 3, columns) + &example.unwrap_or_default() + "\n"
-}
-
-/// Orders cases by how much a reader has to take in. The best example has strong evidence, lists its few items, shows no other
-/// defect, and fails early.
-fn size(case: &JudgedCase) -> impl Ord + '_ {
-    let findings = case.new_findings();
-    let judged = findings.iter().filter(|it| it.tier().is_some());
-    let cause_count = BTreeSet::from_iter(judged.map(|it| crate::words::cause(it))).len();
-    let step_index = causes::most_important(&findings).and_then(|it| it.step.index);
-    (
-        case.strength.is_weak(),
-        is_data_case_id(&case.id),
-        cause_count,
-        step_index,
-        &case.id,
-    )
 }
 
 /// Counts the causes that have no room, by tier, and names the first ones.

@@ -5,6 +5,7 @@
 //! idle: because others wait in real time.
 
 mod crash;
+mod replacements;
 mod rounds;
 
 use std::cell::RefCell;
@@ -23,6 +24,7 @@ use crate::case::Case;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::target::Target;
 use lookback_launch::started::{Instance, Launcher};
+use replacements::Replacements;
 pub use rounds::PathQuestion;
 use rounds::{Round, Rounds};
 
@@ -150,8 +152,15 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
         // A case leaves its core idle during short pauses, and while another's items are compared.
         let slots = &Slots::new(core_count() + 1);
         let instances = &Semaphore::new(jobs.max(1));
+        let all = Vec::from_iter(cases.iter().map(|(_, case)| *case));
+        let replacements = &Replacements::new(&self.options.shared.replacements, &all);
         let runs = cases.into_iter().map(|(number, case)| async move {
             if !self.options.is_asked_for(case).await || !rounds.is_needed(case).await {
+                replacements.finish(case, None);
+                return Ok(());
+            }
+            if !replacements.is_needed(case).await {
+                rounds.finish(case, None);
                 return Ok(());
             }
             let _instance_permit = instances.acquire().await;
@@ -161,6 +170,7 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
                 .run_alone(&instance, &health, case, number, &slot)
                 .await?;
             self.record(&run);
+            replacements.finish(case, Some(&run));
             rounds.finish(case, Some(&run).filter(|it| !self.options.needs_rerun(it)));
             self.put_back(instance, health).await;
             Ok(())

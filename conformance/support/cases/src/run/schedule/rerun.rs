@@ -42,10 +42,12 @@ impl Options {
         // A case that was resumed from the state file of `--resume` (`keeper`) would take days to repeat.
         let store = self.keeper.as_ref();
         let was_resumed = store.is_some_and(|store| store.was_continued(&run.id));
+        // A first look at a started service asks only about the items.
+        let is_answered = self.shared.service_ends_with_run && run.has_only_right_items();
         // A poll that hit the run's time limit would hit it again if its case ran alone.
         let is_suspect = match &self.expecting {
             Some(_) => !self.expects(run) && !run.is_cut_short(),
-            None => was_disturbed && !run.has_wrong_items(),
+            None => was_disturbed && !run.has_wrong_items() && !is_answered,
         };
         let is_throttled = self.shared.is_throttled(&run.id) && !run.has_wrong_items();
         (is_suspect || is_throttled) && !was_resumed && run.verdict != Verdict::Pending

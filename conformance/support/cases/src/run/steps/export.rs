@@ -111,6 +111,7 @@ impl Session<'_> {
                 .or(step.changes.as_ref())
                 .and_then(Value::as_array);
             let insight = insight::of_files(&export_document)
+                .or(insight::of_joined(self.case, step).filter(|_| of_earlier_read.is_some()))
                 .or(of_earlier_read)
                 .or_else(|| {
                     insight::of_neighbours(&export_document, compared)
@@ -123,7 +124,8 @@ impl Session<'_> {
                         compared,
                         &blames,
                     )
-                });
+                })
+                .or_else(|| insight::of_generated(items.as_ref()?, compared, &blames));
             differences.extend(blame::findings(self.step_id(), compared, &blames, insight));
         }
         if !differences.is_empty() {

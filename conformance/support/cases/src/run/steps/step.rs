@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 use crate::case::generated::WRITE;
 use crate::case::{CallStep, Step, WaitStep};
 use crate::finding::{Finding, Got, StepKind, Wanted};
-use crate::judge::response;
+use crate::judge::{insight, response};
 use crate::run::observe::session::{Session, Stop};
 use crate::transcript::writes::writes_items;
 
@@ -69,6 +69,11 @@ impl Session<'_> {
                         // A case whose right response is unknown does not continue after a mismatch.
                         if self.case.unspecified.is_some() {
                             return Err(Stop::Fail(findings));
+                        }
+                        if let Some(first) = findings.0.first_mut()
+                            && first.insight.is_none()
+                        {
+                            first.insight = insight::of_rejection(self.case, step, first);
                         }
                         self.explain_by_import(step, &mut findings).await;
                         let was_sent = self.missing_variable.is_none();

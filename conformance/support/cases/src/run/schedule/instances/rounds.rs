@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use tokio::sync::watch;
 
 use crate::case::Case;
+use crate::case::dimension::Dimension;
 use crate::run::CaseResult;
 
 /// The question that a run has to answer for each recovery path: does the right data come back?
@@ -23,6 +24,7 @@ pub trait PathQuestion: Sync {
 pub(super) enum Round {
     /// One case that shows many defects.
     Story,
+    /// Also the stories about one further dimension.
     ListedItems,
     GeneratedData,
     BulkData,
@@ -30,8 +32,11 @@ pub(super) enum Round {
 
 impl Round {
     pub fn of(case: &Case) -> Self {
+        let is_further = Dimension::of_story(&case.id)
+            .is_some_and(|it| !matches!(it, Dimension::Writes | Dimension::Age))
+            && case.capability() != "data-chain";
         match (case.has_generated_data(), case.has_bulk_data()) {
-            _ if case.is_story() => Self::Story,
+            _ if case.is_story() && !is_further => Self::Story,
             (_, true) => Self::BulkData,
             (true, false) => Self::GeneratedData,
             (false, false) => Self::ListedItems,

@@ -13,6 +13,7 @@ use crate::case::generated::{Indexes, TableData};
 use crate::finding::Blamed;
 use crate::judge::allowed_versions::AllowedVersions;
 use crate::judge::generated::Comparison;
+use crate::judge::insight;
 use crate::judge::wrong::{Compared, Found, Wrong};
 use crate::run::observe::session::{Session, Stop};
 use crate::target::Caller;
@@ -91,9 +92,10 @@ impl Session<'_> {
         self.last_exchange = first
             .request_of_example(blames)
             .map(|it| (it.clone(), None));
-        let findings = blamed
-            .iter()
-            .flat_map(|(it, blames)| blame::findings(self.step_id(), it, blames, None));
+        let findings = blamed.iter().flat_map(|(it, blames)| {
+            let insight = insight::of_generated(&items, it, blames);
+            blame::findings(self.step_id(), it, blames, insight)
+        });
         Err(self.fail(findings.collect()))
     }
 

@@ -1,0 +1,71 @@
+//! The order of the causes of wrong data, and of their examples, on a screen that has room for few.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::most_important;
+use crate::case::dimension::Dimension;
+use crate::case::paths::is_data_case_id;
+use crate::finding::{Finding, Insight, Kind, RecoveryPath};
+use crate::report::JudgedCase;
+use crate::words;
+
+/// How much a reader has to take in to understand a case. The best example has strong evidence, says why, is a simple story or
+/// lists its few items, shows no other defect, and fails early.
+pub(in crate::report) fn size(case: &JudgedCase) -> impl Ord + '_ {
+    let findings = case.new_findings();
+    let judged = findings.iter().filter(|it| it.tier().is_some());
+    let cause_count = BTreeSet::from_iter(judged.map(|it| words::cause(it))).len();
+    (
+        case.strength.is_weak(),
+        Lead::of(case, &findings),
+        is_data_case_id(&case.id),
+        cause_count,
+        most_important(&findings).and_then(|it| it.step.index),
+        &case.id,
+    )
+}
+
+/// How well a case opens a report. The least comes first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Lead {
+    /// A user notices a job that fails, but not wrong items in one that succeeds.
+    has_failed_job: bool,
+    lacks_why: bool,
+    is_no_simple_story: bool,
+    dimension: Option<Dimension>,
+    path: Option<RecoveryPath>,
+}
+
+impl Lead {
+    /// Cases in which no path is blamed are all alike.
+    pub fn of(case: &JudgedCase, findings: &[&Finding]) -> Self {
+        let Some(finding) = most_important(findings).filter(|it| it.recovery_path().is_some())
+        else {
+            return Self::default();
+        };
+        let mut of_step = findings.iter().filter(|it| it.step == finding.step);
+        let has_why =
+            !words::has_no_known_cause(finding) || of_step.any(|it| words::names_cause(it));
+        let dimension = Dimension::of_story(&case.id).filter(|_| has_why);
+        Self {
+            has_failed_job: finding.kind == Kind::NotReturned
+                || matches!(finding.insight, Some(Insight::FailedImport { .. })),
+            lacks_why: !has_why,
+            is_no_simple_story: dimension.is_none(),
+            dimension,
+            path: finding.recovery_path(),
+        }
+    }
+}
+
+/// Counts, for each row of the table of paths, the causes that have had their turn.
+#[derive(Default)]
+pub(super) struct Turns(BTreeMap<Option<RecoveryPath>, usize>);
+
+impl Turns {
+    pub fn take(&mut self, lead: Lead) -> usize {
+        let count = self.0.entry(lead.path).or_default();
+        *count += 1;
+        *count
+    }
+}

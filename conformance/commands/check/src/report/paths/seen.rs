@@ -1,0 +1,27 @@
+//! How much of a path its cases have seen.
+
+use std::collections::BTreeMap;
+
+use super::shows::Shows;
+use crate::case::Case;
+use crate::case::dimension::Dimension;
+use crate::finding::RecoveryPath;
+
+/// The dimensions that the catalogue has for a path, and in which no case has found right data, or one has ended before it could
+/// compare its items.
+pub(super) fn unjudged(
+    path: RecoveryPath,
+    cases: &[(&Case, Shows)],
+    has_ended_early: impl Fn(&Case) -> bool,
+) -> Vec<Dimension> {
+    let mut seen = BTreeMap::<_, (bool, bool)>::new();
+    for (case, shows) in cases {
+        if let Some(dimension) = Dimension::of(case, path) {
+            let (has_right_data, has_gap) = seen.entry(dimension).or_default();
+            *has_right_data |= *shows == Shows::RightData;
+            *has_gap |= has_ended_early(case);
+        }
+    }
+    seen.retain(|_, (has_right_data, has_gap)| !*has_right_data || *has_gap);
+    seen.into_keys().collect()
+}

@@ -1,0 +1,142 @@
+//! What a case of the catalogue varies on its path, and which cases it replaces.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::paths::{flattened, is_data_case_id};
+use super::{Case, Step, generated};
+use crate::corpus::Corpus;
+use crate::finding::RecoveryPath;
+
+/// The JSON member with the ids of the replaced cases.
+pub(super) const REPLACES: &str = "replaces";
+/// So many items fill more than any page, batch or buffer.
+const MANY_ITEMS_MIN: u64 = 10_000;
+
+/// A respect in which a path can be wrong. The simplest comes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Dimension {
+    Writes,
+    Keys,
+    Restored,
+    Imported,
+    Hurried,
+    Changes,
+    Age,
+    Values,
+    Volume,
+}
+
+impl Dimension {
+    /// Each ends "not judged:".
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::Writes => "ways to write",
+            Self::Keys => "hard keys",
+            Self::Restored => "restored tables",
+            Self::Imported => "imported tables",
+            Self::Hurried => "a hurried client",
+            Self::Changes => "UpdateTable",
+            Self::Age => "35 days",
+            Self::Values => "hard values",
+            Self::Volume => "10,000 items",
+        }
+    }
+
+    /// The dimension of the story with this id. Stories about one option of a path, such as a filter, have none.
+    pub fn of_story(id: &str) -> Option<Self> {
+        let (_, name) = id.split_once("/story").filter(|_| is_data_case_id(id))?;
+        Some(match name {
+            "" | "-short" | "-json" => Self::Writes,
+            "-keys" => Self::Keys,
+            "-restored" => Self::Restored,
+            "-imported" => Self::Imported,
+            "-hurried" => Self::Hurried,
+            "-changes" => Self::Changes,
+            "-long" => Self::Age,
+            _ => return None,
+        })
+    }
+
+    /// What a case varies on one of its paths.
+    pub fn of(case: &Case, path: RecoveryPath) -> Option<Self> {
+        if !is_data_case_id(&case.id) || case.id.contains("/situation") {
+            return None;
+        }
+        if !case.has_generated_data() {
+            return Self::of_story(&case.id);
+        }
+        let uses_log = !matches!(path, RecoveryPath::Backup | RecoveryPath::Import);
+        match has_many_items(&case.source) {
+            true => (!uses_log || logs_its_writes(case)).then_some(Self::Volume),
+            false => Some(Self::Values),
+        }
+    }
+}
+
+fn has_many_items(value: &Value) -> bool {
+    match value {
+        Value::Array(values) => values.iter().any(has_many_items),
+        Value::Object(members) if members.get("kind") == Some(&json!("many")) => {
+            let count = members.get("count").and_then(Value::as_u64);
+            count.is_none_or(|it| it >= MANY_ITEMS_MIN)
+        }
+        Value::Object(members) => members.values().any(has_many_items),
+        _ => false,
+    }
+}
+
+/// Whether recovery is on before the first generated write.
+fn logs_its_writes(case: &Case) -> bool {
+    let mut calls = flattened(&case.steps)
+        .into_iter()
+        .filter_map(|it| match it {
+            Step::Call(it) => Some(it.call.as_str()),
+            _ => None,
+        });
+    let enabling = "UpdateContinuousBackups";
+    calls.find(|it| [enabling, generated::WRITE].contains(it)) == Some(enabling)
+}
+
+impl Case {
+    /// The ids of the cases that show nothing more, once this one and all others that name them have found every item right.
+    #[doc(hidden)]
+    pub fn replaces(&self) -> impl Iterator<Item = &str> {
+        let ids = self.source.get(REPLACES).and_then(Value::as_array);
+        let ids = ids.filter(|_| is_data_case_id(&self.id));
+        ids.into_iter().flatten().filter_map(Value::as_str)
+    }
+
+    /// Whether one table of this case serves several paths, for each of which it counts.
+    #[doc(hidden)]
+    pub fn has_shared_table(&self) -> bool {
+        is_data_case_id(&self.id) && self.id.contains("/shared-table")
+    }
+}
+
+impl Corpus {
+    /// For each replaced case, those that replace it together.
+    #[doc(hidden)]
+    pub fn replacements(&self) -> BTreeMap<String, Vec<String>> {
+        let mut all = BTreeMap::<_, Vec<_>>::new();
+        for case in &self.cases {
+            for id in case.replaces() {
+                all.entry(id.to_owned()).or_default().push(case.id.clone());
+            }
+        }
+        all
+    }
+}
+
+/// Adds the member `replaces` to the JSON Schema of a case.
+pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
+    let member = json!({
+        "description": "Only in the catalogue: the cases that smoke leaves out once this one has found every item right.",
+        "type": "array",
+        "items": { "type": "string" },
+    });
+    if let Some(Value::Object(properties)) = schema.get_mut("properties") {
+        properties.insert(REPLACES.to_owned(), member);
+    }
+}

@@ -1,0 +1,95 @@
+//! Spares a run the cases that others [replace](Case::replaces), once those have found every item right.
+//!
+//! Otherwise the replaced cases run: each needs less of a service, and so may still judge a path.
+
+use std::collections::BTreeMap;
+
+use tokio::sync::watch;
+
+use super::rounds::Round;
+use crate::case::Case;
+use crate::run::CaseResult;
+
+pub(super) struct Replacements<'a> {
+    /// For each case that may be left out, those that replace it together.
+    by_replaced: &'a BTreeMap<String, Vec<String>>,
+    /// The round of each case of the run.
+    rounds: BTreeMap<&'a str, Round>,
+    /// Whether each case that is over has found every item right.
+    outcomes: watch::Sender<BTreeMap<String, bool>>,
+}
+
+impl<'a> Replacements<'a> {
+    pub fn new(by_replaced: &'a BTreeMap<String, Vec<String>>, cases: &[&'a Case]) -> Self {
+        let is_replacing = |case: &&&Case| case.replaces().next().is_some();
+        let replacing = cases.iter().filter(is_replacing);
+        Self {
+            by_replaced,
+            rounds: replacing.map(|it| (&*it.id, Round::of(it))).collect(),
+            outcomes: watch::Sender::default(),
+        }
+    }
+
+    /// Waits until the replacements of a case have decided whether it has to run.
+    pub async fn is_needed(&self, case: &Case) -> bool {
+        // A replacement of a later round may be waiting for this very case.
+        let is_in_time = |id: &String| {
+            let round = self.rounds.get(id.as_str());
+            round.is_some_and(|it| *it <= Round::of(case))
+        };
+        let ids = self.by_replaced.get(&case.id);
+        let Some(ids) = ids.filter(|ids| ids.iter().all(is_in_time)) else {
+            return true;
+        };
+        let mut outcomes = self.outcomes.subscribe();
+        let over = outcomes.wait_for(|it| ids.iter().all(|id| it.contains_key(id)));
+        let are_right =
+            |it: &BTreeMap<String, bool>| ids.iter().all(|id| it.get(id) == Some(&true));
+        !over.await.is_ok_and(|it| are_right(&it))
+    }
+
+    /// Takes note that a case has run, or is left out.
+    pub fn finish(&self, case: &Case, run: Option<&CaseResult>) {
+        if self.rounds.contains_key(case.id.as_str()) {
+            let is_right = run.is_some_and(CaseResult::has_only_right_items);
+            self.outcomes.send_modify(|it| {
+                it.insert(case.id.clone(), is_right);
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt as _;
+
+    use super::*;
+    use crate::corpus::{Corpus, Source};
+
+    #[test]
+    fn a_case_is_left_out_only_once_its_replacement_has_found_every_item_right() {
+        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let cases @ [replacing, replaced] =
+            ["data-export/shared-table-many", "data-export/ion-many"]
+                .map(|id| corpus.cases.iter().find(|it| it.id == id).unwrap());
+        let by_replaced = corpus.replacements();
+        for (verdict, is_needed) in [
+            (Some("pass"), false),
+            (Some("unsupported"), true),
+            (Some("indeterminate"), true),
+            (None, true),
+        ] {
+            let replacements = Replacements::new(&by_replaced, &cases);
+            assert_eq!(replacements.is_needed(replaced).now_or_never(), None);
+            let run = verdict.map(|verdict| {
+                let run = serde_json::json!({ "id": "", "verdict": verdict, "took_s": 0 });
+                CaseResult::from(&serde_json::from_value::<crate::run::CaseRun>(run).unwrap())
+            });
+            replacements.finish(replacing, run.as_ref());
+            let decision = replacements.is_needed(replaced).now_or_never();
+            assert_eq!(decision, Some(is_needed));
+        }
+        let alone = Replacements::new(&by_replaced, &[replaced]);
+        assert_eq!(alone.is_needed(replaced).now_or_never(), Some(true));
+    }
+}

@@ -1,0 +1,168 @@
+//! For each dimension of the stories, slips that its case blames on the right path, and explains.
+
+use libtest_mimic::Trial;
+use lookback_conformance::case::paths::RecoveryPath::{self, Backup, Incremental, PointInTime};
+use lookback_conformance::corpus::Corpus;
+use lookback_runner::words;
+
+use crate::prelude::*;
+use crate::{control, trial};
+
+/// The slip, the case that catches it, the path that it blames, and a part of its `why`.
+type Slip = (Mutant, &'static str, RecoveryPath, &'static str);
+
+fn is_write(call: &Call) -> bool {
+    call.is("PutItem UpdateItem DeleteItem BatchWriteItem TransactWriteItems")
+}
+
+fn slips_of_the_log() -> Vec<Slip> {
+    let loses_padded_keys = mutant("log-loses-keys-with-a-space", "").tells_history(|_, call| {
+        Some(call.edited(|body| {
+            let tables = body.get_mut("RequestItems").and_then(Value::as_object_mut);
+            for requests in tables.into_iter().flat_map(|it| it.values_mut()) {
+                requests.retain("", |it| !it.text("/PutRequest/Item/pk/S").ends_with(' '));
+            }
+        }))
+    });
+    let keeps_attributes = mutant("log-keeps-removed-attributes", "").tells_history(|_, call| {
+        let is_strip = call.text("UpdateExpression") == "REMOVE v, x";
+        (!is_strip).then_some(call)
+    });
+    let ends_at_update = mutant("log-ends-at-a-new-index", "").tells_history(|model, call| {
+        let table = model.recall("tables").list("").remove(0);
+        let indexes = model.describe_table(table).list("/GlobalSecondaryIndexes");
+        indexes.is_empty().then_some(call)
+    });
+    let restarts = mutant("log-starts-again-at-a-new-period", "").tells_history(|model, call| {
+        if call.body["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"].is_number() {
+            model.update_pitr(call.table_name(), false);
+        }
+        Some(call)
+    });
+    let starts_late = mutant("log-starts-late", "").tells_history(|model, call| {
+        if call.is("UpdateContinuousBackups") {
+            model.remember("enabled", model.now_s());
+        }
+        let enabled_s = model.recall("enabled").as_f64();
+        let is_early = enabled_s.is_some_and(|it| model.now_s() - it < 4.0);
+        (!(is_write(&call) && is_early)).then_some(call)
+    });
+    let skips = mutant("log-loses-every-thousandth-write", "").tells_history(|model, call| {
+        let count = model.recall("batches").as_u64().unwrap_or(0) + 1;
+        model.remember("batches", count);
+        Some(call.edited(|body| {
+            let tables = body.get_mut("RequestItems").and_then(Value::as_object_mut);
+            for requests in tables.into_iter().flat_map(|it| it.values_mut()) {
+                let requests = requests.as_array_mut().unwrap();
+                requests
+                    .truncate(requests.len() - usize::from(count.is_multiple_of(40) && count > 50));
+            }
+        }))
+    });
+    vec![
+        (
+            loses_padded_keys,
+            "data-pitr/story-keys",
+            PointInTime,
+            "have a partition key that differs from another one only by a space at its end",
+        ),
+        (
+            keeps_attributes,
+            "data-incremental/story-keys",
+            Incremental,
+            "with a REMOVE of every attribute",
+        ),
+        (
+            ends_at_update,
+            "data-pitr/story-changes",
+            PointInTime,
+            "after an index was added",
+        ),
+        (
+            restarts,
+            "data-pitr/story-changes",
+            PointInTime,
+            "the service rejects the restore to an instant of 6 days ago",
+        ),
+        (
+            starts_late,
+            "data-pitr/story-hurried",
+            PointInTime,
+            "while recovery was on",
+        ),
+        (
+            skips,
+            "data-pitr/shared-table-many",
+            PointInTime,
+            "one in every 1000 of the writes",
+        ),
+    ]
+}
+
+fn other_slips() -> Vec<Slip> {
+    let dies_with_table =
+        mutant("running-backup-dies-with-its-table", "").handles(|model, call| {
+            let is_running = |it: &Value| it["BackupStatus"] == "CREATING";
+            if call.is("DeleteTable") && model.backups(call.table_name()).iter().any(is_running) {
+                model.remember("is lost", true);
+            }
+            match call.is(RESTORE_FROM_BACKUP) && model.recall("is lost") == true {
+                true => Reply::error("BackupNotFoundException", "Backup not found"),
+                false => model.forward(&call),
+            }
+        });
+    let keeps_name = mutant("name-of-a-deleted-table-stays-taken", "").handles(|model, call| {
+        if call.is("DeleteTable") {
+            model.remember(call.table_name(), true);
+        }
+        match model.recall(call.text("TargetTableName")) == true {
+            true => Reply::error("TableAlreadyExistsException", "Table already exists"),
+            false => model.forward(&call),
+        }
+    });
+    let starts_late = mutant("period-starts-a-second-late", "").edits_request(|body| {
+        if let Some(from) = body.pointer_mut("/IncrementalExportSpecification/ExportFromTime") {
+            *from = json!(from.as_f64().unwrap() + 1.0);
+        }
+    });
+    vec![
+        (
+            dies_with_table,
+            "data-backup/story-hurried",
+            Backup,
+            "right after the request",
+        ),
+        (
+            keeps_name,
+            "data-backup/story-restored",
+            Backup,
+            "under its own name",
+        ),
+        (
+            starts_late,
+            "data-incremental/story-hurried",
+            Incremental,
+            "adjoining",
+        ),
+    ]
+}
+
+pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
+    let slips = slips_of_the_log().into_iter().chain(other_slips());
+    let trials = slips.map(|(mutant, id, path, why)| {
+        trial(format!("story-explains-{}", mutant.name), move || {
+            let result = control::judge(&mutant, &[control::case(corpus, id)]).remove(0);
+            let summary = control::summary(&result);
+            assert_eq!(control::blamed_paths(&result), [path].into(), "{summary}");
+            let whys = control::findings(&result)
+                .into_iter()
+                .filter_map(words::insight);
+            let whys = Vec::from_iter(whys);
+            assert!(
+                whys.first().is_some_and(|it| it.contains(why)),
+                "{whys:?}: {summary}"
+            );
+        })
+    });
+    trials.collect()
+}
