@@ -17,14 +17,26 @@ pub(super) const EXAMPLES: &str = "Examples:
 
 pub(super) const PATH: &str = "path";
 
+/// The name of a path, and that of its feature in `--lacks`.
+fn names(path: RecoveryPath) -> clap::builder::PossibleValue {
+    clap::builder::PossibleValue::new(path.name()).alias(match path {
+        RecoveryPath::Backup => "backups",
+        RecoveryPath::SystemBackup => "system-backups",
+        RecoveryPath::PointInTime => "pitr",
+        RecoveryPath::Export => "exports",
+        RecoveryPath::Incremental => "incremental-exports",
+        RecoveryPath::Import => "imports",
+    })
+}
+
 /// `--path`, for which the released [`CasesArgs`] has no room.
 pub(super) fn path_argument() -> Arg {
     Arg::new(PATH)
         .long(PATH)
         .value_name("NAME")
-        .value_parser(RecoveryPath::ALL.map(RecoveryPath::name))
+        .value_parser(RecoveryPath::ALL.map(names))
         .conflicts_with("filters")
-        .help("Print the clauses of this path in the order of building, with their cases and samples of its files")
+        .help("Print the clauses of this path in the order of building, with their cases and samples of its files. The words of --lacks, such as pitr, do too")
 }
 
 pub(super) fn print_path(options: &ArgMatches) -> Result<(), CommandError> {
@@ -32,7 +44,7 @@ pub(super) fn print_path(options: &ArgMatches) -> Result<(), CommandError> {
     let (source, corpus) = load_corpus(folder.map(PathBuf::as_path))?;
     let name = options.get_one::<String>(PATH).map(String::as_str);
     for path in RecoveryPath::ALL {
-        if name == Some(path.name()) {
+        if name.is_some_and(|it| names(path).matches(it, false)) {
             print(&specification::of_path(&source, &corpus, path)?);
         }
     }

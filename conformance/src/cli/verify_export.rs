@@ -120,9 +120,12 @@ pub struct VerifyExportArgs {
     /// Segments of a parallel Scan
     #[arg(long, value_name = "N", default_value = "4", value_parser = segments, help_heading = TABLES_HEADING)]
     segments: NonZero<u32>,
-    /// Print the report as JSON
+    /// Print the report as JSON, or with `--json FILE.json` after the export, write it there
     #[arg(long)]
     pub json: bool,
+    // The released `--json` takes no value, and may precede the export. So its file is a second operand.
+    #[arg(hide = true, requires = "json", value_name = "FILE", value_parser = report_file)]
+    json_file: Option<PathBuf>,
     /// The S3 endpoint, where it is not that of AWS [default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL]
     #[arg(long, value_name = "URL", value_parser = super::args::url, help_heading = S3_HEADING)]
     pub s3_endpoint: Option<String>,
@@ -174,6 +177,16 @@ pub(super) fn segments(text: &str) -> Result<NonZero<u32>, &'static str> {
         .ok_or("give a number from 1 to 64")
 }
 
+/// With the operands in the other order, the report would overwrite the export.
+fn report_file(text: &str) -> Result<PathBuf, &'static str> {
+    let path = PathBuf::from(text);
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    match name.ends_with(".json") && !name.starts_with("manifest-") {
+        true => Ok(path),
+        false => Err("give one export first, and after --json a file whose name ends with .json"),
+    }
+}
+
 fn parse_key_names(text: &str) -> Result<KeyNames, String> {
     text.parse()
 }
@@ -184,6 +197,7 @@ fn parse_key_names(text: &str) -> Result<KeyNames, String> {
 /// # Errors
 /// There is no export, or it cannot be read.
 pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
+    lookback_gate::files::check_report_paths(args.json_file.iter(), None)?;
     // `--shard 0/1` equals the default, so this job would be mistaken for the final run, which compares whatever results
     // the other shards have saved in the `--parts` folder.
     if args.parts.is_some() && args.shard == Some(Shard::default()) {
@@ -309,11 +323,18 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         .shard
         .filter(|it| *it != Shard::default() && !only_saves_shard_result);
     let scope = shard.map(|shard| format!("shard {shard}, which has {}", counted(keys, "key")));
-    print(&if args.json {
-        report
-            .notes
-            .extend(scope.map(|scope| format!("the verdict is on {scope}")));
-        report.json()
+    let json = args.json.then(|| {
+        let count = report.notes.len();
+        let note = scope
+            .iter()
+            .map(|scope| format!("the verdict is on {scope}"));
+        report.notes.extend(note);
+        let json = report.json();
+        report.notes.truncate(count);
+        json
+    });
+    print(&if let (Some(json), None) = (&json, &args.json_file) {
+        json.clone()
     } else if only_saves_shard_result && report.sound {
         report.notes.join("\n") + "\n"
     } else if let Some(scope) = scope {
@@ -324,6 +345,9 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     } else {
         text_under(&report, circumstances)
     });
+    if let Some((path, json)) = args.json_file.as_ref().zip(json) {
+        lookback_gate::files::write_report(path, &json)?;
+    }
     Ok(match (report.sound, report.is_damaged()) {
         (true, _) => 0,
         (false, true) => EXIT_DAMAGED,

@@ -55,6 +55,20 @@ fn a_cause_that_keeps_a_path_from_being_judged_comes_first() {
 }
 
 #[test]
+fn a_path_has_the_same_name_as_in_lacks() {
+    let print = |name| {
+        let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_lookback"));
+        command
+            .args(["cases", "--path", name])
+            .output()
+            .unwrap()
+            .stdout
+    };
+    let text = print("pitr");
+    assert!(!text.is_empty() && text == print("point-in-time"));
+}
+
+#[test]
 fn only_the_failures_of_a_report_run_again() {
     let folder = tempfile::tempdir().unwrap();
     let report = folder.path().join("last.json");

@@ -133,6 +133,17 @@ fn json_option_prints_the_report_as_json() {
     assert_eq!(status, 0);
     assert_eq!(report["sound"], true);
     assert_eq!(report["exports"][0]["read"]["records"], 20);
+
+    let file = bucket.path().join("report.json");
+    let (status, out, _) = verify(&[path_str(&export), "--json", path_str(&file)]);
+    let written: Value = serde_json::from_str(&std::fs::read_to_string(&file).unwrap()).unwrap();
+    assert_eq!((status, &written["sound"]), (0, &report["sound"]));
+    assert!(out.contains("wrote ") && !out.starts_with('{'), "{out}");
+    let (status, _, error) = verify(&["--json", path_str(&file), path_str(&export)]);
+    assert!(
+        status == 2 && error.contains("give one export first"),
+        "{error}"
+    );
 }
 
 #[test]
