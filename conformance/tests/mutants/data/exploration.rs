@@ -4,7 +4,6 @@
 //! A sample runs by default. `-- --include-ignored --nocapture explored-` runs all, and prints how long each one took.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use libtest_mimic::Trial;
 use lookback_conformance::explore::recovery::{Explorer, Settings, Summary};
@@ -40,25 +39,26 @@ pub fn trial(
             .enable_all()
             .build()
             .unwrap();
-        let (started, mut summary) = (Instant::now(), Summary::default());
+        let mut summary = Summary::default();
         runtime.block_on(explorer.explore(&mut summary));
         let finding = summary
             .findings
             .first()
             .filter(|finding| finding.tier == Tier::Data);
         let finding = finding.unwrap_or_else(|| panic!("not caught: {summary}"));
+        println!(
+            "{name}: caught in {:.1} s: {}",
+            summary.took_s, finding.cause
+        );
+        if !runs_by_default {
+            return;
+        }
         // Tries at most 1,500 smaller sequences. "test" stands in for the command line that a saved case would quote.
         let shrunk = runtime
             .block_on(explorer.shrink(finding, 1_500, "test"))
             .unwrap();
-        let (steps, took_s) = (
-            shrunk.program.steps().len(),
-            started.elapsed().as_secs_f64(),
-        );
-        println!(
-            "{name}: caught in {:.1} s, shrunk to {steps} steps by {took_s:.1} s: {}",
-            summary.took_s, finding.cause
-        );
+        let steps = shrunk.program.steps().len();
+        assert!(steps <= finding.program.as_ref().unwrap().steps().len());
     });
     test.with_ignored_flag(!runs_by_default)
 }

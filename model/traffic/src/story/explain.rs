@@ -105,11 +105,14 @@ fn explain_in(
     let mut groups =
         Vec::from_iter(kinds.map(|(keys, among, verb)| (narrowest(keys, among), verb)));
     let together = narrowest(&all, &facts);
-    // A later write may leave an item as it was, so not all of those show.
-    if groups.len() > 1 && (together.is_exact() || together.conditions == [CHANGED_LATER]) {
+    // A write may leave an item as it was, so not all of those that share the cause are wrong.
+    let is_better = together.is_telling() && !groups.iter().all(|(it, _)| it.is_exact());
+    if groups.len() > 1
+        && (together.is_exact() || together.conditions == [CHANGED_LATER] || is_better)
+    {
         groups = vec![(together, ["is wrong", "are wrong"])];
     }
-    let names_cause = groups.iter().any(|(it, _)| it.is_telling());
+    let names_cause = groups.iter().all(|(it, _)| it.is_telling());
     let noun = comparison.start.as_ref().map_or("item", |_| "record");
     let mut clauses = Vec::from_iter(groups.iter().map(|(it, verb)| it.clause(noun, *verb)));
     let foreign = Vec::from_iter(
@@ -210,6 +213,10 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
         facts.extend(phrases.map(|it| (verb, it)));
         facts.extend(losses(&accepted, start.map(|it| it.position)));
         if let Some(start) = start {
+            let in_period = accepted.iter().filter(|(it, _)| *it >= start.position);
+            facts.extend(
+                (in_period.count() > 1).then_some(("were written more than once", "in the period")),
+            );
             facts.push(match teller.item(start, key) {
                 Some(_) => ("existed", "at the start of the period"),
                 None => ("did not exist", "at the start of the period"),

@@ -84,6 +84,14 @@ pub fn render(case: &JudgedCase, chars_max: usize, columns: Option<usize>) -> St
     lines.text()
 }
 
+/// A sentence that only counts the wrong items of a story is no reason.
+fn label_of_insight(finding: &Finding) -> &'static str {
+    match finding.insight.is_some() && !words::names_cause(finding) {
+        true => "where",
+        false => "why",
+    }
+}
+
 /// Says how to get the objects of an import whose generated items are wrong.
 fn source_hint(lines: &mut Lines, case: &JudgedCase) {
     let is_imported = |it: &Finding| {
@@ -149,7 +157,10 @@ pub fn example(case: &JudgedCase, columns: Option<usize>) -> String {
                 }
             }
         }
-        line("why", &words::insight(finding).unwrap_or_default());
+        line(
+            label_of_insight(finding),
+            &words::insight(finding).unwrap_or_default(),
+        );
         // The request of a comparison of items is only the Scan that has read them, unless another read differs.
         let of_step = case.findings().into_iter();
         let mut calls =
@@ -203,7 +214,10 @@ fn differences(
             continue;
         };
         lines.line("step", &words::step(first));
-        lines.line("why", &words::insight(first).unwrap_or_default());
+        lines.line(
+            label_of_insight(first),
+            &words::insight(first).unwrap_or_default(),
+        );
         for write in words::writes(first) {
             lines.line("written", &words::plain_names(write));
         }
