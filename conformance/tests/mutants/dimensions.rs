@@ -3,10 +3,11 @@
 use libtest_mimic::Trial;
 use lookback_conformance::case::paths::RecoveryPath::{self, Backup, Incremental, PointInTime};
 use lookback_conformance::corpus::Corpus;
+use lookback_conformance::report::{Outcome, terminal};
 use lookback_runner::words;
 
 use crate::prelude::*;
-use crate::{control, trial};
+use crate::{control, evidence, trial};
 
 /// The slip, the case that catches it, the path that it blames, and a part of its `why`.
 type Slip = (Mutant, &'static str, RecoveryPath, &'static str);
@@ -147,6 +148,63 @@ fn other_slips() -> Vec<Slip> {
     ]
 }
 
+fn screen(corpus: &Corpus, mutant: &Mutant, ids: &[&str]) -> String {
+    let cases = Vec::from_iter(ids.iter().map(|id| control::case(corpus, id)));
+    let report = evidence::report(corpus, &control::judge(mutant, &cases));
+    terminal::of_run(
+        &report,
+        Default::default(),
+        &Outcome::of(&report),
+        false,
+        corpus,
+    )
+}
+
+fn a_cell_names_what_was_not_judged(corpus: &Corpus) {
+    let ids = ["data-backup/story-short", "data-backup/story-changes"];
+    let mut part = corpus.clone();
+    part.cases.retain(|it| ids.contains(&it.id.as_str()));
+    let row = |operation| {
+        let rejects = mutant("", "").on(operation).rejects("ValidationException");
+        let text = screen(&part, &rejects, &ids);
+        let mut rows = text.lines().filter_map(|it| it.strip_prefix("  backup "));
+        rows.next().unwrap().trim().to_owned()
+    };
+    assert_eq!(row("ListTables"), "right data");
+    assert_eq!(row("UpdateTable"), "right data; not judged: UpdateTable");
+}
+
+/// A restore to the wrong time leads, although more cases have imports that fail, in two ways.
+fn each_bad_row_gets_its_example_first(corpus: &Corpus) {
+    let service = mutant("", "").handles(|model, call| match call.operation() {
+        "ImportTable" if call.text("InputFormat") == "CSV" => {
+            Reply::error("ValidationException", "m")
+        }
+        "ImportTable" => Reply::error("ResourceInUseException", "m"),
+        "ListBackups" => Reply::ok(json!({ "BackupSummaries": [] })),
+        _ if call.has("RestoreDateTime") => model.forward(
+            &call
+                .without("RestoreDateTime")
+                .with("UseLatestRestorableTime", true),
+        ),
+        _ => model.forward(&call),
+    });
+    let ids = [
+        "data-import/story-csv",
+        "data-import/story-ion",
+        "data-import/story-json",
+        "data-pitr/story-keys",
+        "data-pitr/story-short",
+        "data-system-backup/story-short",
+    ];
+    let text = screen(corpus, &service, &ids);
+    let examples = text
+        .lines()
+        .filter_map(|it| it.strip_prefix("FAIL  ")?.split(':').next());
+    let expected = [ids[4], ids[5], ids[2], ids[0]];
+    assert_eq!(Vec::from_iter(examples), expected, "{text}");
+}
+
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let slips = slips_of_the_log().into_iter().chain(other_slips());
     let trials = slips.map(|(mutant, id, path, why)| {
@@ -164,5 +222,13 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             );
         })
     });
-    trials.collect()
+    let of_reports = [
+        trial("story-cell-names-what-was-not-judged", || {
+            a_cell_names_what_was_not_judged(corpus)
+        }),
+        trial("story-of-each-bad-row-comes-first", || {
+            each_bad_row_gets_its_example_first(corpus)
+        }),
+    ];
+    trials.chain(of_reports).collect()
 }

@@ -31,7 +31,7 @@ fn delete(model: &mut Model, table: &str, is_lost: fn(usize) -> bool) {
     }
 }
 
-fn report(corpus: &Corpus, results: &[CaseResult]) -> Judged {
+pub fn report(corpus: &Corpus, results: &[CaseResult]) -> Judged {
     let info = RunInfo {
         target: TargetReport {
             name: "mutant".to_owned(),
