@@ -7,6 +7,7 @@ mod headers;
 use lookback_protocol::error::{ApiError, ErrorCode, ServiceError};
 use lookback_protocol::wire::error_body;
 
+use crate::aws_backup;
 use crate::caller::Caller;
 use crate::op::{dispatch_json, unknown_operation};
 use crate::service::{Call, Service};
@@ -47,6 +48,9 @@ impl Answer {
 
 impl Service {
     /// Responds to one request: `target` is the X-Amz-Target header, `now_us` microseconds since the Unix epoch.
+    ///
+    /// A target such as `AWSBackup.StartBackupJob` selects AWS Backup. The body then also has the members that the real
+    /// service takes from the URL.
     pub fn answer(
         &mut self,
         now_us: i64,
@@ -54,6 +58,9 @@ impl Service {
         target: Option<&str>,
         body: &[u8],
     ) -> Answer {
+        if let Some(operation) = target.and_then(|it| it.strip_prefix(aws_backup::TARGET_PREFIX)) {
+            return self.answer_aws_backup(now_us, caller, operation, body);
+        }
         match self.respond(now_us, caller, target, body) {
             Ok(body) => Answer { status: 200, body },
             Err(ApiError::Service(error)) => Answer::of_error(&error),
@@ -65,7 +72,8 @@ impl Service {
     }
 
     /// Like [`Service::answer`], but does only a part of the work, as DynamoDB may. A batch returns its second half as
-    /// unprocessed, a page ends after one entry, and an export or import is accepted and later denied access to its bucket.
+    /// unprocessed, a page ends after one entry, an export or import is accepted and later denied access to its bucket,
+    /// and a job of AWS Backup is accepted and fails.
     pub fn answer_in_part(
         &mut self,
         now_us: i64,

@@ -13,7 +13,7 @@ pub(crate) fn generated_token(seed: u64, serial: u64) -> String {
 }
 
 /// A reproducible UUID in the version 4 format. `purpose` separates the UUIDs that share a `serial`.
-fn uuid(seed: u64, purpose: &str, serial: u64) -> String {
+pub(crate) fn uuid(seed: u64, purpose: &str, serial: u64) -> String {
     let serial_bytes = serial.to_le_bytes();
     let (high, low) = (
         seeded_hash(

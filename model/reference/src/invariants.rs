@@ -28,8 +28,8 @@ impl Service {
     /// Checks the model's internal consistency. It can be called between any two calls, and takes time proportional to
     /// the stored data.
     ///
-    /// - The data of every table, backup, export and running restore is protected from garbage collection, and no
-    ///   other data is pinned.
+    /// - The data of every table, backup, recovery point, export, unfinished job and running restore is protected from
+    ///   garbage collection, and no other data is pinned.
     /// - The versions of each live item are in commit order. Item counts, sizes and indexes match the items.
     /// - Exactly the existing backups are listed. Only SYSTEM backups expire, after 35 days.
     /// - Pending deletions and TTL processing match the tables' states.
@@ -43,6 +43,9 @@ impl Service {
             check_backups(tenant)?;
             collect_references(tenant, &mut references);
         }
+        let now_us = self.commit_position().instant_us;
+        self.aws_backup
+            .collect_references(now_us, &mut references)?;
         self.storage.check_invariants(references)
     }
 }

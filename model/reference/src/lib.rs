@@ -13,6 +13,7 @@
 //!
 //! - `promises`: DynamoDB's four main guarantees about backups, such as surviving the deletion of their table.
 //! - `op`: the rules of each operation. `table` and `restore` have the rules for table settings.
+//! - `aws_backup`: vaults, recovery points and jobs of AWS Backup, on top of the rest.
 //! - `storage`: item versions, garbage collection, and long jobs that run in small steps. A backup is a snapshot that
 //!   selects one version of each item, so creating it takes constant time.
 //!
@@ -37,6 +38,7 @@
 //! 3. Report the result with [`Service::import_ended`].
 
 mod arn;
+mod aws_backup;
 mod backup;
 mod calendar;
 mod caller;

@@ -53,6 +53,8 @@ use lookback_protocol::error::{ApiError, ErrorCode, ServiceError};
 use lookback_protocol::wire::{OperationInput, Request, Response, is_known_operation_name};
 
 use crate::service::{Call, Service};
+pub(crate) use next_token::NextTokens;
+pub(crate) use start_restore::{RestorePlan, check_target_name_is_free, start_restore};
 
 /// Generates both dispatch functions from one table of handlers. Operations under `in_enums` have `Request` and
 /// `Response` variants; those under `by_name_only` can be called only as JSON.

@@ -35,12 +35,16 @@ impl Service {
 
     /// Whether a restored table is ACTIVE at `now_us` but still lacks items.
     pub fn has_due_restores(&self, now_us: i64) -> bool {
-        self.storage.has_due_restores(now_us)
+        // An event may be the start of a restore job.
+        self.storage.has_due_restores(now_us) || self.aws_backup.has_due_event(now_us)
     }
 
     /// Copies one batch of a due restore or of an index backfill for the named tables of an account, in any region.
     /// Returns false once those tables are complete. Unknown names are ignored.
     pub fn prepare_tables(&mut self, now_us: i64, account: &str, names: &[&str]) -> bool {
+        if self.aws_backup.has_due_event(now_us) {
+            self.advance_to(now_us);
+        }
         let storage = &mut self.storage;
         self.tenants
             .range(Caller::new(account, "")..)

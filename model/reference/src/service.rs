@@ -7,6 +7,7 @@ use lookback_protocol::wire::table::TableDescription;
 use lookback_protocol::wire::{Operation, Request, Response};
 
 use crate::arn::table_arn;
+use crate::aws_backup::AwsBackup;
 use crate::caller::Caller;
 use crate::choices::Choices;
 use crate::failure::Failure;
@@ -68,6 +69,7 @@ pub struct Service {
     /// The resources of each account and region.
     pub(crate) tenants: BTreeMap<Caller, Tenant>,
     pub(crate) storage: Storage,
+    pub(crate) aws_backup: AwsBackup,
     /// See [`Service::with_deferred_restores`].
     pub(crate) defers_restores: bool,
     throttle: Throttle,
@@ -179,10 +181,15 @@ impl Service {
         Ok(Call { now_us, caller })
     }
 
-    /// Advances the clock, never backwards, and returns the current time.
+    /// Advances the clock, never backwards, and returns the current time. It stops at each event of AWS Backup on the way.
     pub(crate) fn advance_to(&mut self, now_us: i64) -> i64 {
-        self.now_us = self.now_us.max(now_us);
-        self.now_us
+        let now_us = self.now_us.max(now_us);
+        while let Some(event) = self.aws_backup.pop_due_event(now_us) {
+            self.now_us = self.now_us.max(event.due_us);
+            event.run(self);
+        }
+        self.now_us = now_us;
+        now_us
     }
 
     /// Does one short step of background work: copying restored items, backfilling indexes or freeing deleted tables.

@@ -113,6 +113,8 @@ pub(crate) struct Table {
     pub found_by_backups_us: i64,
     /// When backups become possible (BACKUP-CREATE-011).
     pub backups_ready_us: i64,
+    /// Another service is backing the table up until this time, so that it cannot be deleted.
+    pub backed_up_until_us: i64,
     /// The table is UPDATING until this time.
     pub updating_until_us: i64,
     /// The source of the restore that created the table, if any.
@@ -225,6 +227,7 @@ impl Table {
             active_us: init.active_us,
             found_by_backups_us: i64::MAX,
             backups_ready_us: init.backups_ready_us,
+            backed_up_until_us: i64::MIN,
             updating_until_us: init.active_us,
             restored: init.restored,
             imported: false,

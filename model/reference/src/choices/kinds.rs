@@ -43,6 +43,14 @@ pub enum ChoiceKind {
     IndexLag,
     /// Whether batches are processed only in part.
     PartialBatches,
+    /// When a backup job of AWS Backup starts, and whether it reads its table then or at the request.
+    JobStart,
+    /// How long the jobs of AWS Backup take, and how long an expired recovery point stays.
+    JobTime,
+    /// Whether AWS Backup rejects a doubtful request at once, and which key a restored table gets by default.
+    JobRules,
+    /// The order, the pages and the lag of the listings of AWS Backup.
+    PointListing,
 }
 
 impl ChoiceKind {
@@ -64,6 +72,10 @@ impl ChoiceKind {
             "delete" | "admission" => Self::DeletionTime,
             "refresh" | "first refresh" => Self::Statistics,
             "batch" | "part of a batch" => Self::PartialBatches,
+            _ if choice_name.starts_with("job start") => Self::JobStart,
+            _ if choice_name.starts_with("job time") => Self::JobTime,
+            _ if choice_name.starts_with("job rules") => Self::JobRules,
+            _ if choice_name.starts_with("listing") => Self::PointListing,
             _ => Self::UpdateTime,
         }
     }

@@ -42,6 +42,7 @@ pub(crate) fn delete_table(
         }
         Status::Updating => Some("updated"),
         Status::Deleting => Some("deleted"),
+        Status::Active if call.now_us < table.backed_up_until_us => Some("backed up"),
         Status::Active => None,
     };
     if let Some(state) = state {

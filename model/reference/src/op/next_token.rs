@@ -11,7 +11,7 @@ const TOKEN_CHARS_MIN: usize = 112;
 const BLOCK_BYTES: usize = 8;
 
 /// Encodes and decodes the tokens of one operation. Tokens of other operations are invalid.
-pub(super) struct NextTokens {
+pub(crate) struct NextTokens {
     seed: u64,
 }
 

@@ -11,6 +11,7 @@
 mod fixture;
 
 mod adversarial;
+mod aws_backup;
 mod capacity;
 mod determinism;
 mod dropped_settings;

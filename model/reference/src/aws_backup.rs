@@ -1,0 +1,193 @@
+//! AWS Backup for tables: vaults, recovery points, and the jobs that create, copy and restore them.
+//!
+//! A recovery point pins a snapshot of its table's items, as a backup of DynamoDB does, and a copy pins the same one. A
+//! job gets its times when it is accepted, and its status follows from them. What it does at those times is an `event`,
+//! which runs when the model's clock passes it. DynamoDB's rules know nothing of this module.
+//!
+//! Points are those of *advanced DynamoDB backup*. Roles are not checked, tags are not kept, and all accounts count as
+//! one organization. "Rule N" cites `corpus/aws-backup.md`.
+
+mod backup_job;
+mod choices;
+mod content;
+mod copy_job;
+mod error;
+mod event;
+mod input;
+mod job;
+mod lifecycle;
+mod page;
+mod point;
+mod policy;
+mod restore_job;
+mod vault;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Value, json};
+
+use crate::arn::partition;
+use crate::caller::Caller;
+use crate::http::Answer;
+use crate::invariants::{InvariantViolation, ensure};
+use crate::service::{Call, Service};
+use crate::storage::{Pin, StoreId, StoreReferences};
+use error::Error;
+use input::Input;
+
+/// The prefix of a target that names an operation of AWS Backup. The real service has routes instead, whose parameters
+/// are members of the body here.
+pub(crate) const TARGET_PREFIX: &str = "AWSBackup.";
+
+/// The only `ResourceType` that is served.
+const RESOURCE_TYPE: &str = "DynamoDB";
+/// How many remarks are kept.
+const REMARKS_MAX: usize = 5;
+
+type Handler = fn(&mut Service, &Call<'_>, &Input) -> Result<Value, Error>;
+
+const OPERATIONS: [(&str, Handler); 19] = [
+    ("CreateBackupVault", vault::create),
+    ("DescribeBackupVault", vault::describe),
+    ("DeleteBackupVault", vault::delete),
+    ("ListBackupVaults", vault::list),
+    ("PutBackupVaultAccessPolicy", vault::put_policy),
+    ("StartBackupJob", backup_job::start),
+    ("DescribeBackupJob", backup_job::describe),
+    ("ListBackupJobs", backup_job::list),
+    ("DescribeRecoveryPoint", point::describe),
+    ("DeleteRecoveryPoint", point::delete),
+    ("ListRecoveryPointsByBackupVault", point::list_by_vault),
+    ("ListRecoveryPointsByResource", point::list_by_resource),
+    ("GetRecoveryPointRestoreMetadata", point::restore_metadata),
+    ("StartCopyJob", copy_job::start),
+    ("DescribeCopyJob", copy_job::describe),
+    ("StartRestoreJob", restore_job::start),
+    ("DescribeRestoreJob", restore_job::describe),
+    ("ListRestoreJobs", restore_job::list),
+    ("PutRestoreValidationResult", restore_job::put_validation),
+];
+
+/// The state of AWS Backup in every account and region.
+#[derive(Debug, Default)]
+pub(crate) struct AwsBackup {
+    holdings: BTreeMap<Caller, Holdings>,
+    events: BTreeSet<event::Event>,
+    /// See [`Service::aws_backup_remarks`].
+    remarks: Vec<String>,
+}
+
+/// What one account has in one region. Vaults go by their names, points by their ARNs, and jobs by their ids.
+#[derive(Debug, Default)]
+struct Holdings {
+    vaults: BTreeMap<String, vault::Vault>,
+    points: BTreeMap<String, point::Point>,
+    backup_jobs: BTreeMap<String, backup_job::BackupJob>,
+    copy_jobs: BTreeMap<String, copy_job::CopyJob>,
+    restore_jobs: BTreeMap<String, restore_job::RestoreJob>,
+    /// The request that started a job and its response, by the operation and the IdempotencyToken.
+    tokens: BTreeMap<(&'static str, String), (Input, Value)>,
+}
+
+impl AwsBackup {
+    /// The holdings of an account in a region. The entry is created on first use.
+    fn of(&mut self, owner: &Caller) -> &mut Holdings {
+        self.holdings.entry(owner.clone()).or_default()
+    }
+
+    fn remark(&mut self, text: String) {
+        self.remarks.retain(|it| *it != text);
+        if self.remarks.len() == REMARKS_MAX {
+            self.remarks.remove(0);
+        }
+        self.remarks.push(text);
+    }
+
+    /// Adds the pins of points and unfinished jobs to `references`, and checks that nothing is kept that has ended.
+    pub fn collect_references(
+        &self,
+        now_us: i64,
+        references: &mut BTreeMap<StoreId, StoreReferences>,
+    ) -> Result<(), InvariantViolation> {
+        for holdings in self.holdings.values() {
+            let backups = holdings.backup_jobs.values().map(|it| &it.run);
+            let copies = holdings.copy_jobs.values().map(|it| &it.run);
+            let restores = holdings.restore_jobs.values().map(|it| &it.run);
+            let mut contents = Vec::new();
+            for run in backups.chain(copies).chain(restores) {
+                ensure!(
+                    run.content.is_none() || now_us < run.end_us,
+                    "the job {} has ended, but still pins items",
+                    run.id
+                );
+                contents.extend(&run.content);
+            }
+            for point in holdings.points.values() {
+                ensure!(
+                    holdings.vaults.contains_key(&point.vault),
+                    "{} has outlived its vault",
+                    point.arn
+                );
+                contents.extend(&point.content);
+            }
+            for content in contents {
+                let pins = &mut references.entry(content.store).or_default().pins;
+                pins.push(Pin::Snapshot(content.snapshot));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Service {
+    /// Responds to a request for AWS Backup.
+    pub(crate) fn answer_aws_backup(
+        &mut self,
+        now_us: i64,
+        caller: &Caller,
+        operation: &str,
+        body: &[u8],
+    ) -> Answer {
+        let mut respond = || {
+            let found = OPERATIONS.into_iter().find(|(name, _)| *name == operation);
+            let (name, handler) = found.ok_or_else(|| Error::not_served(operation))?;
+            let input = Input::parse(body)?;
+            let call = self.begin_call(now_us, caller, name)?;
+            match name.starts_with("Start") {
+                true => job::start_once(self, &call, name, input, handler),
+                false => handler(self, &call, &input),
+            }
+        };
+        respond().map_or_else(Error::into_answer, |output| Answer {
+            status: 200,
+            body: output.to_string().into_bytes(),
+        })
+    }
+
+    /// The latest things that AWS Backup has done without an error response, and that a caller may have overlooked: a
+    /// failed job, settings that a restore has dropped, a result that is final.
+    #[doc(hidden)]
+    pub fn aws_backup_remarks(&self) -> &[String] {
+        &self.aws_backup.remarks
+    }
+}
+
+/// The ARN of a `backup-vault` or a `recovery-point` (rules 7 and 20).
+fn arn(owner: &Caller, kind: &str, name: &str) -> String {
+    let Caller { account, region } = owner;
+    let partition = partition(region);
+    format!("arn:{partition}:backup:{region}:{account}:{kind}:{name}")
+}
+
+/// A time on the wire: epoch seconds with milliseconds (rule 2).
+fn time(instant_us: i64) -> Value {
+    json!(instant_us.div_euclid(1_000) as f64 / 1e3)
+}
+
+/// The members of two objects together.
+fn joined(mut first: Value, second: Value) -> Value {
+    if let (Some(members), Value::Object(more)) = (first.as_object_mut(), second) {
+        members.extend(more);
+    }
+    first
+}

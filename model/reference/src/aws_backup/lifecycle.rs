@@ -1,0 +1,69 @@
+//! When a recovery point moves to cold storage, and when it expires (rule 41).
+
+use lookback_protocol::time::DAY_US;
+use serde_json::{Value, json};
+
+use super::error::Error;
+use super::input::Input;
+use super::time;
+
+const COLD: &str = "MoveToColdStorageAfterDays";
+const DELETE: &str = "DeleteAfterDays";
+/// Stands for "never".
+const NEVER: i64 = -1;
+/// A hundred years.
+const DAYS_MAX: i64 = 36_500;
+/// The shortest stay in cold storage.
+const COLD_DAYS_MIN: i64 = 90;
+
+/// Both numbers count from the point's creation.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Lifecycle {
+    cold_after_days: Option<i64>,
+    delete_after_days: Option<i64>,
+}
+
+impl Lifecycle {
+    /// The `Lifecycle` of a request, if it has one.
+    pub fn of(input: &Input) -> Result<Option<Self>, Error> {
+        let Some(given) = input.object("Lifecycle")? else {
+            return Ok(None);
+        };
+        let days = |member| match given.integer(member, NEVER, DAYS_MAX)? {
+            Some(0) => Err(Error::invalid_value(format!("{member} cannot be 0"))),
+            days => Ok(days.filter(|it| *it != NEVER)),
+        };
+        match (days(COLD)?, days(DELETE)?) {
+            (Some(cold), Some(delete)) if delete < cold + COLD_DAYS_MIN => {
+                Err(Error::invalid_value(format!(
+                    "{DELETE} must be at least {COLD_DAYS_MIN} days greater than {COLD}"
+                )))
+            }
+            (cold_after_days, delete_after_days) => Ok(Some(Self {
+                cold_after_days,
+                delete_after_days,
+            })),
+        }
+    }
+
+    pub fn cold_us(self, created_us: i64) -> Option<i64> {
+        self.cold_after_days.map(|days| created_us + days * DAY_US)
+    }
+
+    pub fn expiry_us(self, created_us: i64) -> Option<i64> {
+        self.delete_after_days
+            .map(|days| created_us + days * DAY_US)
+    }
+
+    pub fn describe(self) -> Value {
+        json!({ COLD: self.cold_after_days, DELETE: self.delete_after_days })
+    }
+
+    /// `CalculatedLifecycle`.
+    pub fn calculate(self, created_us: i64) -> Value {
+        json!({
+            "MoveToColdStorageAt": self.cold_us(created_us).map(time),
+            "DeleteAt": self.expiry_us(created_us).map(time),
+        })
+    }
+}

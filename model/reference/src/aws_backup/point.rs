@@ -1,0 +1,282 @@
+//! Recovery points (rules 20 to 25, 32, 41 and 42).
+
+use serde_json::{Value, json};
+
+use super::content::Content;
+use super::error::Error;
+use super::event::{self, Step};
+use super::input::Input;
+use super::job::Run;
+use super::lifecycle::Lifecycle;
+use super::page::Page;
+use super::vault::{self, VAULT_TYPE, vault_arn};
+use super::{RESOURCE_TYPE, arn, joined, time};
+use crate::caller::Caller;
+use crate::ids::uuid;
+use crate::service::{Call, Service};
+
+/// The value of `kmsMasterKeyArn` that names no key (rule 37).
+pub(super) const NO_KEY: &str = "Not Applicable";
+
+/// Where a point's content comes from. A copy has the origin of its source, so its lifecycle counts from the first
+/// backup. That is inferred: no copy is on record.
+#[derive(Clone, Debug)]
+pub(super) struct Origin {
+    pub table_arn: String,
+    pub created_us: i64,
+    pub initiated_us: i64,
+    /// For a copy, the ARN of the vault that it was copied from.
+    pub source_vault_arn: Option<String>,
+}
+
+#[derive(Debug)]
+pub(super) struct Point {
+    pub arn: String,
+    serial: u64,
+    pub vault: String,
+    key_arn: String,
+    pub origin: Origin,
+    role: String,
+    completed_us: i64,
+    listed_us: i64,
+    pub lifecycle: Lifecycle,
+    pub last_restore_us: Option<i64>,
+    size_bytes: u64,
+    /// `None` once it is deleted. Only listings may still show it.
+    pub content: Option<Content>,
+}
+
+/// The ARN of the point that the job with this serial number makes.
+pub(super) fn point_arn(service: &Service, owner: &Caller, serial: u64) -> String {
+    let id = uuid(service.choices.seed, "point", serial);
+    arn(owner, "recovery-point", &id)
+}
+
+/// Stores the content of a job that ends now as a point in a vault of `owner`. Returns false if there is no such vault.
+pub(super) fn store(
+    service: &mut Service,
+    (owner, vault): (&Caller, &str),
+    run: &mut Run,
+    origin: Origin,
+    lifecycle: Lifecycle,
+) -> bool {
+    let vaults = &service.aws_backup.of(owner).vaults;
+    let Some(key_arn) = vaults.get(vault).map(|it| it.key_arn.clone()) else {
+        return false;
+    };
+    let (arn, serial) = (point_arn(service, owner, run.serial), run.serial);
+    if let Some(expiry_us) = lifecycle.expiry_us(origin.created_us) {
+        let due_us = expiry_us.max(run.end_us) + service.choices.point_expiry_lag_us(serial);
+        event::schedule(service, owner, (serial, &arn), Step::ExpirePoint, due_us);
+    }
+    let listed_us = run.end_us + service.choices.point_listing_lag_us(serial);
+    service.schedule_status_change(listed_us);
+    let point = Point {
+        arn: arn.clone(),
+        serial,
+        vault: vault.to_owned(),
+        key_arn,
+        origin,
+        role: run.role.clone(),
+        completed_us: run.end_us,
+        listed_us,
+        lifecycle,
+        last_restore_us: None,
+        size_bytes: run.size_bytes.unwrap_or(0),
+        content: run.content.take(),
+    };
+    service.aws_backup.of(owner).points.insert(arn, point);
+    true
+}
+
+/// Deletes a point, unless it is deleted already. Jobs that use it have pins of their own.
+pub(super) fn remove(service: &mut Service, call: &Call<'_>, arn: &str) {
+    let point = service.aws_backup.of(call.caller).points.get_mut(arn);
+    if let Some((serial, content @ Some(_))) = point.map(|it| (it.serial, it.content.take())) {
+        Content::release(content, &mut service.storage);
+        let due_us = call.now_us + service.choices.point_listing_lag_us(serial);
+        event::schedule(
+            service,
+            call.caller,
+            (serial, arn),
+            Step::UnlistPoint,
+            due_us,
+        );
+    }
+}
+
+pub(super) fn unlist(service: &mut Service, call: &Call<'_>, arn: &str) {
+    service.aws_backup.of(call.caller).points.remove(arn);
+}
+
+/// The point that a request names, in the vault of this member.
+pub(super) fn existing<'s>(
+    service: &'s mut Service,
+    call: &Call<'_>,
+    input: &Input,
+    vault_member: &str,
+) -> Result<&'s Point, Error> {
+    let vault = vault::existing(service, call, input, vault_member)?;
+    let points = &service.aws_backup.of(call.caller).points;
+    let point = points.get(input.text("RecoveryPointArn")?);
+    point
+        .filter(|it| it.vault == vault && it.content.is_some())
+        .ok_or_else(|| Error::not_found("recovery point"))
+}
+
+/// The content of the caller's point with this ARN, under a pin of its own.
+pub(super) fn share_content(service: &mut Service, call: &Call<'_>, arn: &str) -> Option<Content> {
+    let point = service.aws_backup.of(call.caller).points.get(arn)?;
+    Some(point.content.as_ref()?.share(&mut service.storage))
+}
+
+impl Point {
+    pub fn table_name(&self) -> &str {
+        self.origin.table_arn.rsplit('/').next().unwrap_or_default()
+    }
+
+    pub fn is_cold(&self, now_us: i64) -> bool {
+        let cold_us = self.lifecycle.cold_us(self.origin.created_us);
+        cold_us.is_some_and(|it| it <= now_us)
+    }
+
+    /// The members that all descriptions have.
+    fn identify(&self) -> Value {
+        json!({
+            "RecoveryPointArn": self.arn,
+            "BackupVaultName": self.vault,
+            "VaultType": VAULT_TYPE,
+            "ResourceName": self.table_name(),
+            "CreationDate": time(self.origin.created_us),
+            "Status": "COMPLETED",
+            "StatusMessage": null,
+            "EncryptionKeyArn": self.key_arn,
+            "IsParent": false,
+            "ParentRecoveryPointArn": null,
+        })
+    }
+
+    /// The entry in its vault's listing.
+    fn describe(&self, owner: &Caller) -> Value {
+        let more = json!({
+            "BackupVaultArn": vault_arn(owner, &self.vault),
+            "SourceBackupVaultArn": self.origin.source_vault_arn,
+            "ResourceArn": self.origin.table_arn,
+            "ResourceType": RESOURCE_TYPE,
+            "CreatedBy": null,
+            "IamRoleArn": self.role,
+            "InitiationDate": time(self.origin.initiated_us),
+            "CompletionDate": time(self.completed_us),
+            "BackupSizeInBytes": self.size_bytes,
+            "Lifecycle": self.lifecycle.describe(),
+            "CalculatedLifecycle": self.lifecycle.calculate(self.origin.created_us),
+            "IsEncrypted": true,
+            "LastRestoreTime": self.last_restore_us.map(time),
+        });
+        joined(self.identify(), more)
+    }
+}
+
+pub(super) fn describe(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    let point = existing(service, call, input, "BackupVaultName")?;
+    let class = if point.is_cold(call.now_us) {
+        "COLD"
+    } else {
+        "WARM"
+    };
+    let class = json!({ "StorageClass": class });
+    Ok(joined(point.describe(call.caller), class))
+}
+
+pub(super) fn delete(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    let arn = existing(service, call, input, "BackupVaultName")?
+        .arn
+        .clone();
+    remove(service, call, &arn);
+    Ok(json!({}))
+}
+
+fn list(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+    selects: impl Fn(&Point) -> bool,
+    describe: impl Fn(&Point) -> Value,
+) -> Result<Value, Error> {
+    let page = Page::new(service, input, "RecoveryPoints")?;
+    let points = service.aws_backup.of(call.caller).points.values();
+    let listed = points.filter(|it| it.listed_us <= call.now_us && selects(it));
+    let entries = listed.map(|it| (it.origin.created_us, it.serial, it));
+    Ok(page.of(entries, |it| describe(it)))
+}
+
+pub(super) fn list_by_vault(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    let vault = vault::existing(service, call, input, "BackupVaultName")?;
+    let describe = |it: &Point| it.describe(call.caller);
+    list(service, call, input, |it| it.vault == vault, describe)
+}
+
+pub(super) fn list_by_resource(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    let table_arn = input.text("ResourceArn")?;
+    let describe = |it: &Point| joined(it.identify(), json!({ "BackupSizeBytes": it.size_bytes }));
+    list(
+        service,
+        call,
+        input,
+        |it| it.origin.table_arn == table_arn,
+        describe,
+    )
+}
+
+/// The keys are on record, but of the values only the table's name and its partition key (rule 32).
+pub(super) fn restore_metadata(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    let seed = service.choices.seed;
+    let point = existing(service, call, input, "BackupVaultName")?;
+    let content = point.content.as_ref();
+    let definition = &content
+        .ok_or_else(|| Error::not_found("recovery point"))?
+        .definition;
+    let mut keys = definition.schema.attributes().map(|it| it.name.as_str());
+    let indexes = Value::from_iter(definition.indexes().map(|it| it.name.as_str()));
+    let key_arn = definition.encryption.as_ref().map(|it| it.key_arn.as_str());
+    let metadata = json!({
+        "targetTableName": point.table_name(),
+        "originalTableName": point.table_name(),
+        "encryptionType": key_arn.map_or("Default", |_| "KMS"),
+        "kmsMasterKeyArn": key_arn.unwrap_or(NO_KEY),
+        "primaryPartitionKey": keys.next(),
+        "sortKey": keys.next().unwrap_or("-"),
+        "secondaryIndices": indexes.to_string(),
+        "provisionedReadCapacityUnits": definition.throughput.read.to_string(),
+        "provisionedWriteCapacityUnits": definition.throughput.write.to_string(),
+        "stream": "Disabled",
+        "autoScaling": "Disabled",
+        "aws:backup:request-id": uuid(seed, "request", point.serial),
+    });
+    Ok(json!({
+        "BackupVaultArn": vault_arn(call.caller, &point.vault),
+        "RecoveryPointArn": point.arn,
+        "ResourceType": RESOURCE_TYPE,
+        "RestoreMetadata": metadata,
+    }))
+}

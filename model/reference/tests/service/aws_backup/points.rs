@@ -1,0 +1,167 @@
+//! Recovery points, their listings and their lifecycle.
+
+use std::collections::BTreeSet;
+
+use super::*;
+
+#[test]
+fn rules_20_23_a_finished_point_has_the_recorded_members() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    let arn = aws.point(json!({}));
+    let id = arn.strip_prefix("arn:aws:backup:us-east-1:111122223333:recovery-point:");
+    assert_eq!(id.map(str::len), Some(36));
+    let point = aws.backup_ok("DescribeRecoveryPoint", in_main(&arn));
+    let recorded = json!({
+        "Status": "COMPLETED", "ResourceType": "DynamoDB", "ResourceName": "Music", "StorageClass": "WARM", "IsEncrypted": true,
+        "Lifecycle": {"MoveToColdStorageAfterDays": null, "DeleteAfterDays": null},
+        "CalculatedLifecycle": {"MoveToColdStorageAt": null, "DeleteAt": null},
+        "BackupSizeInBytes": 3,
+    });
+    for (member, value) in recorded.as_object().unwrap() {
+        assert_eq!(&point[member], value, "{member}");
+    }
+    let listed = aws.backup_ok(
+        "ListRecoveryPointsByResource",
+        json!({"ResourceArn": MUSIC}),
+    );
+    let entry = &listed["RecoveryPoints"][0];
+    assert_eq!(
+        (&entry["BackupSizeBytes"], entry.get("BackupSizeInBytes")),
+        (&json!(3), None)
+    );
+}
+
+/// Makes five points, and returns them with the newest first.
+fn five_points(aws: &mut TestService) -> Vec<String> {
+    let mut points = Vec::from_iter((0..5).map(|_| aws.point(json!({}))));
+    aws.advance_s(120);
+    points.reverse();
+    points
+}
+
+#[test]
+fn rules_6_24_a_typical_listing_has_the_newest_first_and_two_on_a_page() {
+    let mut aws = TestService::with_aws_delays().with_vault();
+    let points = five_points(&mut aws);
+    let pages = aws.pages(
+        "ListRecoveryPointsByResource",
+        json!({"ResourceArn": MUSIC}),
+        "RecoveryPointArn",
+    );
+    assert_eq!(pages, Vec::from_iter(points.chunks(2)));
+    assert_eq!(aws.points_of_main(json!({"MaxResults": "1"})).len(), 5);
+}
+
+#[test]
+fn rule_24_an_adversarial_listing_is_shuffled_and_late_but_complete() {
+    let (mut firsts, mut is_late, mut lingers) = (BTreeSet::new(), false, false);
+    for seed in 0..12 {
+        let mut aws = TestService::adversarial(seed).with_vault();
+        let points = five_points(&mut aws);
+        let listed = aws.points_of_main(json!({})).concat();
+        assert_eq!(
+            (listed.len(), BTreeSet::from_iter(&listed)),
+            (5, BTreeSet::from_iter(&points))
+        );
+        firsts.insert(points.iter().position(|it| *it == listed[0]));
+        let new = aws.point(json!({}));
+        is_late |= !aws.points_of_main(json!({})).concat().contains(&new);
+        aws.backup_ok("DeleteRecoveryPoint", in_main(&points[0]));
+        lingers |= aws.points_of_main(json!({})).concat().contains(&points[0]);
+        aws.advance_s(120);
+        let listed = aws.points_of_main(json!({})).concat();
+        assert!(listed.contains(&new) && !listed.contains(&points[0]));
+    }
+    assert!(firsts.len() > 2 && is_late && lingers);
+}
+
+#[test]
+fn rules_19_24_a_vault_mixes_tables_and_its_filters_include_their_bounds() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    aws.create_table("Music2");
+    aws.now_us = 1_700_000_100_123_456;
+    let music = aws.point(json!({}));
+    let other = aws.point(json!({"ResourceArn": format!("{MUSIC}2")}));
+    assert_eq!(aws.points_of_main(json!({})), [[other, music.clone()]]);
+    let created = "2023-11-14T22:15:00.123000Z";
+    for filter in [
+        json!({"ByResourceArn": MUSIC}),
+        json!({"ByCreatedAfter": created, "ByCreatedBefore": created}),
+    ] {
+        assert_eq!(aws.points_of_main(filter), [[music.clone()]]);
+    }
+    assert!(
+        aws.points_of_main(json!({"ByResourceType": "EBS"}))
+            .concat()
+            .is_empty()
+    );
+}
+
+#[test]
+fn rule_25_a_point_outlives_its_table_and_is_deleted_once() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    let point = aws.point(json!({}));
+    aws.delete_table("Music");
+    assert_eq!(aws.keys_of(&point, "Music"), ["a"]);
+    aws.backup_ok("DeleteRecoveryPoint", in_main(&point));
+    for operation in [
+        "DescribeRecoveryPoint",
+        "DeleteRecoveryPoint",
+        "GetRecoveryPointRestoreMetadata",
+    ] {
+        assert_eq!(
+            aws.backup_error(operation, in_main(&point)),
+            no_such_point()
+        );
+    }
+}
+
+#[test]
+fn rule_26_dynamodb_does_not_know_a_point() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    let point = aws.point(json!({}));
+    for kind in ["USER", "SYSTEM", "AWS_BACKUP", "ALL"] {
+        assert!(aws.list_backup_arns(json!({"BackupType": kind})).is_empty());
+    }
+    for operation in ["DescribeBackup", "DeleteBackup", "RestoreTableFromBackup"] {
+        let error = aws.expect_error(
+            operation,
+            json!({"BackupArn": point, "TargetTableName": "Copy"}),
+        );
+        assert_eq!(error.code, "ValidationException");
+    }
+}
+
+#[test]
+fn rules_41_42_a_point_goes_cold_and_expires_within_eight_hours() {
+    for mut aws in [
+        TestService::with_fixed_delays(),
+        TestService::adversarial(1),
+    ]
+    .map(TestService::with_vault)
+    {
+        let lifecycle = json!({"MoveToColdStorageAfterDays": 10, "DeleteAfterDays": 100});
+        let created_us = aws.now_us;
+        let point = aws.point(json!({"Lifecycle": lifecycle}));
+        let lasting = aws.point(json!({"Lifecycle": {"DeleteAfterDays": -1}}));
+        let day_s = 86_400;
+        for (age_s, class) in [
+            (10 * day_s - 1, "WARM"),
+            (10 * day_s, "COLD"),
+            (100 * day_s - 1, "COLD"),
+        ] {
+            aws.now_us = created_us + age_s * 1_000_000;
+            assert_eq!(
+                aws.backup_ok("DescribeRecoveryPoint", in_main(&point))["StorageClass"],
+                class
+            );
+        }
+        aws.advance_s(1 + 8 * 3_600);
+        assert_eq!(
+            aws.backup_error("DescribeRecoveryPoint", in_main(&point)),
+            no_such_point()
+        );
+        aws.advance_s(36_500 * day_s);
+        assert_eq!(aws.keys_of(&lasting, "Copy"), ["a"]);
+    }
+}
