@@ -1,6 +1,7 @@
 //! `lookback rehearse` on the example in `tests/clients/runbook`, and on commands with inconclusive results. Needs
 //! `python3`.
 
+mod aws_backup;
 mod suites;
 #[cfg(target_os = "linux")]
 mod time;

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use lookback_command::{INTERRUPTED, counted};
-use lookback_faults::{Fault, PlacedFault};
+use lookback_faults::Fault;
 use lookback_reference_server::scenario::Scenario;
 
 use crate::{Ending, Run, Totals, Verdict};
@@ -73,6 +73,7 @@ impl Display for Verdict {
                     run.ending
                 )?;
                 write_output_and_hints(f, run)?;
+                write_field(f, "note", &run.activity.remarks)?;
                 write_field(f, "hint", hints_without_faults(run))
             }
             Self::OnAnotherClock(run) => {
@@ -212,7 +213,7 @@ fn hints_without_faults(run: &Run) -> impl Iterator<Item = &'static str> {
         ),
         // A client that was never built leaves no rejection behind.
         (
-            rejection.is_empty(),
+            rejection.is_empty() && activity.remarks.is_empty(),
             "each run has no AWS profiles: the command must not name one",
         ),
         (
@@ -245,13 +246,17 @@ fn write_failure(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {
         )?;
     }
     write_output_and_hints(f, run)?;
-    let denies_access = |it: &PlacedFault| it.fault == Fault::AccessDenied;
-    let hint = "check the status in which it ends; here one more try would succeed. If the command is meant to stop here, add --without access_denied";
-    write_field(
-        f,
-        "hint",
-        scenario.faults.iter().any(denies_access).then_some(hint),
-    )
+    for (fault, kind) in [
+        (Fault::AccessDenied, "access_denied"),
+        (Fault::FailJob, "fail_job"),
+    ] {
+        let hint = format!(
+            "check the status in which it ends; here one more try would succeed. If the command is meant to stop here, add --without {kind}"
+        );
+        let has_fault = scenario.faults.iter().any(|it| it.fault == fault);
+        write_field(f, "hint", has_fault.then_some(hint))?;
+    }
+    Ok(())
 }
 
 fn write_unconfirmed_failure(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {

@@ -13,6 +13,7 @@ export interface Fault {
     | "short_page"
     | "access_denied"
     | "stale_read"
+    | "fail_job"
     | "delay";
   /** Such as `PutItem`; default: any operation. */
   operation?: string;

@@ -1,4 +1,4 @@
-// Sends DynamoDB, S3, STS and tagging calls without an explicit endpoint to the active server.
+// Sends DynamoDB, S3, STS, tagging and AWS Backup calls without an explicit endpoint to the active server.
 //
 // A client keeps the endpoint of its first call, and a project may hold several copies of the SDK. So calls are
 // intercepted below the SDK, in Node's HTTP agent, and recognised by their signature and destination.
@@ -7,6 +7,7 @@ import http from "node:http";
 import { homedir } from "node:os";
 import { join } from "node:path";
 
+import { rehearsalEndpoint } from "./options";
 import { directAgent, type Relay, startRelay, type Target } from "./relay";
 
 /** In the User-Agent of clients that were configured with `Server.client`. */
@@ -53,7 +54,13 @@ export function isDefaultHost(host: string): boolean {
   return AWS_HOST.test(host) || configuredHosts.has(host) || bucketOf(host) !== undefined;
 }
 
-function isServed(header: (name: string) => unknown): boolean {
+/** Calls of AWS Backup stay with another emulator that the environment or the configuration file names. */
+function takesAwsBackup(host: string): boolean {
+  return AWS_HOST.test(host) || agentsByHost.has(host) || rehearsalEndpoint() === `http://${host}`;
+}
+
+function isServed(header: (name: string) => unknown, host: string): boolean {
+  if (String(header("authorization")).includes("/backup/aws4_request")) return takesAwsBackup(host);
   return (
     /\/(dynamodb|s3|s3express|sts|tagging)\/aws4_request/.test(String(header("authorization"))) ||
     /\bapi\/(dynamodb|s3|sts)#/.test(String(header("user-agent")))
@@ -61,8 +68,8 @@ function isServed(header: (name: string) => unknown): boolean {
 }
 
 function routeFor(agent: http.Agent, request: http.ClientRequest): (typeof routes)[number] | undefined {
-  if (agent === directAgent || !isServed((name) => request.getHeader(name))) return undefined;
   const host = String(request.getHeader("host"));
+  if (agent === directAgent || !isServed((name) => request.getHeader(name), host)) return undefined;
   const addressed = routes.find((route) => route.host === host);
   if (String(request.getHeader("user-agent")).includes(EXPLICIT_CLIENT)) return addressed;
   const active = routes.at(-1);
@@ -95,7 +102,8 @@ function guardFetch(route: Route): () => void {
     const headers = new Headers(init?.headers ?? request?.headers);
     const address = request?.url ?? String(input);
     const isPresigned = /%2Fs3%2Faws4_request/i.test(address);
-    const url = (isPresigned || isServed((name) => headers.get(name))) && new URL(address);
+    const host = address.split("/")[2] ?? "";
+    const url = (isPresigned || isServed((name) => headers.get(name), host)) && new URL(address);
     if (url && url.origin !== route.endpoint && isDefaultHost(url.host)) {
       throw new Error(`Lookback blocked a call to ${url.origin}: create this client inside the test`);
     }

@@ -12,6 +12,9 @@ export const directAgent = new http.Agent();
 /** A poll, and a response on which a waiter sleeps. */
 const POLL = /\.(Describe|List)/;
 const UNFINISHED = /Status":"(CREATING|UPDATING|DELETING|IN_PROGRESS|ENABLING|DISABLING)"|#ResourceNotFoundException/;
+/** The same for the jobs of AWS Backup, by the path. */
+const JOB_POLL = /^\/(backup|copy|restore)-jobs\/[^?]/;
+const UNFINISHED_JOB = '"CompletionDate":null';
 /** A poll for LatestRestorableDateTime, which has no status to say that it is unfinished. */
 const WINDOW_POLL = /\.DescribeContinuousBackups$/;
 /** After this many in a row, each takes a longer time, so that minutes of short sleeps fit into a test's time limit. */
@@ -54,6 +57,8 @@ export async function startRelay(target: Target, bucketOf: (host: string) => str
       target.clock?.sleeps.noteUnfinishedPoll(windowPolls > 1);
     } else if (POLL.test(String(headers["x-amz-target"]))) {
       answer.on("data", (chunk) => UNFINISHED.test(String(chunk)) && target.clock?.sleeps.noteUnfinishedPoll());
+    } else if (JOB_POLL.test(path)) {
+      answer.on("data", (chunk) => String(chunk).includes(UNFINISHED_JOB) && target.clock?.sleeps.noteUnfinishedPoll());
     }
     pipeline(answer, response, () => undefined);
   }

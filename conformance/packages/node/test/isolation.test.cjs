@@ -65,6 +65,15 @@ test("other services are left alone", async () => {
   assert.equal(response.resume().statusCode, 418);
 });
 
+test("AWS Backup goes to the server, unless the environment names another emulator", async () => {
+  const authorization = signedFor("backup").headers.authorization;
+  const status = async (host) => {
+    const request = http.get(`${process.env.AWS_ENDPOINT_URL}/backup-vaults/`, { headers: { authorization, host } });
+    return (await once(request, "response"))[0].resume().statusCode;
+  };
+  assert.deepEqual([await status("backup.us-east-1.amazonaws.com"), await status(shellHost)], [200, 418]);
+});
+
 test("a call by fetch is blocked", async () => {
   await assert.rejects(fetch(`http://${shellHost}`, signedFor("dynamodb")), /Lookback blocked/);
 });

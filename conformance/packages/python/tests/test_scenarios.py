@@ -153,3 +153,17 @@ def test_the_tags_of_tables_come_from_the_server_inside_moto(lookback):
         for resource_type, name in [("dynamodb:table", "orders"), ("sqs", "alerts")]:
             [found] = tagging.get_resources(ResourceTypeFilters=[resource_type])["ResourceTagMappingList"]
             assert found["ResourceARN"].endswith(name)
+
+
+def test_aws_backup_goes_to_the_server_unless_the_test_gives_it_to_another(lookback, monkeypatch, shell):
+    def names(client):
+        return [vault["BackupVaultName"] for vault in client.list_backup_vaults()["BackupVaultList"]]
+
+    backup = SESSION.client("backup")
+    backup.create_backup_vault(BackupVaultName="ours")
+    assert names(lookback.client("backup")) == ["ours"]
+    with mock_aws(config={"core": {"reset_boto3_session": False}}):
+        assert names(backup) == []
+    for variable in ("AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_BACKUP"):
+        monkeypatch.setenv(variable, shell.endpoint_url)
+        assert names(SESSION.client("backup")) == []

@@ -17,7 +17,7 @@ use crate::partition::regional_url;
 use crate::s3::{Buckets, S3Client};
 use crate::sign::Signer;
 use crate::wire::SignedRequest;
-use crate::{Answer, Need, partition};
+use crate::{Answer, Need, aws_backup, partition};
 use crate::{Caller, Description, Identities, RawAnswer, Request, Target, Unreachable};
 
 /// A DynamoDB-compatible service that is reached over HTTP.
@@ -167,13 +167,24 @@ impl Endpoint {
         credentials: &Credentials,
     ) -> Result<RawAnswer, Unreachable> {
         let (_, _, region) = self.description.identities.of(request.caller);
+        let rest = aws_backup::to_http(request);
+        let (service, request) = match &rest {
+            Some(rest) => (aws_backup::SERVICE, rest),
+            None => ("dynamodb", request),
+        };
         let signer = Signer {
-            service: "dynamodb",
+            service,
             region,
             credentials,
         };
-        let url = self.url.clone();
-        let url = url.unwrap_or_else(|| regional_url("dynamodb", region));
+        // On AWS, the URL may be that of DynamoDB alone, such as its endpoint in a VPC.
+        let is_configurable = rest.is_some() && self.credentials.is_some();
+        let own_url = is_configurable.then(|| std::env::var("AWS_ENDPOINT_URL_BACKUP").ok());
+        let url = own_url
+            .flatten()
+            .filter(|it| !it.is_empty())
+            .or_else(|| self.url.clone());
+        let url = url.unwrap_or_else(|| regional_url(service, region));
         let SignedRequest {
             method,
             url,
@@ -185,11 +196,15 @@ impl Endpoint {
         }
         let (started, body) = (Instant::now(), Some(request.body.clone()));
         let answer = self.http.request(&method, &url, headers, body).await?;
-        Ok(RawAnswer {
+        let raw = RawAnswer {
             status: answer.status,
             headers: answer.headers,
             body: answer.body,
             latency: started.elapsed(),
+        };
+        Ok(match rest {
+            Some(_) => aws_backup::from_response(raw),
+            None => raw,
         })
     }
 }

@@ -96,6 +96,7 @@ pub fn created_table_pointer(operation: &str) -> Option<&'static str> {
         "CreateTable" => Some("/TableName"),
         "RestoreTableFromBackup" | "RestoreTableToPointInTime" => Some("/TargetTableName"),
         "ImportTable" => Some("/TableCreationParameters/TableName"),
+        "StartRestoreJob" => Some("/Metadata/targetTableName"),
         _ => None,
     }
 }

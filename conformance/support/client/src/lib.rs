@@ -11,6 +11,8 @@
 pub mod account;
 mod answer;
 #[doc(hidden)]
+pub mod aws_backup;
+#[doc(hidden)]
 pub mod capability;
 pub mod clock;
 mod compat;

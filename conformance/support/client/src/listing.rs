@@ -31,6 +31,8 @@ pub struct Listing {
     entries: &'static str,
     /// The member of a page that holds the cursor, and the member of a request that takes it.
     cursor: (&'static str, &'static str),
+    /// Makes a request for the operation's service.
+    request: fn(&str, &Value) -> Request,
 }
 
 impl Listing {
@@ -39,12 +41,14 @@ impl Listing {
         operation: "ListTables",
         entries: "TableNames",
         cursor: ("LastEvaluatedTableName", "ExclusiveStartTableName"),
+        request: Request::of,
     };
     /// ListBackups.
     pub const BACKUPS: Self = Self {
         operation: "ListBackups",
         entries: "BackupSummaries",
         cursor: ("LastEvaluatedBackupArn", "ExclusiveStartBackupArn"),
+        request: Request::of,
     };
     /// ListExports.
     pub const EXPORTS: Self = Self::with_token("ListExports", "ExportSummaries");
@@ -55,6 +59,15 @@ impl Listing {
             operation,
             entries,
             cursor: ("NextToken", "NextToken"),
+            request: Request::of,
+        }
+    }
+
+    /// An operation of AWS Backup.
+    pub const fn of_aws_backup(operation: &'static str, entries: &'static str) -> Self {
+        Self {
+            request: crate::aws_backup::request,
+            ..Self::with_token(operation, entries)
         }
     }
 
@@ -73,7 +86,7 @@ impl Listing {
         loop {
             let request = Request {
                 caller,
-                ..Request::of(self.operation, &body)
+                ..(self.request)(self.operation, &body)
             };
             let answer = Answer::new(backoff.clone().send(target, &request).await?);
             if answer.not_implemented().is_some() {

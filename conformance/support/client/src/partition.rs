@@ -64,7 +64,7 @@ pub(crate) struct EndpointVariant {
 }
 
 impl EndpointVariant {
-    /// The URL of `dynamodb`, `s3` or `sts` in a region.
+    /// The URL of `dynamodb`, `s3`, `sts` or `backup` in a region.
     pub fn url(self, service: &str, region: &str) -> String {
         let partition = of(region);
         let (infix, domain) = match (self.is_dual_stack, service) {
@@ -73,8 +73,9 @@ impl EndpointVariant {
             (true, _) => ("", partition.dual_stack_domain),
         };
         // In GovCloud, the ordinary endpoints of DynamoDB and STS are their FIPS endpoints.
-        let is_fips_anyway =
-            partition.name == "aws-us-gov" && service != "s3" && !self.is_dual_stack;
+        let is_fips_anyway = partition.name == "aws-us-gov"
+            && matches!(service, "dynamodb" | "sts")
+            && !self.is_dual_stack;
         let fips = if self.is_fips && !is_fips_anyway {
             "-fips"
         } else {

@@ -26,6 +26,9 @@ pub const BACKUP_GB_MONTH: f64 = 0.10;
 pub const PITR_GB_MONTH: f64 = 0.20;
 /// A restore, by the size of the table and its indexes.
 pub const RESTORE_GB: f64 = 0.15;
+/// A restore from the cold storage of AWS Backup.
+#[doc(hidden)]
+pub const COLD_RESTORE_GB: f64 = 0.20;
 /// A full export, by the size of the table.
 pub const FULL_EXPORT_GB: f64 = 0.10;
 /// An incremental export, by the size of the changes, and at least for [`INCREMENTAL_EXPORT_BYTES_MIN`].
@@ -40,6 +43,9 @@ pub const S3_WRITE_REQUEST: f64 = 0.005 / 1e3;
 pub const S3_READ_REQUEST: f64 = 0.0004 / 1e3;
 /// Data that DynamoDB or S3 sends to a machine outside AWS.
 pub const TRANSFER_OUT_GB: f64 = 0.09;
+/// Data that a restore takes to another region.
+#[doc(hidden)]
+pub const TRANSFER_BETWEEN_REGIONS_GB: f64 = 0.02;
 
 /// The size of a write unit.
 pub const WRITE_UNIT_BYTES: u64 = 1024;

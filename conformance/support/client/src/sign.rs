@@ -17,7 +17,7 @@ pub type Headers = Vec<(String, String)>;
 /// The scope and the credentials of a signature.
 #[derive(Clone, Copy, Debug)]
 pub struct Signer<'a> {
-    /// The signing name of the service: `dynamodb`, `s3` or `sts`.
+    /// The signing name of the service: `dynamodb`, `s3`, `sts` or `backup`.
     pub service: &'a str,
     pub region: &'a str,
     /// The credentials to sign with.

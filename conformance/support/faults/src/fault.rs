@@ -28,13 +28,15 @@ pub enum Fault {
     AccessDenied,
     /// An eventually consistent read of a table misses the writes of the last second. Other calls are unaffected.
     StaleRead,
+    /// A job of AWS Backup is accepted, and ends FAILED, as for want of a permission. Other operations are unaffected.
+    FailJob,
 }
 
 /// The operations that read items, by default with eventual consistency.
 const READS: [&str; 4] = ["GetItem", "BatchGetItem", "Query", "Scan"];
 
-/// The operations of DynamoDB and S3 whose results come in pages.
-const PAGED: [&str; 10] = [
+/// The operations of DynamoDB, S3 and AWS Backup whose results come in pages.
+const PAGED: [&str; 15] = [
     "Scan",
     "Query",
     "ListTables",
@@ -45,6 +47,11 @@ const PAGED: [&str; 10] = [
     "ListContributorInsights",
     "ListObjects",
     "ListObjectsV2",
+    "ListBackupVaults",
+    "ListBackupJobs",
+    "ListRestoreJobs",
+    "ListRecoveryPointsByBackupVault",
+    "ListRecoveryPointsByResource",
 ];
 
 /// How much of a request the service executes.
@@ -52,7 +59,7 @@ const PAGED: [&str; 10] = [
 pub enum Extent {
     /// The whole request.
     Whole,
-    /// Only part of a batch, a page, an export or an import.
+    /// Only part of a batch, a page, an export, an import or a job.
     Part,
 }
 
@@ -77,6 +84,7 @@ impl Fault {
         match operation {
             "BatchWriteItem" | "BatchGetItem" => Some(Self::Unprocessed),
             "ExportTableToPointInTime" | "ImportTable" => Some(Self::AccessDenied),
+            "StartBackupJob" | "StartCopyJob" | "StartRestoreJob" => Some(Self::FailJob),
             _ => PAGED.contains(&operation).then_some(Self::ShortPage),
         }
     }
@@ -85,7 +93,7 @@ impl Fault {
     #[doc(hidden)]
     pub fn affects(&self, operation: &str) -> bool {
         match self {
-            Self::Unprocessed | Self::ShortPage | Self::AccessDenied => {
+            Self::Unprocessed | Self::ShortPage | Self::AccessDenied | Self::FailJob => {
                 Self::partial(operation).as_ref() == Some(self)
             }
             Self::StaleRead => READS.contains(&operation),

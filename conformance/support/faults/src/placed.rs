@@ -50,8 +50,9 @@ impl PlacedFault {
             .fold(seed, |key, byte| seeded_rng(key, byte.into()).rand_u64());
         let mut rng = seeded_rng(key, nth);
         let decay = (FULL_RATE_CALLS / nth as f64).min(1.0);
-        // Only the first transfer fails, so that one more try is enough.
-        let partial = Fault::partial(operation).filter(|it| *it != Fault::AccessDenied || nth == 1);
+        // Only the first transfer or job of a kind fails, so that one more try is enough.
+        let is_failure = |it: &Fault| matches!(it, Fault::AccessDenied | Fault::FailJob);
+        let partial = Fault::partial(operation).filter(|it| !is_failure(it) || nth == 1);
         let fault = if let Some(partial) = partial.filter(|_| rng.rand_float() < rate * decay) {
             partial
         } else if rng.rand_float() < rate * decay {
@@ -98,6 +99,7 @@ impl fmt::Display for PlacedFault {
             Fault::Unprocessed => write!(f, "{call} returned UnprocessedItems"),
             Fault::ShortPage => write!(f, "{call} returned a short page"),
             Fault::AccessDenied => write!(f, "{call} ended FAILED with S3AccessDenied"),
+            Fault::FailJob => write!(f, "the job of {call} ended FAILED"),
             Fault::StaleRead => write!(f, "{call} missed the writes of the last second"),
         }?;
         self.test

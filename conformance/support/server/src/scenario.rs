@@ -117,7 +117,7 @@ impl TryFrom<Entry> for ValidFault {
         if !fault.affects(&operation) {
             return Err(format!(
                 "this fault has no effect on {operation}: \"unprocessed\" needs a batch operation, \"short_page\" one with \
-                 pages, \"stale_read\" a read of items, and \"access_denied\" an export or import"
+                 pages, \"stale_read\" a read of items, \"access_denied\" an export or import, and \"fail_job\" the start of a job"
             ));
         }
         let mut placed = PlacedFault::new(&operation, nth, fault);

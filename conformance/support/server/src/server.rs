@@ -6,7 +6,7 @@
 //!                       ├── health                    GET /_lookback/health
 //!                       ├── s3_api ── storage         signed for s3, no X-Amz-Target
 //!                       ├── tagging                   GetResources of the tagging service
-//!                       └── operation ── backend      POST /
+//!                       └── operation ── backend      POST /, and the routes of AWS Backup
 //! ```
 //!
 //! The Authorization header identifies the caller, but **signatures are not verified**.

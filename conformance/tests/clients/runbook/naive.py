@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from transport import Client, advance_clock
 
-db, s3 = (Client(service, use_boto3=False) for service in ("dynamodb", "s3"))
+db, s3, vaults = (Client(service, use_boto3=False) for service in ("dynamodb", "s3", "backup"))
 ORDERS = {"TableName": "orders"}
 ARN = "arn:aws:dynamodb:us-east-1:111122223333:table/orders"
 ITEMS = [{"id": {"S": f"order-{number}"}} for number in range(10)]
@@ -254,6 +254,48 @@ def time_zone() -> object:
     shop()
     created = int(describe("orders")["CreationDateTime"])
     return time.mktime(time.gmtime(created)) == created
+
+
+JOB = {"BackupVaultName": "main", "ResourceArn": ARN, "IamRoleArn": "role", "IdempotencyToken": "nightly"}
+
+
+def backup_job() -> dict:
+    """Back the table up with AWS Backup, and return the description of the ended job."""
+    shop()
+    vaults.call("CreateBackupVault", BackupVaultName="main")
+    started = vaults.call("StartBackupJob", **JOB)
+    advance_clock(24 * 3600)
+    return vaults.call("DescribeBackupJob", **started)
+
+
+@script
+def fail_job() -> object:
+    return backup_job()["State"] == "COMPLETED"
+
+
+@script
+def job_start() -> object:
+    job = backup_job()
+    return job["InitiationDate"] - job["CreationDate"] < 600
+
+
+@script
+def job_time() -> object:
+    job = backup_job()
+    return job["CompletionDate"] - job["InitiationDate"] < 600
+
+
+@script
+def job_rules() -> object:
+    backup_job()
+    return vaults.attempt("StartBackupJob", {**JOB, "IamRoleArn": "another"}) == "InvalidParameterValueException"
+
+
+@script
+def point_listing() -> object:
+    for name in ("first", "second"):
+        vaults.call("CreateBackupVault", BackupVaultName=name)
+    return vaults.call("ListBackupVaults")["BackupVaultList"][0]["BackupVaultName"] == "second"
 
 
 if not SCRIPTS[sys.argv[1]]():

@@ -10,6 +10,20 @@ HOST, PORT = os.environ["LOOKBACK_REHEARSAL_ENDPOINT"].removeprefix("http://").s
 # As in the SDKs' standard retry mode.
 ATTEMPTS = 3
 RETRIED = ("ThrottlingException", "ProvisionedThroughputExceededException", "SlowDown", "Internal", "Connection")
+RETRIED += ("ServiceUnavailable",)
+BACKUP_ROUTES = {
+    "CreateBackupVault": "PUT /backup-vaults/{BackupVaultName}",
+    "ListBackupVaults": "GET /backup-vaults/",
+    "PutBackupVaultAccessPolicy": "PUT /backup-vaults/{BackupVaultName}/access-policy",
+    "ListRecoveryPointsByBackupVault": "GET /backup-vaults/{BackupVaultName}/recovery-points/",
+    "StartBackupJob": "PUT /backup-jobs",
+    "DescribeBackupJob": "GET /backup-jobs/{BackupJobId}",
+    "StartCopyJob": "PUT /copy-jobs",
+    "DescribeCopyJob": "GET /copy-jobs/{CopyJobId}",
+    "StartRestoreJob": "PUT /restore-jobs",
+    "DescribeRestoreJob": "GET /restore-jobs/{RestoreJobId}",
+    "PutRestoreValidationResult": "PUT /restore-jobs/{RestoreJobId}/validations",
+}
 
 
 class ServiceError(Exception):
@@ -19,7 +33,13 @@ class ServiceError(Exception):
 
 
 def exchange(line: str, headers: dict[str, str], body: bytes) -> tuple[int, bytes]:
-    """Send one request. http.client takes longer to import than the whole runbook takes to run."""
+    """Send one request, and return the status and the body of its response."""
+    head, body = exchange_whole(line, headers, body)
+    return int(head.split()[1]), body
+
+
+def exchange_whole(line: str, headers: dict[str, str], body: bytes) -> tuple[str, bytes]:
+    """Return the head and the body. http.client takes longer to import than the whole runbook takes to run."""
     headers = {"Host": HOST, "Content-Length": str(len(body)), **headers}
     head = f"{line} HTTP/1.0\r\n" + "".join(f"{name}: {value}\r\n" for name, value in headers.items())
     with socket.create_connection((HOST, int(PORT))) as connection:
@@ -27,7 +47,8 @@ def exchange(line: str, headers: dict[str, str], body: bytes) -> tuple[int, byte
         response = connection.makefile("rb").read()
     if not response:
         raise ConnectionResetError
-    return int(response.split()[1]), response.partition(b"\r\n\r\n")[2]
+    response_head, _, response_body = response.partition(b"\r\n\r\n")
+    return response_head.decode(), response_body
 
 
 def advance_clock(seconds: float) -> float:
@@ -36,13 +57,15 @@ def advance_clock(seconds: float) -> float:
 
 
 class Client:
-    def __init__(self, service: str, *, use_boto3: bool) -> None:
+    def __init__(self, service: str, *, use_boto3: bool, account: str = "", region: str = "") -> None:
         self.service = service
+        self.account = account or os.environ["AWS_ACCESS_KEY_ID"]
+        self.region = region or "us-east-1"
         self.sdk = None
         if use_boto3:
             import boto3
 
-            self.sdk = boto3.client(service)
+            self.sdk = boto3.client(service, self.region, aws_access_key_id=self.account, aws_secret_access_key="x")
 
     def call(self, operation: str, **request: object) -> dict:
         if self.sdk:
@@ -65,12 +88,17 @@ class Client:
 
     def attempt(self, operation: str, request: dict) -> dict | str:
         """Return the response or the error code."""
-        scope = f"{os.environ['AWS_ACCESS_KEY_ID']}/20260101/us-east-1/{self.service}/aws4_request"
+        scope = f"{self.account}/20260101/{self.region}/{self.service}/aws4_request"
         headers = {"Authorization": f"AWS4-HMAC-SHA256 Credential={scope}, SignedHeaders=host, Signature=0"}
         if self.service == "dynamodb":
             headers["X-Amz-Target"] = f"DynamoDB_20120810.{operation}"
             status, body = exchange("POST /", headers, json.dumps(request).encode())
             return json.loads(body or "{}") if status == 200 else json.loads(body)["__type"].rpartition("#")[2]
+        if self.service == "backup":
+            query = f"?nextToken={request['NextToken']}" if "NextToken" in request else ""
+            line = BACKUP_ROUTES[operation].format_map(request) + query
+            head, body = exchange_whole(line, headers, json.dumps(request).encode())
+            return head.partition("x-amzn-errortype: ")[2].partition("\r")[0] or json.loads(body or "{}")
         if "IfNoneMatch" in request:
             headers["If-None-Match"] = request["IfNoneMatch"]
         line = f"{'GET' if operation == 'GetObject' else 'PUT'} /{request['Bucket']}/{request.get('Key', '')}"

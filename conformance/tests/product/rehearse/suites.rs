@@ -33,6 +33,7 @@ fn every_fault_and_choice_fails_a_script_that_works_without_it() {
             "unprocessed" => "BatchWriteItem",
             "short_page" | "stale_read" => "Scan",
             "access_denied" => "ExportTableToPointInTime",
+            "fail_job" => "StartBackupJob",
             _ => "ListTables",
         };
         let (choices, faults) = match choices.contains(name) {

@@ -22,6 +22,7 @@ from weakref import WeakKeyDictionary
 
 DATA_SERVICES = {"dynamodb", "dynamodbstreams", "s3"}
 _TAGGING = "resourcegroupstaggingapi"
+_BACKUP = "backup"
 _names_dynamodb = ContextVar("names_dynamodb", default=False)
 """Whether the current call of the tagging service asks about DynamoDB's resources."""
 _MOTO_KEY = "FOOBARKEY"
@@ -105,6 +106,10 @@ class _Handlers:
         self._url = client.meta.endpoint_url
         builtins = getattr(client._ruleset_resolver, "_builtins", {})
         self._is_explicit = isinstance(builtins.get("SDK::Endpoint"), _ExplicitUrl)
+        if self._service == _BACKUP:
+            # A test may have given AWS Backup to another emulator, by the environment or the configuration file.
+            own = (None, "", os.environ.get("LOOKBACK_REHEARSAL_ENDPOINT"))
+            self._is_explicit |= builtins.get("SDK::Endpoint") not in own
         self._signer = client._request_signer
         self._chosen_key = _chosen_key(self._signer._credentials)
         # Older versions of botocore have no event by which a single request gets other credentials.
@@ -120,7 +125,7 @@ class _Handlers:
     def route(self) -> Route | None:
         if self._is_explicit or not routes:
             return None
-        is_shared = self._service == "sts" or (self._service == _TAGGING and not _names_dynamodb.get())
+        is_shared = self._service in {"sts", _BACKUP} or (self._service == _TAGGING and not _names_dynamodb.get())
         yields = is_shared or routes[-1].yields_to_moto
         return None if yields and self._is_mocked_by_moto() else routes[-1]
 
@@ -181,7 +186,7 @@ class _Handlers:
 
 
 def _attach(client: Any) -> None:
-    if client.meta.service_model.service_name in {*DATA_SERVICES, "sts", _TAGGING}:
+    if client.meta.service_model.service_name in {*DATA_SERVICES, "sts", _TAGGING, _BACKUP}:
         client.meta._lookback = _Handlers(client)
 
 

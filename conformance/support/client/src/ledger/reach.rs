@@ -10,7 +10,7 @@ use serde::de::{Deserializer as _, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::statement;
-use crate::Request;
+use crate::{Request, aws_backup};
 
 const SERVICE: &str = "DynamoDB_20120810.";
 const READING_VERBS: [&str; 7] = [
@@ -46,9 +46,10 @@ fn target_header(request: &Request) -> Option<&str> {
     }
 }
 
-/// The operation of DynamoDB that the service is asked for; empty if there is none.
+/// The operation of DynamoDB or AWS Backup that the service is asked for; empty if there is none.
 pub fn operation(request: &Request) -> &str {
     let operation = target_header(request).and_then(|it| it.strip_prefix(SERVICE));
+    let operation = operation.or_else(|| aws_backup::operation(request));
     operation.unwrap_or_default()
 }
 
@@ -60,6 +61,9 @@ pub fn of(request: &Request) -> Result<Vec<Reached>, String> {
     let is_read = READING_VERBS.iter().any(|it| verb.1.starts_with(it));
     if is_read && verb.1.bytes().all(|it| it.is_ascii_alphanumeric()) {
         return Ok(Vec::new());
+    }
+    if let Some(operation) = aws_backup::operation(request) {
+        return of_aws_backup(operation, &request.body);
     }
     if let Some(header) = header.filter(|it| !it.starts_with(SERVICE)) {
         return Err(format!("{header} is no operation of DynamoDB"));
@@ -124,6 +128,19 @@ pub fn of(request: &Request) -> Result<Vec<Reached>, String> {
         "ExecuteTransaction" => statements("TransactStatements/[]/Statement"),
         _ if members(body.clone()?)?.is_empty() => Ok(Vec::new()),
         _ => Err("its operation is not known".to_owned()),
+    }
+}
+
+/// No run creates a vault or a recovery point, so none may change or delete one.
+fn of_aws_backup(operation: &str, body: &[u8]) -> Result<Vec<Reached>, String> {
+    match operation {
+        "StartRestoreJob" => {
+            let body = serde_json::from_slice(body).map_err(|error| error.to_string())?;
+            let names = texts(body, "Metadata/targetTableName")?;
+            Ok(names.into_iter().map(Reached::Table).collect())
+        }
+        "PutRestoreValidationResult" => Ok(Vec::new()),
+        _ => Err("vaults and recovery points are never a run's own".to_owned()),
     }
 }
 

@@ -49,17 +49,29 @@ const CHOICES: [(Kind, &str, &str); 19] = [
     (Kind::RestoreTime, LONG_WAITS, "restores took up to an hour, and polling did not shorten a wait"),
 ];
 
+/// The same for AWS Backup.
+#[rustfmt::skip]
+const AWS_BACKUP_CHOICES: [(Kind, &str, &str); 4] = [
+    (Kind::JobStart, "job_start", "backup jobs started up to 8 hours late, and read the table then or at the request"),
+    (Kind::JobTime, "job_time", "jobs of AWS Backup took up to 80 minutes, or hours from cold storage"),
+    (Kind::JobRules, "job_rules", "AWS Backup accepted requests that it could have rejected, or restored with AWS's own key"),
+    (Kind::PointListing, "point_listing", "listings of AWS Backup were shuffled, had short pages, and lagged by up to 2 minutes"),
+];
+
 impl Choice {
+    /// In the order of their drawing. New ones come last, so that a seed keeps its other choices.
     fn all() -> impl Iterator<Item = Self> {
-        CHOICES
-            .into_iter()
-            .map(|(kind, name, description)| Self {
-                kind: Some(kind),
-                name,
-                description,
-            })
-            // It is drawn last, so that a seed keeps its other choices.
-            .chain([TIME_ZONE])
+        let choice = |(kind, name, description)| Self {
+            kind: Some(kind),
+            name,
+            description,
+        };
+        let earlier = CHOICES.into_iter().map(choice).chain([TIME_ZONE]);
+        earlier.chain(AWS_BACKUP_CHOICES.map(choice))
+    }
+
+    pub(super) fn is_of_aws_backup(&self) -> bool {
+        AWS_BACKUP_CHOICES.iter().any(|it| it.1 == self.name)
     }
 
     pub(super) fn names() -> String {

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use lookback_client::aws_backup;
 use lookback_faults::{Fault, PlacedFault};
 
 use super::choice::BACKUPS_ENABLING;
@@ -14,6 +15,7 @@ use super::set_ups::{Mark, SetUps};
 use super::{ACCOUNT, Choice, Exclusion, Scenario};
 use crate::server::clock::ClockKind;
 use crate::server::patience::{Patience, is_read, request_hash};
+use crate::server::scheduler::Model;
 use crate::server::{Config, Error, Running, Server, new_service};
 use test_servers::TestServer;
 use time::Time;
@@ -29,7 +31,7 @@ const REMEMBERED_READS_MAX: usize = 10_000;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Activity {
-    /// The number of DynamoDB and S3 calls.
+    /// The number of calls of DynamoDB, S3 and AWS Backup.
     pub calls: u64,
     /// The scenario that repeats the session: its choices, and the faults that were injected.
     pub scenario: Scenario,
@@ -62,6 +64,10 @@ pub struct Activity {
     /// The operation, error and message of the last request other than to S3, if the server has rejected it.
     #[doc(hidden)]
     pub last_rejection: Option<String>,
+    has_called_aws_backup: bool,
+    /// What AWS Backup has done without an error response, and the client may have overlooked.
+    #[doc(hidden)]
+    pub remarks: Vec<String>,
 }
 
 /// One run of a scenario.
@@ -198,6 +204,16 @@ impl Session {
         for test in &state.tests {
             test.add_to(&mut activity);
         }
+        // Without such a call these choices have done nothing, so they are neither shrunk nor saved.
+        if !activity.has_called_aws_backup {
+            activity
+                .scenario
+                .choices
+                .retain(|it| !it.is_of_aws_backup());
+        } else if state.calls_by_operation.contains_key("ListBackups") {
+            let remark = "ListBackups of DynamoDB never lists the recovery points of AWS Backup";
+            activity.remarks.push(remark.to_owned());
+        }
         activity
     }
 
@@ -272,6 +288,14 @@ impl Session {
         });
     }
 
+    pub(crate) fn record_remarks(&self, model: &mut Model) {
+        if let Some(service) = model.backend.files() {
+            service
+                .aws_backup_remarks()
+                .clone_into(&mut self.state().activity.remarks);
+        }
+    }
+
     /// Counts a call. Returns its fault, and whether it repeats a read that was served.
     pub(crate) fn record(&self, operation: &str, content: &[u8]) -> (Option<Fault>, bool) {
         let request = request_hash(operation, content);
@@ -287,6 +311,7 @@ impl Session {
             },
         );
         state.activity.has_created_table |= matches!(operation, "CreateTable" | "ImportTable");
+        state.activity.has_called_aws_backup |= aws_backup::is_operation(operation);
         let nth = state
             .calls_by_operation
             .entry(operation.to_owned())
@@ -380,6 +405,20 @@ mod tests {
         assert!(text.contains("Query") && text.contains("backup_time"));
         assert!(
             !text.contains("Scan") && !text.contains("the answer") && !text.contains("backup_cut")
+        );
+    }
+
+    #[test]
+    fn the_choices_of_aws_backup_count_only_for_a_client_that_calls_it() {
+        let has_them = |operation| {
+            let session = Session::random(1, &[]);
+            session.record(operation, b"");
+            let choices = session.activity().scenario.choices;
+            choices.iter().any(Choice::is_of_aws_backup)
+        };
+        assert_eq!(
+            ["CreateBackup", "StartBackupJob"].map(has_them),
+            [false, true]
         );
     }
 

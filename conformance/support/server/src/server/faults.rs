@@ -33,7 +33,7 @@ pub const BODY_BYTES_MAX: usize = 64 * 1024;
 
 const USAGE: &str = "send a list of {\"operation\": \"PutItem\", \"nth\": 1, \"kind\": \"lose_answer\"}; without \"operation\" \
                    any; \"rate\": 0.1 with \"seed\": 7 instead of \"nth\"; kinds: lose_request, lose_answer, throttle, \
-                   server_error, unprocessed, short_page, access_denied, stale_read, delay (with \"delay_ms\")";
+                   server_error, unprocessed, short_page, access_denied, stale_read, fail_job, delay (with \"delay_ms\")";
 
 /// The JSON form of a [`Rule`].
 #[derive(Debug, Serialize, Deserialize)]
@@ -59,7 +59,7 @@ pub(crate) struct Entry {
 const DELAY: &str = "delay";
 
 /// The `kind` of each fault that has no parameter.
-pub(crate) const KINDS: [(&str, Fault); 8] = [
+pub(crate) const KINDS: [(&str, Fault); 9] = [
     ("lose_request", Fault::LoseRequest),
     ("lose_answer", Fault::LoseAnswer),
     ("throttle", Fault::Throttle),
@@ -68,6 +68,7 @@ pub(crate) const KINDS: [(&str, Fault); 8] = [
     ("short_page", Fault::ShortPage),
     ("access_denied", Fault::AccessDenied),
     ("stale_read", Fault::StaleRead),
+    ("fail_job", Fault::FailJob),
 ];
 
 /// Responds to `GET`.
@@ -96,10 +97,11 @@ pub fn add(plan: &mut Plan, body: &[u8]) -> Result<String, String> {
     Ok(show(plan))
 }
 
-/// Whether a fault can name this operation of DynamoDB or S3.
+/// Whether a fault can name this operation of DynamoDB, S3 or AWS Backup.
 pub(crate) fn is_operation(name: &str) -> bool {
     shape::api().is_ok_and(|api| api.operations.contains_key(name))
         || super::s3_faults::is_operation(name)
+        || lookback_client::aws_backup::is_operation(name)
 }
 
 /// Validates the JSON form of a rule, and converts it.

@@ -1,5 +1,6 @@
 //! Routes HTTP requests and limits their size (WIRE-001, WIRE-015).
 
+mod aws_backup;
 mod call;
 mod rehearsal;
 mod reply;
@@ -25,7 +26,7 @@ use super::clock::{Clock, ClockKind};
 use super::connections::ConnectionDropped;
 use super::patience::{JUMP_US_MAX, Patience};
 use super::s3_api::S3Api;
-use super::s3_api::request::is_s3;
+use super::s3_api::request::{is_s3, signing_caller};
 use super::scheduler::Scheduler;
 use super::{control, faults, health, operation, origin, other_services, s3_faults, tagging};
 use crate::scenario::{Session, skip_to_awaited_event};
@@ -123,7 +124,9 @@ pub(super) async fn respond(
     }
     let response = route(state, request).await;
     if let Some(session) = &state.session {
-        session.lead_client(&mut *state.scheduler.lock().await);
+        let mut model = state.scheduler.lock().await;
+        session.lead_client(&mut model);
+        session.record_remarks(&mut model);
     }
     response
 }
@@ -158,25 +161,20 @@ async fn route(state: &State, request: Request) -> Result<Response, ConnectionDr
         return Ok(state.to_response(Box::pin(state.tagging_reply(&caller, body)).await));
     }
     if let Some(service) = other_services::service(&parts) {
-        return Ok(Box::pin(other_services::reject(&service, &parts, body)).await);
+        return match signing_caller(&parts) {
+            Some(caller) if service == lookback_client::aws_backup::SERVICE => {
+                Box::pin(aws_backup::respond(state, caller, &parts, body)).await
+            }
+            _ => Ok(Box::pin(other_services::reject(&service, &parts, body)).await),
+        };
     }
     let reply = handle(state, &parts, body).await;
-    if let Some(session) = &state.session
+    if (state.session.is_some() || reply.fault.is_some())
         && !parts.uri.path().starts_with(control::PREFIX)
     {
         let target = parts.headers.get("x-amz-target");
         let name = operation::name(target.and_then(|it| it.to_str().ok()));
-        let is_rejected = reply.status.is_client_error() && reply.fault.is_none();
-        session.record_response(name, is_rejected.then_some(&reply.body[..]));
-        if name == "DescribeContinuousBackups" {
-            session.record_window(&reply.body);
-        }
-    }
-    if let Some(fault) = &reply.fault {
-        if fault.breaks_connection() {
-            return Err(ConnectionDropped);
-        }
-        tokio::time::sleep(fault.delay()).await;
+        state.deliver(name, &reply).await?;
     }
     Ok(state.to_response(reply))
 }
@@ -270,6 +268,24 @@ fn check_head(parts: &Parts) -> Result<(), &'static str> {
 impl State {
     pub(super) fn with_accounts(self, accounts: Accounts) -> Self {
         Self { accounts, ..self }
+    }
+
+    /// Tells the session of the response to an operation, and lets its fault lose or delay it.
+    async fn deliver(&self, operation: &str, reply: &Reply) -> Result<(), ConnectionDropped> {
+        if let Some(session) = &self.session {
+            let is_rejected = reply.status.is_client_error() && reply.fault.is_none();
+            session.record_response(operation, is_rejected.then_some(&reply.body[..]));
+            if operation == "DescribeContinuousBackups" {
+                session.record_window(&reply.body);
+            }
+        }
+        if let Some(fault) = &reply.fault {
+            if fault.breaks_connection() {
+                return Err(ConnectionDropped);
+            }
+            tokio::time::sleep(fault.delay()).await;
+        }
+        Ok(())
     }
 
     async fn now_us(&self) -> i64 {

@@ -1,4 +1,4 @@
-//! Executes one DynamoDB operation.
+//! Executes one operation of DynamoDB or AWS Backup.
 //!
 //! An SDK waiter polls immediately and then sleeps for 20 seconds. To spare it that sleep, a `Describe*` call that finds a
 //! transitional status is repeated: after a short wait on the real clock, or after the automatic clock
@@ -169,7 +169,10 @@ impl Model {
             && request.name().starts_with("Describe")
             && answer
                 .as_ref()
-                .is_some_and(|answer| has_transitional_status(&answer.body));
+                .is_some_and(|answer| match request.name().ends_with("Job") {
+                    true => is_unfinished_job(&answer.body),
+                    false => has_transitional_status(&answer.body),
+                });
         // A waiter ends at the table's status, and an SDK retries a second index a few times. A jump at either would hide that a
         // script does not wait for its index.
         let is_shown = request.shows_unready_index
@@ -236,6 +239,10 @@ fn has_transitional_status(body: &[u8]) -> bool {
                 .is_some_and(|rest| rest.starts_with('"'))
         })
     })
+}
+
+fn is_unfinished_job(body: &[u8]) -> bool {
+    std::str::from_utf8(body).is_ok_and(|it| it.contains(r#""CompletionDate":null"#))
 }
 
 fn has_active_table(body: &[u8]) -> bool {

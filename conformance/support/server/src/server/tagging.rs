@@ -8,7 +8,7 @@ use lookback_reference::Caller;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::s3_api::request::{credential, signing_account};
+use super::s3_api::request::signing_caller;
 
 /// The media type of the service's responses.
 pub const CONTENT_TYPE: &str = "application/x-amz-json-1.1";
@@ -46,9 +46,7 @@ pub fn caller(parts: &Parts) -> Option<Caller> {
     if parts.headers.get("x-amz-target")? != TARGET {
         return None;
     }
-    let credential = credential(parts)?;
-    let region = credential.rsplit('/').nth(2)?;
-    Some(Caller::new(&signing_account(parts)?, region))
+    signing_caller(parts)
 }
 
 fn service_of(arn: &str) -> &str {

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod auto_clock;
+mod aws_backup;
 mod client;
 mod clock_protocol;
 mod double;

@@ -7,6 +7,7 @@
     clippy::panic
 )]
 
+mod aws_backup;
 mod cases;
 mod exports;
 mod files;
@@ -16,6 +17,11 @@ use bolero::check;
 
 /// Separates the parts of an input.
 const SEPARATOR: &str = "\n%%\n";
+
+#[test]
+fn aws_backup() {
+    check!().with_iterations(0).for_each(aws_backup::check);
+}
 
 #[test]
 fn cases() {

@@ -41,6 +41,8 @@ impl TestServer {
         all.is_wait_skipped |= own.is_wait_skipped;
         all.has_unmarked_set_up |= own.has_unmarked_set_up;
         all.has_created_table |= own.has_created_table;
+        all.has_called_aws_backup |= own.has_called_aws_backup;
+        all.remarks.extend(own.remarks);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use lookback_protocol::error::{ErrorCode, ServiceError};
@@ -66,6 +66,17 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
         Ok(caller) => caller,
         Err(error) => return state.error_reply(StatusCode::BAD_REQUEST, &error).await,
     };
+    execute(state, parts, caller, target.map(Cow::into_owned), body).await
+}
+
+/// Runs an operation of DynamoDB or AWS Backup, with the fault that is due.
+pub(super) async fn execute(
+    state: &State,
+    parts: &Parts,
+    caller: Caller,
+    target: Option<String>,
+    body: Bytes,
+) -> Reply {
     let name = operation::name(target.as_deref());
     let fault = state.next_fault(name, &caller, &body);
     let signed = state
@@ -75,7 +86,7 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
     let (fault, jump_us_max) = state.before_call(name, &body, fault, signed).await;
     let request = OperationRequest {
         caller,
-        target: target.map(Cow::into_owned),
+        target,
         body,
         fault,
         jump_us_max,

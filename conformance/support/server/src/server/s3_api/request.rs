@@ -86,6 +86,13 @@ pub(crate) fn signing_account(parts: &Parts) -> Option<String> {
     }
 }
 
+/// The account and the region that a request is signed for.
+pub(crate) fn signing_caller(parts: &Parts) -> Option<Caller> {
+    let credential = credential(parts)?;
+    let region = credential.rsplit('/').nth(2)?;
+    Some(Caller::new(signing_account(parts)?, region))
+}
+
 /// Removes the signature, without verifying it, and decodes an `aws-chunked` body.
 ///
 /// # Errors

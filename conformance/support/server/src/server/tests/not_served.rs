@@ -48,11 +48,11 @@ async fn a_request_to_another_service_gets_an_error_in_that_services_protocol() 
         ),
         (
             "backup",
-            "PUT /backup-jobs",
+            "PUT /backup/plans/",
             irrelevant_header,
             "{}",
             "json",
-            "PUT /backup-jobs of backup",
+            "PUT /backup/plans/ of AWS Backup",
         ),
         (
             "sns",

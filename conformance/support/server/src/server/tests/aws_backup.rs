@@ -1,0 +1,231 @@
+//! AWS Backup over HTTP. "Rule N" cites `corpus/aws-backup.md`.
+
+use std::num::NonZeroUsize;
+
+use lookback_reference::{Choices, Settings};
+use serde_json::{Value, json};
+
+use super::client::{Client, RawResponse, authorization, operation, request, round_trip};
+use crate::server::clock::ClockKind;
+use crate::server::{Accounts, Config, Running, Server, new_service};
+
+const ORDERS: &str = "arn:aws:dynamodb:us-east-1:111122223333:table/orders";
+
+struct Shop(Running);
+
+fn rest(line: &str, body: &Value) -> Vec<u8> {
+    let signed = authorization("k", "us-east-1").replace("dynamodb", "backup");
+    let body = if body.is_null() {
+        String::new()
+    } else {
+        body.to_string()
+    };
+    request(line, &[("authorization", &signed)], body.as_bytes())
+}
+
+fn backup_job() -> Value {
+    json!({"BackupVaultName": "main", "ResourceArn": ORDERS, "IamRoleArn": "role"})
+}
+
+fn encoded(arn: &str) -> String {
+    arn.replace(':', "%3A").replace('/', "%2F")
+}
+
+impl Shop {
+    /// The vault `main`, and the table `orders` with three items, of which a restore copies one at a time.
+    async fn open(choices: Choices, clock: ClockKind) -> Self {
+        let accounts = Accounts {
+            single_account: true,
+            ..Accounts::default()
+        };
+        let config = Config {
+            clock,
+            accounts,
+            ..Config::default()
+        };
+        let service = new_service(Settings {
+            choices,
+            ..Settings::default()
+        });
+        let service = Box::new(service.with_items_per_step(NonZeroUsize::MIN));
+        let shop = Self(Server::start_with(config, service).await.unwrap());
+        let table = json!({
+            "TableName": "orders", "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+            "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
+        });
+        shop.dynamodb("CreateTable", table).await;
+        shop.advance(60).await;
+        for id in ["a", "b", "c"] {
+            shop.dynamodb(
+                "PutItem",
+                json!({"TableName": "orders", "Item": {"id": {"S": id}}}),
+            )
+            .await;
+        }
+        shop.advance(61).await;
+        shop.ok("PUT /backup-vaults/main", Value::Null).await;
+        shop
+    }
+
+    async fn dynamodb(&self, name: &str, input: Value) -> Value {
+        round_trip(
+            self.0.addr(),
+            &operation(name, input.to_string().as_bytes()),
+        )
+        .await
+        .json()
+    }
+
+    async fn advance(&self, seconds: u32) {
+        self.ok("POST /_lookback/clock", json!({"advance_s": seconds}))
+            .await;
+    }
+
+    async fn fault(&self, operation: &str, kind: &str) {
+        self.ok(
+            "POST /_lookback/faults",
+            json!([{"operation": operation, "nth": 1, "kind": kind}]),
+        )
+        .await;
+    }
+
+    async fn send(&self, line: &str, body: Value) -> RawResponse {
+        round_trip(self.0.addr(), &rest(line, &body)).await
+    }
+
+    async fn ok(&self, line: &str, body: Value) -> Value {
+        let response = self.send(line, body).await;
+        assert_eq!(response.status, 200, "{line}: {}", response.text());
+        response.json()
+    }
+
+    /// Starts a backup job, and returns the line that describes it and the ARN of its point.
+    async fn back_up(&self) -> (String, String) {
+        let started = self.ok("PUT /backup-jobs", backup_job()).await;
+        let text = |member: &str| started[member].as_str().unwrap().to_owned();
+        (
+            format!("GET /backup-jobs/{}", text("BackupJobId")),
+            text("RecoveryPointArn"),
+        )
+    }
+}
+
+#[tokio::test]
+async fn rule_1_a_point_is_found_by_its_encoded_arn_and_restored_whole() {
+    let shop = Shop::open(Choices::exact(), ClockKind::Manual).await;
+    let (_, point) = shop.back_up().await;
+    shop.advance(1).await;
+    for end in ["", "/", "/?maxResults=1"] {
+        let line = format!("GET /resources/{}/recovery-points{end}", encoded(ORDERS));
+        assert_eq!(
+            shop.ok(&line, Value::Null).await["RecoveryPoints"][0]["RecoveryPointArn"],
+            point
+        );
+    }
+    let line = format!(
+        "GET /backup-vaults/main/recovery-points/{}",
+        encoded(&point)
+    );
+    assert_eq!(shop.ok(&line, Value::Null).await["ResourceArn"], ORDERS);
+    let restore = json!({"RecoveryPointArn": point, "IamRoleArn": "role", "Metadata": {"targetTableName": "copy"}});
+    let started = shop.ok("PUT /restore-jobs", restore).await;
+    // The Scan is the first request after the job has started, and after it has ended.
+    shop.advance(60).await;
+    assert_eq!(
+        shop.dynamodb("Scan", json!({"TableName": "copy"})).await["Count"],
+        3
+    );
+    let line = format!(
+        "PUT /restore-jobs/{}/validations",
+        started["RestoreJobId"].as_str().unwrap()
+    );
+    let mut client = Client::connect(shop.0.addr()).await;
+    client
+        .send(&rest(&line, &json!({"ValidationStatus": "SUCCESSFUL"})))
+        .await;
+    assert_eq!(client.receive().await.unwrap().status, 204);
+}
+
+#[tokio::test]
+async fn rules_3_8_an_error_is_named_in_a_header_also_under_a_fault() {
+    let shop = Shop::open(Choices::exact(), ClockKind::Manual).await;
+    for (line, fault, status, name) in [
+        ("GET /restore-jobs/1", "", 400, "ResourceNotFoundException"),
+        (
+            "GET /backup-vaults/absent",
+            "",
+            403,
+            "AccessDeniedException",
+        ),
+        (
+            "GET /backup-vaults/?maxResults=many",
+            "",
+            400,
+            "SerializationException",
+        ),
+        ("GET /copy-jobs/", "", 400, "UnknownOperationException"),
+        (
+            "GET /backup-vaults/",
+            "throttle",
+            400,
+            "ThrottlingException",
+        ),
+        (
+            "GET /backup-vaults/",
+            "server_error",
+            500,
+            "ServiceUnavailableException",
+        ),
+    ] {
+        if !fault.is_empty() {
+            shop.fault("ListBackupVaults", fault).await;
+        }
+        let response = shop.send(line, Value::Null).await;
+        assert_eq!(
+            (response.status, response.header("x-amzn-errortype")),
+            (status, Some(name))
+        );
+        let body = response.json();
+        assert!(
+            body["Message"].is_string() && body.get("__type").is_none(),
+            "{body}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn faults_fail_a_job_lose_its_response_and_shorten_a_page() {
+    let shop = Shop::open(Choices::exact(), ClockKind::Auto).await;
+    shop.fault("StartBackupJob", "fail_job").await;
+    let (job, _) = shop.back_up().await;
+    assert_eq!(shop.ok(&job, Value::Null).await["State"], "FAILED");
+    shop.fault("StartBackupJob", "lose_answer").await;
+    let mut client = Client::connect(shop.0.addr()).await;
+    client.send(&rest("PUT /backup-jobs", &backup_job())).await;
+    assert!(client.receive().await.is_none());
+    shop.fault("ListBackupJobs", "short_page").await;
+    for count in [1, 2] {
+        let page = shop.ok("GET /backup-jobs/", Value::Null).await;
+        assert_eq!(page["BackupJobs"].as_array().unwrap().len(), count);
+        assert_eq!(page["NextToken"].is_null(), count == 2);
+    }
+}
+
+#[tokio::test]
+async fn polls_take_the_automatic_clock_through_a_job_that_starts_hours_late() {
+    let choices = Choices {
+        takes_longest: true,
+        ..Choices::adversarial(1)
+    };
+    let shop = Shop::open(choices, ClockKind::Auto).await;
+    let (job, _) = shop.back_up().await;
+    let mut polls = 1;
+    while shop.ok(&job, Value::Null).await["State"] != "COMPLETED" {
+        polls += 1;
+        assert!(polls < 20);
+    }
+    assert!(
+        polls >= 8,
+        "a poll moves the clock by an hour at most, not {polls} polls by nine"
+    );
+}
