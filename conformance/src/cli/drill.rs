@@ -31,17 +31,22 @@ const LOG_PERIOD: Duration = Duration::from_secs(60);
 /// The plan cannot be made or exceeds the budget, or a report cannot be written. A missing `--i-accept-costs` is an error
 /// too if a report or a restore time limit is requested without `--dry-run`.
 pub async fn run(mut args: DrillArgs) -> Result<u8, CommandError> {
-    let result = run_drill(&mut args).await;
+    let mut copy_args = None;
+    let result = run_drill(&mut args, &mut copy_args).await;
     result.map_err(|error| match args.resume.as_deref().and_then(lookback_drill::unfinished) {
         Some((resources, name)) => CommandError(format!(
             "{error}. The drill of --resume has not deleted {resources}; to give it up, run: {}",
-            sweep_command(&args, &name)
+            sweep_commands(&args, copy_args.as_ref(), &name)
         )),
         None => error,
     })
 }
 
-async fn run_drill(args: &mut DrillArgs) -> Result<u8, CommandError> {
+/// Sets `copy_args` if the copy is in another region or account.
+async fn run_drill(
+    args: &mut DrillArgs,
+    copy_args: &mut Option<DrillArgs>,
+) -> Result<u8, CommandError> {
     let reports = [&args.json, &args.junit, &args.html];
     // The shards' reports are inputs, like the file of --resume.
     for input in args.join.iter().map(Some).chain([args.resume.as_ref()]) {
@@ -73,13 +78,12 @@ async fn run_drill(args: &mut DrillArgs) -> Result<u8, CommandError> {
     let [region, copy_region] = args.regions();
     args.connection.region = region;
     let args = &*args;
+    *copy_args = args.of_copy(copy_region)?;
     let (target, options) = connect(args).await?;
-    let mut copy_target = target.clone();
-    if copy_region != args.connection.region {
-        let mut args = args.clone();
-        args.connection.region = copy_region;
-        copy_target = connect(&args).await?.0;
-    }
+    let copy_target = match copy_args.as_ref() {
+        Some(copy_args) => connect(copy_args).await?.0,
+        None => target.clone(),
+    };
     let plan = Plan::across_regions(target, copy_target, options).await?;
     print(&format!("{}\n", plan.text()));
     if let Some(budget) = args.budget.filter(|budget| plan.cost() > *budget) {
@@ -99,6 +103,7 @@ async fn run_drill(args: &mut DrillArgs) -> Result<u8, CommandError> {
         if args.json.is_some()
             || args.junit.is_some()
             || args.html.is_some()
+            || args.send_validation
             || args.options().restore_time_max.is_some()
         {
             return Err(CommandError(message.to_owned()));
@@ -106,7 +111,7 @@ async fn run_drill(args: &mut DrillArgs) -> Result<u8, CommandError> {
         print(&format!("This is only the plan: {message}.\n"));
         return Ok(0);
     }
-    let sweep = sweep_command(args, plan.name());
+    let sweep = sweep_commands(args, copy_args.as_ref(), plan.name());
     let drill = Drill::new(plan);
     let bar = ProgressBar::new_spinner();
     let result = tokio::select! {
@@ -114,7 +119,12 @@ async fn run_drill(args: &mut DrillArgs) -> Result<u8, CommandError> {
         never = show_progress(&drill.progress, &bar) => match never {},
     };
     bar.finish_and_clear();
-    let (report, is_interrupted) = result?;
+    let (mut report, is_interrupted) = result?;
+    if args.send_validation && (is_interrupted || !drill.send_validation(&mut report).await) {
+        print_diagnostic(
+            "no result was sent to AWS Backup, because it would be final and the drill has none",
+        );
+    }
     print(&report.conclusion_text());
     if !report.left.is_empty() {
         print_diagnostic(&format!("to delete what is left: {sweep}"));
@@ -255,7 +265,18 @@ async fn show_progress(progress: &Progress, bar: &ProgressBar) -> Infallible {
     }
 }
 
-/// The command that deletes what this drill has left. It never contains a secret key.
+/// The commands that delete what this drill has left: a copy of its own in another region or account, and then its files.
+fn sweep_commands(args: &DrillArgs, copy_args: Option<&DrillArgs>, name: &str) -> String {
+    let of_copy = copy_args.filter(|_| args.restores());
+    let of_source = (of_copy.is_none() || args.options().bucket.is_some()).then_some(args);
+    let commands = of_copy
+        .into_iter()
+        .chain(of_source)
+        .map(|it| sweep_command(it, name));
+    Vec::from_iter(commands).join("; ")
+}
+
+/// The command that deletes what this drill has left in one place. It never contains a secret key.
 fn sweep_command(args: &DrillArgs, name_prefix: &str) -> String {
     let At {
         endpoint,

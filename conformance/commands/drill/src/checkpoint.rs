@@ -49,6 +49,9 @@ pub struct State {
     pub began_s: Option<f64>,
     /// What the finished stages have found. Version 1 lacks it.
     pub record: Option<Report>,
+    /// The id of the job that restores a recovery point.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub job: Option<String>,
 }
 
 /// The state of a drill, and the file that it is kept in, if any.

@@ -33,9 +33,14 @@ pub async fn content(
     if plan.is_copy_successor {
         let limitation = "That the copy has the indexes and the settings of the earlier table: an export records neither.";
         report.not_proved.push(limitation.to_owned());
+    } else if plan.point.is_some() && plan.live_description.is_none() {
+        let limitation = "That the copy has the key, the indexes and the settings of the table, which was not found.";
+        report.not_proved.push(limitation.to_owned());
     } else {
         work.progress.set("comparing the settings");
-        let is_source_later = plan.options.copy.is_some() && plan.backup_arn().is_none();
+        // Only a backup of DynamoDB says which indexes the table had.
+        let is_source_later =
+            plan.point.is_some() || (plan.options.copy.is_some() && plan.backup_arn().is_none());
         let schema = indexes::check_schema(&plan.source_description, copy, is_source_later);
         report.checks.push(schema);
         report.settings = settings::compare(plan, copy).await;

@@ -6,11 +6,12 @@ use futures::FutureExt;
 use lookback_account::clean::CleanupReport;
 use lookback_command::CommandError;
 
+use crate::json::JsonPointerExt;
 use crate::plan::{Ending, Plan};
 use crate::record::{Check, Report, Status};
 use crate::restore::{Progress, Work, heartbeat};
 use crate::verdict::{self, Limits};
-use crate::{cleanup, compare, restore};
+use crate::{cleanup, compare, restore, validation};
 
 /// One drill. Call [`Drill::run`], and then always [`Drill::clean_up`].
 pub struct Drill {
@@ -49,7 +50,7 @@ impl Drill {
                 .checks
                 .push(Check::new("drill", Status::Error, error.0));
         }
-        report.left = cleanup::labels(&plan.service);
+        report.left = plan.services().flat_map(cleanup::labels).collect();
         report
     }
 
@@ -69,8 +70,11 @@ impl Drill {
             None => {}
         }
         let restored = restore::run(work, report).await?;
-        self.save(report)?;
         let copy = restored.copy.clone();
+        if !work.plan.copy_service.is_beside(&work.plan.service) {
+            report.copy_arn = Some(copy.text("/TableArn").to_owned());
+        }
+        self.save(report)?;
         let comparison = async {
             let scanned = compare::content(work, restored, report).await?;
             self.save(report)?;
@@ -79,7 +83,7 @@ impl Drill {
         };
         tokio::select! {
             biased;
-            never = heartbeat::send_periodically(work, &copy) => match never {},
+            never = heartbeat::send_periodically(work, Some(&copy)) => match never {},
             result = comparison => result,
         }
     }
@@ -101,6 +105,20 @@ impl Drill {
             && !report.left.is_empty()
     }
 
+    /// Reports the final verdict to the job of `--restore-job`. Returns false, and sends nothing, if the drill has neither passed
+    /// nor failed.
+    #[doc(hidden)]
+    pub async fn send_validation(&self, report: &mut Report) -> bool {
+        let plan = &self.work.plan;
+        let Some(job) = &plan.options.restore_job else {
+            return false;
+        };
+        let check = validation::send(&plan.copy_service, job, report).await;
+        let is_sent = check.is_some();
+        report.checks.extend(check);
+        is_sent
+    }
+
     /// Deletes the copy and the exported files. A restore or an export that is under way has to end first.
     pub async fn clean_up(&self, report: &mut Report) {
         self.progress.set("deleting what the drill created");
@@ -111,7 +129,20 @@ impl Drill {
                 .save(|state| state.round = state.round.wrapping_add(1)),
         );
         let has_unknown_export = self.work.has_unknown_export().await;
-        let versioned = cleanup::delete(&plan.service, &mut cleanup).await;
+        if plan.starts_job() {
+            let service = &plan.copy_service;
+            service.target.wait_until_idle(service.patience).await;
+            if let Err(error) = plan.checkpoint.get().wait_for_job(service).await {
+                cleanup.left.push(format!(
+                    "{}: its restore job may still create it: {error}",
+                    service.copy()
+                ));
+            }
+        }
+        let mut versioned = Vec::new();
+        for service in plan.services() {
+            versioned.extend(cleanup::delete(service, &mut cleanup).await);
+        }
         if let Some(bucket) = plan.options.bucket.as_ref().filter(|_| has_unknown_export) {
             let folder = plan.folder(bucket).resource();
             cleanup.left.push(format!(

@@ -9,7 +9,8 @@
 //! 5. `cleanup` deletes what the drill has created.
 //!
 //! A [`Drill`] runs the stages, and [`sweep`] cleans up after killed ones. All requests go through `service`, which rejects every
-//! change to anything but the copy and the drill's folder in S3.
+//! change to anything but the copy and the drill's folder in S3. The copy may be in another region or account, and has a `service` of
+//! its own then. A recovery point of AWS Backup is restored by one of its `jobs`, to which `validation` can report the verdict.
 
 mod checkpoint;
 mod cleanup;
@@ -17,6 +18,7 @@ mod compare;
 mod description;
 mod drill;
 mod folder;
+mod jobs;
 mod json;
 mod layout;
 mod names;
@@ -27,6 +29,7 @@ pub mod report;
 mod restore;
 mod service;
 pub mod sweep;
+mod validation;
 mod verdict;
 mod verifier;
 

@@ -18,8 +18,20 @@ pub enum Origin {
     Latest,
     /// An instant, in microseconds since the Unix epoch.
     At(i64),
-    /// The backup with this ARN.
+    /// The backup, or the recovery point of AWS Backup, with this ARN.
     Backup(String),
+}
+
+impl Origin {
+    /// The ARN, if it is that of a recovery point, which only AWS Backup can read.
+    #[doc(hidden)]
+    pub fn recovery_point(&self) -> Option<&str> {
+        match self {
+            // The third part of an ARN is its service.
+            Self::Backup(arn) if arn.split(':').nth(2) == Some("backup") => Some(arn),
+            _ => None,
+        }
+    }
 }
 
 /// The S3 location that exports are written to. Parsed from `NAME`, `NAME/PREFIX` or `s3://NAME/PREFIX`.
@@ -114,6 +126,18 @@ pub struct Options {
     pub is_kept: bool,
     /// Whether to start without trying the disk space and the rights to write and delete.
     pub skips_preflight: bool,
+    /// The role with which AWS Backup restores a recovery point, instead of the one that made the point.
+    #[doc(hidden)]
+    pub restore_role: Option<String>,
+    /// The id of a completed restore job, whose point and table take the places of `origin` and `copy`.
+    #[doc(hidden)]
+    pub restore_job: Option<String>,
+    /// The KMS key that encrypts the copy.
+    #[doc(hidden)]
+    pub copy_kms_key: Option<String>,
+    /// The account that owns the bucket, if it is not the table's.
+    #[doc(hidden)]
+    pub bucket_owner: Option<String>,
 }
 
 impl Default for Options {
@@ -142,6 +166,10 @@ impl Default for Options {
             resume: None,
             is_kept: false,
             skips_preflight: false,
+            restore_role: None,
+            restore_job: None,
+            copy_kms_key: None,
+            bucket_owner: None,
         }
     }
 }

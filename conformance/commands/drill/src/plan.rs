@@ -5,7 +5,10 @@ pub mod capacity;
 mod cost;
 pub mod disk;
 pub mod export_periods;
+mod key;
+mod point;
 mod quotas;
+mod record;
 mod resume;
 mod source;
 mod text;
@@ -25,9 +28,9 @@ use crate::description::FEATURES_UNKNOWN;
 use crate::folder::{Folder, s3_error};
 use crate::json::{JsonPointerExt, seconds};
 use crate::options::{Bucket, Options, Origin};
-use crate::record::{Authority, Band, Report, Times};
 use crate::service::Service;
 use crate::{names, verifier};
+pub(crate) use point::Point;
 use quotas::Quotas;
 pub(crate) use resume::Ending;
 pub(crate) use source::RecoveryWindow;
@@ -52,7 +55,7 @@ pub(crate) enum ComparedWith {
 /// What a restore drill will restore and compare. Creating a plan changes nothing on the service.
 pub struct Plan {
     pub(crate) service: Service,
-    /// Reads the copy, which may be in another region.
+    /// Restores and reads the copy, which may be in another region or account.
     pub(crate) copy_service: Service,
     pub(crate) options: Options,
     pub(crate) table: String,
@@ -60,6 +63,8 @@ pub struct Plan {
     pub(crate) live_description: Option<Value>,
     /// The table description that the copy is restored with: that of the live table, or the one that the backup recorded.
     pub(crate) source_description: Value,
+    /// The recovery point, if the backup is one.
+    pub(crate) point: Option<Point>,
     /// The instant to restore, in microseconds since the Unix epoch.
     pub(crate) instant_us: i64,
     /// The source table's point-in-time recovery window, if recovery is enabled.
@@ -91,12 +96,12 @@ impl Plan {
         Self::across_regions(target.clone(), target, options).await
     }
 
-    /// As [`Self::new`], with the table of [`Options::copy`] on `copy_target`.
+    /// As [`Self::new`], with the copy on `copy_target`. Unless that is the same `Arc`, it is another region or account.
     #[doc(hidden)]
     pub async fn across_regions(
         target: Arc<dyn Target>,
         copy_target: Arc<dyn Target>,
-        options: Options,
+        mut options: Options,
     ) -> Result<Self, CommandError> {
         if let Some(folder) = options.temp_dir.as_ref().filter(|it| !it.is_dir()) {
             return Err(CommandError(format!(
@@ -105,21 +110,26 @@ impl Plan {
             )));
         }
         let checkpoint = Checkpoint::open(options.resume.as_deref())?;
+        let reader = Service::new(copy_target.clone(), "", options.wait_max);
+        point::adopt_job(&reader, &mut options).await?;
+        let starts_job = options.copy.is_none() && options.origin.recovery_point().is_some();
         let name = match checkpoint.is_resumed {
             true => checkpoint.get().name,
-            false => names::generate(options.is_kept || options.resume.is_some()),
+            false => names::generate(options.is_kept || options.resume.is_some(), starts_job),
         };
         let service = Service::new(target, &name, options.wait_max);
         let mut plan = Self {
             copy_service: match options.copy {
-                Some(_) => Service::new(copy_target, "", options.wait_max),
-                None => service.clone(),
+                Some(_) => reader,
+                None if reader.is_beside(&service) => service.clone(),
+                None => Service::new(copy_target, &name, options.wait_max),
             },
             service,
             options,
             table: String::new(),
             live_description: None,
             source_description: Value::Null,
+            point: None,
             instant_us: 0,
             recovery_window: None,
             planned_at_s: 0.0,
@@ -143,6 +153,9 @@ impl Plan {
     async fn read(&mut self) -> Result<(), Obstacle> {
         let backup_us = self.read_source().await?;
         self.check_subject()?;
+        if let Some(point) = self.point.as_ref().filter(|_| self.starts_job()) {
+            point.restore_role(&self.options)?;
+        }
         self.given_copy = self.describe_given_copy().await?;
         self.is_copy_successor = self.given_copy.iter().any(|it| self.is_live_table(it));
         self.instant_us = match (backup_us, &self.options.origin) {
@@ -177,6 +190,7 @@ impl Plan {
                 round: self.checkpoint.get().round.wrapping_add(1),
                 began_s: Some(self.planned_at_s),
                 record: None,
+                job: None,
                 ..self.checkpoint.get()
             };
             self.checkpoint.set(state);
@@ -187,9 +201,15 @@ impl Plan {
     /// Reads the table, its recovery window and the backup. Returns the backup's instant.
     async fn read_source(&mut self) -> Result<Option<i64>, Obstacle> {
         let (service, options) = (&self.service, &self.options);
-        let backup = match self.backup_arn() {
-            Some(arn) => Some(describe_backup(service, arn, options.table.as_deref()).await?),
-            None => None,
+        if let Some(arn) = options.origin.recovery_point() {
+            self.point = Some(Point::read([&self.copy_service, service], arn, options).await?);
+        }
+        let backup = match (&self.point, self.backup_arn()) {
+            (Some(point), _) => Some((point.table(), point.instant_us)),
+            (None, Some(arn)) => {
+                Some(describe_backup(service, arn, options.table.as_deref()).await?)
+            }
+            (None, None) => None,
         };
         let recorded = backup.as_ref().map(|it| &it.0);
         let name = recorded.map(|it| it.text("/TableName"));
@@ -202,10 +222,11 @@ impl Plan {
             };
             live.text("/TableStatus") != "DELETING"
                 && !recorded.is_some_and(|it| has_other_id(it.at("/TableId")))
+                && self.point.iter().all(|it| it.is_of(live))
         };
         let live = service.table(name).await?.filter(is_source);
         let Some(source) = recorded.or(live.as_ref()) else {
-            let region = &service.target.describe().identities.region;
+            let region = service.region();
             return Err(Obstacle::Lasting(format!(
                 "there is no table {name} in {region}; check --table, --region and the account (--profile-name or --access-key), or give --backup ARN"
             )));
@@ -214,7 +235,10 @@ impl Plan {
             .as_ref()
             .map_or(name, |it| it.text("/TableName"))
             .to_owned();
-        self.source_description = source.clone();
+        self.source_description = match (&self.point, &live) {
+            (Some(point), Some(live)) => point.with_size(live.clone()),
+            _ => source.clone(),
+        };
         if live.is_some() {
             let is_needed =
                 options.bucket.is_some() || (backup.is_none() && options.copy.is_none());
@@ -241,7 +265,7 @@ impl Plan {
         };
         let is_younger = |copy: &Value| matches!(self.options.origin, Origin::At(at_us) if copy.instant_us("/CreationDateTime") > Some(at_us));
         let has_only_export = self.options.export.is_some() && self.options.bucket.is_none();
-        let region = &self.copy_service.target.describe().identities.region;
+        let region = self.copy_service.region();
         let problem = match self.copy_service.table(name).await? {
             None => format!(
                 "there is no table {name} in {region}; check --copy, --region and the account"
@@ -270,14 +294,22 @@ impl Plan {
     /// Checks the quotas, and returns the members of the restore request that change the copy's capacity.
     async fn choose_overrides(&mut self) -> Value {
         let (source, service) = (&self.source_description, self.service.impatient());
-        let overrides = match self.given_copy {
-            Some(_) => json!({}),
-            None => capacity::overrides(source),
+        // A restore job cannot change the capacity.
+        let can_choose = self.given_copy.is_none() && self.point.is_none();
+        let overrides = match can_choose {
+            true => capacity::overrides(source),
+            false => json!({}),
         };
         if service.is_aws() {
-            if self.given_copy.is_none() && overrides.get(capacity::ON_DEMAND).is_none() {
-                let live = self.live_description.as_ref();
-                self.quotas.check_capacity(&service, source, live).await;
+            if can_choose && overrides.get(capacity::ON_DEMAND).is_none() {
+                let copy_service = self.copy_service.impatient();
+                let live = self
+                    .live_description
+                    .as_ref()
+                    .filter(|_| copy_service.is_beside(&service));
+                self.quotas
+                    .check_capacity(&copy_service, source, live)
+                    .await;
             }
             if self.options.bucket.is_some() {
                 self.quotas.check_exports(&service).await;
@@ -327,61 +359,6 @@ impl Plan {
         })
     }
 
-    /// The record with which this invocation begins.
-    pub(crate) fn record(&self) -> Report {
-        let (state, target) = (self.checkpoint.get(), self.service.target.describe());
-        let resumed_after_s = self.resumed_after_s();
-        if let Some(mut saved) = state.record.filter(|_| self.ending.is_some()) {
-            saved.times.resumed_after_s = resumed_after_s;
-            return saved;
-        }
-        let unchecked_resources = "Anything about auto scaling, alarms, IAM policies, stream consumers and AWS Backup plans. They are kept outside \
-                       the table, and a restore does not bring them back.";
-        let (arn, window) = (state.subject.text("/table"), self.recovery_window);
-        let age_s = |instant_us| (self.planned_at_s - seconds(instant_us)).max(0.0);
-        let identity = |copy: &Value| match copy.text("/TableId") {
-            "" => format!(
-                "{} of {}",
-                copy.text("/TableArn"),
-                copy.at("/CreationDateTime")
-            ),
-            id => id.to_owned(),
-        };
-        Report {
-            table: self.table.clone(),
-            region: target.identities.region.clone(),
-            account: arn.split(':').nth(4).map(str::to_owned),
-            endpoint: target.url.clone(),
-            backup: self.backup_arn().map(str::to_owned),
-            instant: ManifestTime(state.instant_us),
-            is_instant_requested: matches!(self.options.origin, Origin::At(_)),
-            band: Some(self.band()),
-            copy: self
-                .options
-                .copy
-                .as_deref()
-                .unwrap_or(self.name())
-                .to_owned(),
-            copy_id: self.given_copy.as_ref().map(identity),
-            is_copy_given: self.options.copy.is_some(),
-            shard: (self.options.shard != Default::default())
-                .then(|| self.options.shard.to_string()),
-            checks: Vec::new(),
-            times: Times {
-                latest_restorable_age_s: window.map(|it| age_s(it.latest_us)),
-                restored_age_s: age_s(state.instant_us),
-                resumed_after_s,
-                ..Times::default()
-            },
-            data: None,
-            settings: Vec::new(),
-            not_proved: vec![unchecked_resources.to_owned()],
-            left: Vec::new(),
-            is_complete: false,
-            joined: None,
-        }
-    }
-
     /// The name of the drill, of the copy that it restores, and of the drill's folder in the bucket.
     pub fn name(&self) -> &str {
         &self.service.copy_name
@@ -392,6 +369,19 @@ impl Plan {
             Origin::Backup(arn) => Some(arn),
             _ => None,
         }
+    }
+
+    /// Whether the drill restores its copy by a job of AWS Backup.
+    pub(crate) fn starts_job(&self) -> bool {
+        names::starts_job(self.name())
+    }
+
+    /// The clients whose ledgers hold what the drill has created, that of the copy first.
+    pub(crate) fn services(&self) -> impl Iterator<Item = &Service> {
+        let has_own_ledger =
+            self.options.copy.is_none() && !self.copy_service.is_beside(&self.service);
+        let of_copy = has_own_ledger.then_some(&self.copy_service);
+        of_copy.into_iter().chain([&self.service])
     }
 
     /// The drill's folder in a bucket.
@@ -415,25 +405,6 @@ impl Plan {
     /// Whether the restore request has this member, which changes the copy's capacity.
     pub(crate) fn overrides(&self, member: &str) -> bool {
         self.checkpoint.get().overrides.get(member).is_some()
-    }
-
-    /// How accurate the copy has to be.
-    pub(crate) fn band(&self) -> Band {
-        let options = &self.options;
-        let has_summary = |member: &str| {
-            let mut copy = self.given_copy.iter();
-            copy.any(|it| !it.at("/RestoreSummary").at(member).is_null())
-        };
-        match (&options.copy, self.backup_arn()) {
-            (None, Some(_)) => Band::Backup(Authority::Drill),
-            (None, None) => Band::PointInTime(Authority::Drill),
-            (_, Some(_)) => Band::Backup(Authority::User),
-            _ if options.is_copy_of_instant => Band::PointInTime(Authority::User),
-            _ if options.is_copy_of_backup => Band::Backup(Authority::User),
-            _ if has_summary("/SourceBackupArn") => Band::Backup(Authority::Service),
-            _ if has_summary("/SourceTableArn") => Band::PointInTime(Authority::Service),
-            _ => Band::Unknown,
-        }
     }
 
     /// Whether the source's description says which indexes, stream, time to live and encryption it had.

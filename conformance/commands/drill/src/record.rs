@@ -51,8 +51,8 @@ impl Status {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Check {
-    /// The check's name: `time`, `schema`, `data`, `index NAME`, `lookups`, `clean-up`, `age` or `resume` for a drill that was
-    /// resumed too late, or `drill` if it was aborted.
+    /// The check's name: `time`, `schema`, `data`, `index NAME`, `lookups`, `clean-up`, `validation`, `age` or `resume` for a
+    /// drill that was resumed too late, or `drill` if it was aborted.
     pub name: String,
     /// Its result.
     pub status: Status,
@@ -194,6 +194,8 @@ pub(crate) enum Band {
     Backup(Authority),
     /// A second proves a key right, and only more than a minute proves it wrong.
     Unknown,
+    /// From a minute before the creation of a recovery point to its completion.
+    RecoveryPoint([ManifestTime; 2]),
 }
 
 /// Who says how the copy was made.
@@ -249,12 +251,15 @@ pub struct Report {
     pub account: Option<String>,
     /// The service's URL, unless it is AWS.
     pub endpoint: Option<String>,
-    /// The ARN of the restored backup. `None` for point-in-time recovery.
+    /// The ARN of the restored backup or recovery point. `None` for point-in-time recovery.
     pub backup: Option<String>,
     /// The restored instant.
     pub instant: ManifestTime,
     /// The name of the copy.
     pub copy: String,
+    /// Its ARN, if it is in another region or account.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) copy_arn: Option<String>,
     /// The shard of the key space that was compared, as K/N. `None` if all keys were.
     pub shard: Option<String>,
     /// Whether something other than the drill restored the copy.

@@ -2,6 +2,7 @@
 
 pub mod exports;
 pub mod heartbeat;
+mod job;
 mod preflight;
 mod work;
 
@@ -10,8 +11,9 @@ use serde_json::Value;
 
 use crate::checkpoint::Timing;
 use crate::description::{is_building, is_readable};
+use crate::jobs;
 use crate::json::{JsonPointerExt, seconds, with_member};
-use crate::plan::ComparedWith;
+use crate::plan::{ComparedWith, Plan};
 use crate::record::Report;
 use crate::service::{require_success, unless_over_quota};
 pub use work::{Progress, Work};
@@ -46,8 +48,32 @@ pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
         });
     }
     work.progress.set("restoring");
-    if !plan.checkpoint.is_resumed {
-        start(work).await?;
+    let restore = restore(work, report);
+    if plan.starts_job() || !plan.copy_service.is_beside(&plan.service) {
+        // A sweep that finds the drill's folder may see no table beside it.
+        return tokio::select! {
+            biased;
+            never = heartbeat::send_periodically(work, None) => match never {},
+            restored = restore => restored,
+        };
+    }
+    restore.await
+}
+
+async fn restore(work: &Work, report: &mut Report) -> Result<Restored, CommandError> {
+    let plan = &work.plan;
+    let is_started = match &plan.point {
+        Some(_) => plan.checkpoint.get().job.is_some(),
+        None => plan.checkpoint.is_resumed,
+    };
+    if !is_started {
+        match &plan.point {
+            Some(point) => job::start(plan, point).await?,
+            None => start(plan).await?,
+        }
+        let accepted_s = plan.copy_service.now().await?;
+        plan.checkpoint
+            .save(|state| state.timing.accepted_s = Some(accepted_s))?;
     }
     // The export runs concurrently with the restore, unless the instant cannot be exported yet: waiting for that would
     // distort the measured restore time.
@@ -64,21 +90,42 @@ pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
     Ok(Restored { copy, export_arn })
 }
 
-/// Requests the restore. While a quota of the account rejects it, the request is repeated.
-async fn start(work: &Work) -> Result<(), CommandError> {
-    let (plan, service) = (&work.plan, &work.plan.service);
-    let request = with_member(
+/// A drill that starts again under its name has to wait until its earlier copy is gone.
+async fn is_earlier_copy_deleting(plan: &Plan) -> Result<bool, CommandError> {
+    let is_deleting = |copy: Value| copy.text("/TableStatus") == "DELETING";
+    Ok(plan.options.resume.is_some()
+        && plan
+            .copy_service
+            .table(plan.name())
+            .await?
+            .is_some_and(is_deleting))
+}
+
+/// Requests the restore from DynamoDB. While a quota of the account rejects it, the request is repeated.
+async fn start(plan: &Plan) -> Result<(), CommandError> {
+    let service = &plan.copy_service;
+    let mut request = with_member(
         plan.checkpoint.get().overrides,
         "TargetTableName",
         plan.name(),
     );
+    if let Some(key) = plan.copy_key() {
+        request = with_member(request, "SSESpecificationOverride", key.specification());
+    }
     let (operation, request) = match plan.backup_arn() {
         Some(arn) => (
             "RestoreTableFromBackup",
             with_member(request, "BackupArn", arn),
         ),
         None => {
-            let request = with_member(request, "SourceTableName", plan.table.as_str());
+            let request = match service.is_beside(&plan.service) {
+                true => with_member(request, "SourceTableName", plan.table.as_str()),
+                false => with_member(
+                    request,
+                    "SourceTableArn",
+                    plan.source_description.text("/TableArn"),
+                ),
+            };
             (
                 "RestoreTableToPointInTime",
                 with_member(request, "RestoreDateTime", seconds(plan.instant_us)),
@@ -87,11 +134,7 @@ async fn start(work: &Work) -> Result<(), CommandError> {
     };
     let answer = service
         .poll("the account's quota to allow the restore", async || {
-            // A drill that starts again under its name has to wait until its earlier copy is gone.
-            let is_deleting = |copy: Value| copy.text("/TableStatus") == "DELETING";
-            if plan.options.resume.is_some()
-                && service.table(plan.name()).await?.is_some_and(is_deleting)
-            {
+            if is_earlier_copy_deleting(plan).await? {
                 return Ok(None);
             }
             let requested_s = service.now().await?;
@@ -115,9 +158,7 @@ async fn start(work: &Work) -> Result<(), CommandError> {
             require_success(operation, answer)?;
         }
     }
-    let accepted_s = service.now().await?;
-    plan.checkpoint
-        .save(|state| state.timing.accepted_s = Some(accepted_s))
+    Ok(())
 }
 
 /// Waits until a copy that something else has restored can be read, and returns its description.
@@ -132,7 +173,8 @@ async fn wait_for_given_copy(work: &Work) -> Result<Value, CommandError> {
 
 /// Waits until the copy and its indexes are ready, adds the timings to `report`, and returns the copy's description.
 async fn wait(work: &Work, report: &mut Report) -> Result<Value, CommandError> {
-    let (plan, service) = (&work.plan, &work.plan.service);
+    let (plan, service) = (&work.plan, &work.plan.copy_service);
+    let job = plan.checkpoint.get().job;
     let limit_s = plan.options.restore_time_max.map(|it| it.as_secs_f64());
     let mut timing = plan.checkpoint.get().timing;
     // If the drill was killed before the response arrived, the restore had at least begun when this invocation was planned.
@@ -140,6 +182,14 @@ async fn wait(work: &Work, report: &mut Report) -> Result<Value, CommandError> {
     let copy = service
         .poll("the restore", async || {
             let asked_s = service.now().await?;
+            // A job may fail, and its table may be missing or ACTIVE before its end.
+            if let Some(id) = &job
+                && jobs::completed(service, id).await?.is_none()
+            {
+                timing.unready_s = asked_s;
+                plan.checkpoint.save(|state| state.timing = timing)?;
+                return Ok(None);
+            }
             let copy = service.table(plan.name()).await?;
             let now_s = service.now().await?;
             let Some(copy) = copy else {

@@ -1,4 +1,4 @@
-//! A restore drill's access to DynamoDB and S3. Its DynamoDB requests can read anything, but change only the table that it
+//! A restore drill's access to DynamoDB, AWS Backup and S3. Its requests can read anything, but change only the table that it
 //! restored (its copy) and the S3 folder that it exports to.
 
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use lookback_client::listing::{ListError, Listing};
 use lookback_client::retry::Backoff;
 use lookback_client::s3::{Buckets, S3Error};
 use lookback_client::wait::Wait;
-use lookback_client::{Answer, Caller, Request, Target, Unreachable};
+use lookback_client::{Answer, Caller, Request, Target, Unreachable, aws_backup};
 use lookback_command::CommandError;
 use lookback_verifier::table::PATIENCE;
 use serde_json::{Value, json};
@@ -27,6 +27,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(10);
 pub struct Service {
     /// Its ledger holds what the clean-up has to delete.
     pub target: Arc<GuardedTarget>,
+    /// The target behind the guard, only to tell places apart.
+    inner: Arc<dyn Target>,
     /// The name of the drill and of its copy.
     pub copy_name: String,
     /// The timeout of [`Self::poll`].
@@ -39,6 +41,7 @@ pub struct Service {
 fn is_allowed(name: &str, operation: &str, body: &Value) -> bool {
     let resource_pointer = match operation {
         "RestoreTableToPointInTime" | "RestoreTableFromBackup" => "/TargetTableName",
+        "StartRestoreJob" => "/Metadata/targetTableName",
         "ExportTableToPointInTime" => "/S3Prefix",
         "TagResource" => "/ResourceArn",
         _ => {
@@ -73,7 +76,8 @@ impl Service {
     /// A client for the drill with this name, with an empty ledger.
     pub fn new(target: Arc<dyn Target>, name: &str, wait_max: Duration) -> Self {
         Self {
-            target: Arc::new(GuardedTarget::new(target, Ledger::new(name))),
+            target: Arc::new(GuardedTarget::new(target.clone(), Ledger::new(name))),
+            inner: target,
             copy_name: name.to_owned(),
             wait_max,
             patience: PATIENCE.min(wait_max),
@@ -86,6 +90,15 @@ impl Service {
             patience: Duration::ZERO,
             ..self.clone()
         }
+    }
+
+    /// Whether both clients are for the same account and region.
+    pub fn is_beside(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.inner, &other.inner)
+    }
+
+    pub fn region(&self) -> &str {
+        &self.target.describe().identities.region
     }
 
     pub fn is_aws(&self) -> bool {
@@ -108,7 +121,19 @@ impl Service {
                 "{operation} was not sent, because it would change something other than the drill's copy"
             )));
         }
-        let request = Request::of(operation, body);
+        self.send_unchecked(operation, body).await
+    }
+
+    /// Like [`Self::send`], for a change that the user has asked for. Only the guard checks it.
+    pub async fn send_unchecked(
+        &self,
+        operation: &str,
+        body: &Value,
+    ) -> Result<Answer, CommandError> {
+        let request = match aws_backup::is_operation(operation) {
+            true => aws_backup::request(operation, body),
+            false => Request::of(operation, body),
+        };
         let answer = self.backoff().send(self.target.as_ref(), &request).await;
         answer
             .map(Answer::new)
@@ -270,6 +295,10 @@ mod tests {
             "UpdateTable",
             "DeleteBackup",
             "RestoreTableFromBackup",
+            "StartRestoreJob",
+            "DeleteRecoveryPoint",
+            "DeleteBackupVault",
+            "PutRestoreValidationResult",
         ] {
             let body = json!({ "TableName": "orders", "ResourceArn": "arn:table/my-copy" });
             assert!(

@@ -22,7 +22,7 @@ use crate::json::JsonPointerExt;
 use crate::options::Bucket;
 use crate::restore::heartbeat;
 use crate::service::Service;
-use crate::{cleanup, description, names};
+use crate::{cleanup, description, jobs, names};
 
 /// By how much an export may seem to be older than its drill, since two clocks give the times.
 const CLOCK_SKEW_MS_MAX: u64 = 3_600_000;
@@ -69,6 +69,12 @@ impl Sweep {
         on_progress: &dyn Fn(&str),
     ) -> Result<(), CommandError> {
         let reader = Service::new(target.clone(), "", self.wait_max);
+        if let Err(error) = self.wait_for_jobs(&reader, on_progress).await {
+            let name = &self.filter.prefix;
+            report
+                .unseen
+                .push(format!("a restore job may still create {name}: {error}"));
+        }
         let tables = reader.list(Listing::TABLES, json!({})).await?;
         let names = tables.iter().flatten().map(|name| name.text("").to_owned());
         let copies = names.map(|name| (name.clone(), vec![Resource::Table(Caller::Own, name)]));
@@ -88,6 +94,34 @@ impl Sweep {
         folders.retain(|name, _| !spared.contains(name));
         self.delete(&target, folders, report, on_progress).await;
         Ok(())
+    }
+
+    /// If the filter names a drill whose copy may be yet to come, waits for every job that could create it.
+    async fn wait_for_jobs(
+        &self,
+        reader: &Service,
+        on_progress: &dyn Fn(&str),
+    ) -> Result<(), CommandError> {
+        let name = &self.filter.prefix;
+        if !names::starts_job(name) || reader.table(name).await?.is_some() {
+            return Ok(());
+        }
+        let ids = jobs::unfinished(reader).await?;
+        if !ids.is_empty() {
+            let verb = if self.is_dry_run {
+                "would wait"
+            } else {
+                "waiting"
+            };
+            on_progress(&format!(
+                "{verb} for {}, which may create {name}",
+                counted(ids.len(), "restore job")
+            ));
+        }
+        match self.is_dry_run {
+            true => Ok(()),
+            false => jobs::wait_for(reader, &ids).await,
+        }
     }
 
     /// Deletes the resources of the selected drills that are not running. Returns the names of those that are kept or may be

@@ -10,6 +10,7 @@ use lookback_client::prices::Dollars;
 use lookback_command::Shard;
 use lookback_drill::{Bucket, Options, Origin};
 
+use crate::cli::CommandError;
 use crate::cli::args::age;
 use crate::cli::connection::At;
 use crate::cli::verify_export::segments;
@@ -23,12 +24,16 @@ Examples:
     --max-restore-time 30m
   lookback drill --aws --table orders --copy restored --bucket drills \\
     --at 2027-02-03T04:05:06Z --of-backup    a copy that something else restored
+  lookback drill --aws --backup RECOVERY_POINT_ARN --bucket drills \\
+    --copy-profile vault --restore-role ROLE_ARN   a point in another account
+  lookback drill --aws --restore-job ID --bucket drills --send-validation
 
 Exit status: 0 passed, 1 the restore is wrong or too slow, 2 the drill could not finish, 3 the restore is not \
 proved right (drift, undecided keys, or a drill that was resumed too late). See docs/drill.md.";
 
 // Headings in the help text.
 const COMPARISON: &str = "Comparison";
+const ELSEWHERE: &str = "AWS Backup, other regions and other accounts";
 const REPORTS: &str = "Reports";
 const LIMITS: &str = "Limits";
 
@@ -39,12 +44,12 @@ const LIMITS: &str = "Limits";
 #[command(mut_arg("region", |option| option.help_heading(Resettable::Reset)))]
 pub struct DrillArgs {
     /// The table to restore; it is only read
-    #[arg(long, value_name = "NAME", required_unless_present = "backup")]
+    #[arg(long, value_name = "NAME", required_unless_present_any = ["backup", "restore_job"])]
     table: Option<String>,
     /// The instant to restore: 2027-02-03T04:05:06Z or epoch seconds [default: the latest restorable]
     #[arg(long = "at", value_name = "TIME", value_parser = instant_us)]
     at_us: Option<i64>,
-    /// Restore this backup instead of a point in time
+    /// Restore this backup, or this recovery point of AWS Backup, instead of a point in time
     #[arg(long, value_name = "ARN", conflicts_with = "at_us")]
     backup: Option<String>,
     /// Compare with an export of the same instant, written here [default: with the live table]
@@ -62,6 +67,31 @@ pub struct DrillArgs {
     /// Encrypt the exports with this KMS key [default: S3's own key]
     #[arg(long, value_name = "KEY", requires = "bucket", help_heading = COMPARISON)]
     export_kms_key: Option<String>,
+    /// The role with which AWS Backup restores a recovery point [default: the role that made the point]
+    #[arg(long, value_name = "ARN", requires = "backup", conflicts_with = "copy", help_heading = ELSEWHERE)]
+    restore_role: Option<String>,
+    /// Judge the table of this completed restore job, such as a restore test's, as the copy of its recovery point
+    #[arg(long, value_name = "ID", help_heading = ELSEWHERE)]
+    #[arg(conflicts_with_all = ["backup", "at_us", "copy", "max_restore_time", "join"])]
+    restore_job: Option<String>,
+    /// Tell that job SUCCESSFUL after status 0, or FAILED after status 1. The result is final, and ends a restore test
+    #[arg(long, requires = "restore_job", conflicts_with = "shard", help_heading = ELSEWHERE)]
+    pub(super) send_validation: bool,
+    /// Restore into this region, or look there for --copy or --restore-job [default: that of the recovery point, or --region]
+    #[arg(long, value_name = "NAME", help_heading = ELSEWHERE)]
+    copy_region: Option<String>,
+    /// With --aws: the profile of the account that has the copy, the recovery point or the restore job
+    #[arg(long, value_name = "NAME", requires = "aws", help_heading = ELSEWHERE)]
+    copy_profile: Option<String>,
+    /// With --endpoint: the access key of that account
+    #[arg(long, value_name = "KEY", conflicts_with = "aws", help_heading = ELSEWHERE)]
+    copy_access_key: Option<String>,
+    /// Encrypt the copy with this KMS key [default: the table's; in another region or account, one of AWS]
+    #[arg(long, value_name = "ARN", conflicts_with_all = ["copy", "restore_job"], help_heading = ELSEWHERE)]
+    copy_kms_key: Option<String>,
+    /// The account that owns --bucket, if it is not the table's. The bucket's policy must allow the drill's calls of S3
+    #[arg(long, value_name = "ACCOUNT", requires = "bucket", help_heading = ELSEWHERE)]
+    bucket_owner: Option<String>,
     /// Fail if the table and its indexes take longer, such as 45m
     #[arg(long, value_name = "TIME", value_parser = age)]
     max_restore_time: Option<Duration>,
@@ -139,15 +169,55 @@ pub struct DrillArgs {
 }
 
 impl DrillArgs {
-    /// The regions of the source and of a given copy. An ARN names its own, and --region that of a name.
+    /// The regions of the source and of the copy. An ARN names its own, and --region that of a name.
     pub(super) fn regions(&self) -> [String; 2] {
-        let source = self.backup.as_ref().or(self.table.as_ref());
-        [source, self.copy.as_ref()].map(|name| {
-            let region = name.and_then(|it| it.strip_prefix("arn:")?.split(':').nth(2));
+        fn region_of(name: Option<&str>) -> Option<&str> {
+            let region = name?.strip_prefix("arn:")?.split(':').nth(2);
             // Some emulators put a word of their own there.
-            let region = region.filter(|it| it.contains('-') && self.copy.is_some());
-            region.unwrap_or(&self.connection.region).to_owned()
-        })
+            region.filter(|it| it.contains('-'))
+        }
+        let origin = self.options().origin;
+        let point = origin.recovery_point();
+        // A recovery point may be a copy in another region than its table.
+        let source = self
+            .backup
+            .as_deref()
+            .filter(|_| point.is_none())
+            .or(self.table.as_deref());
+        let may_be_apart = self.copy.is_some() || self.copy_region.is_some() || point.is_some();
+        let source = region_of(source).filter(|_| may_be_apart);
+        let copy = region_of(self.copy.as_deref())
+            .or(self.copy_region.as_deref())
+            .or(region_of(point));
+        [source, copy].map(|it| it.unwrap_or(&self.connection.region).to_owned())
+    }
+
+    /// The arguments that connect to the place of the copy, if that is another region or account than `--region` and its keys.
+    pub(super) fn of_copy(&self, region: String) -> Result<Option<Self>, CommandError> {
+        let is_other_account = self.copy_profile.is_some() || self.copy_access_key.is_some();
+        if is_other_account && self.restores() && self.options().origin.recovery_point().is_none() {
+            return Err(CommandError(
+                "DynamoDB restores into no other account; give --backup a recovery point that was copied there, or --copy a table there".to_owned(),
+            ));
+        }
+        if !is_other_account && region == self.connection.region {
+            return Ok(None);
+        }
+        let mut args = self.clone();
+        args.connection.region = region;
+        args.profile_name = self.copy_profile.clone().or(args.profile_name);
+        if let Some(key) = &self.copy_access_key {
+            args.connection.forget_environment_keys();
+            args.connection.access_key.clone_from(key);
+        }
+        // The exports are in the table's account.
+        args.bucket = None;
+        Ok(Some(args))
+    }
+
+    /// Whether the drill restores a copy of its own.
+    pub(super) fn restores(&self) -> bool {
+        self.copy.is_none() && self.restore_job.is_none()
     }
 
     /// Converts to the options of `lookback_drill`. The caller still has to set the S3 endpoint and credentials.
@@ -179,6 +249,10 @@ impl DrillArgs {
             resume: self.resume.clone(),
             is_kept: self.keep,
             skips_preflight: self.no_preflight,
+            restore_role: self.restore_role.clone(),
+            restore_job: self.restore_job.clone(),
+            copy_kms_key: self.copy_kms_key.clone(),
+            bucket_owner: self.bucket_owner.clone(),
             ..Options::default()
         }
     }

@@ -2,10 +2,13 @@
 
 use std::time::Duration;
 
+use lookback_client::endpoint::Endpoint;
+use lookback_client::{Answer, aws_backup};
 use lookback_conformance::target::{Caller, Identities, Request, Target, reference};
 use lookback_reference::Settings;
-use serde_json::json;
+use serde_json::{Value, json};
 
+use super::elsewhere::{ORDERS, OTHER_ROLE, ROLE, text};
 use crate::orders::OrdersFixture;
 use crate::program::lookback;
 
@@ -131,6 +134,101 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
         assert!(
             output.status == Some(status) && text.contains(expected),
             "{options}: {text}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_drill_reaches_aws_backup_and_a_second_account_over_http() {
+    const OTHER: &str = "444455556666";
+    let started = reference::start(Settings::default(), Identities::default())
+        .await
+        .unwrap();
+    let (url, orders) = (
+        started.running.url(),
+        OrdersFixture::create_on(started.endpoint).await,
+    );
+    let identities = Identities::new(OTHER, "x", "us-east-1");
+    let other = Endpoint::connect(&url, "other", identities, None)
+        .await
+        .unwrap();
+    other.buckets().unwrap().create("theirs").await.unwrap();
+    let call = async |target: &dyn Target, operation: &str, body: Value| {
+        target.wait(Duration::from_hours(1)).await.unwrap();
+        let answer = Answer::new(
+            target
+                .call(&aws_backup::request(operation, &body))
+                .await
+                .unwrap(),
+        );
+        assert!(answer.is_ok(), "{}", answer.shown());
+        answer.json.unwrap()
+    };
+    let own: &dyn Target = &orders.target;
+    let policy =
+        json!({ "Statement": { "Effect": "Allow", "Principal": "*", "Action": "backup:*" } });
+    let vault = json!({ "BackupVaultName": "main", "Policy": policy.to_string() });
+    call(own, "CreateBackupVault", vault.clone()).await;
+    let safe = call(&other, "CreateBackupVault", vault.clone()).await["BackupVaultArn"].take();
+    call(&other, "PutBackupVaultAccessPolicy", vault).await;
+    let job = json!({ "BackupVaultName": "main", "ResourceArn": ORDERS, "IamRoleArn": ROLE });
+    let point = call(own, "StartBackupJob", job).await["RecoveryPointArn"].take();
+    let job = json!({ "RecoveryPointArn": point, "SourceBackupVaultName": "main", "DestinationBackupVaultArn": safe, "IamRoleArn": ROLE });
+    let job = json!({ "CopyJobId": call(own, "StartCopyJob", job).await["CopyJobId"] });
+    let copy =
+        call(own, "DescribeCopyJob", job).await["CopyJob"]["DestinationRecoveryPointArn"].take();
+    let job = json!({ "RecoveryPointArn": copy, "IamRoleArn": OTHER_ROLE, "Metadata": { "targetTableName": "orders" } });
+    let job = call(&other, "StartRestoreJob", job).await["RestoreJobId"].take();
+    own.wait(Duration::from_hours(1)).await.unwrap();
+    let [point, copy, job] = [&point, &copy, &job].map(text);
+    let (bucket, there) = (
+        format!("--bucket theirs --bucket-owner {OTHER}"),
+        format!("--copy-access-key {OTHER}"),
+    );
+    for (options, status, expected) in [
+        (
+            format!("--backup {point} {bucket}"),
+            0,
+            "by a job with the role",
+        ),
+        (
+            format!("--backup {point} --bucket theirs"),
+            2,
+            "needs --bucket-owner",
+        ),
+        (
+            format!("--backup {copy} {bucket} {there} --restore-role {OTHER_ROLE}"),
+            0,
+            "--access-key 444455556666 --prefix lb-",
+        ),
+        (
+            format!("--backup {point} {bucket} {there} --copy orders"),
+            0,
+            "us-east-1:444455556666:table/orders",
+        ),
+        (
+            format!("--restore-job {job} {bucket} {there} --send-validation"),
+            0,
+            "has the result SUCCESSFUL",
+        ),
+        (
+            format!("--table orders {bucket} --copy-region eu-west-1"),
+            0,
+            "--region eu-west-1 --prefix lb-",
+        ),
+        (
+            format!("--table orders {there}"),
+            2,
+            "restores into no other account",
+        ),
+    ] {
+        let line = format!("drill --endpoint {url} {options}");
+        let output = tokio::task::block_in_place(|| lookback(&line.split(' ').collect::<Vec<_>>()));
+        let text = Vec::from_iter((output.out + &output.err).split_whitespace()).join(" ");
+        assert!(
+            output.status == Some(status) && text.contains(expected),
+            "{options}: {:?}\n{text}",
+            output.status
         );
     }
 }

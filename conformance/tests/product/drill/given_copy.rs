@@ -278,19 +278,6 @@ async fn a_table_that_was_restored_under_its_own_name_is_judged_by_an_export() {
 }
 
 #[tokio::test]
-async fn a_recovery_point_of_aws_backup_is_sent_to_aws_backup() {
-    let service = TestService::new(Choices::exact(), 0.0).await;
-    let arn =
-        "arn:aws:backup:us-east-1:111122223333:recovery-point:1eb3b5e7-9eb0-435a-a80b-108b488b0d45";
-    let options = service.options(Origin::Backup(arn.to_owned()));
-    let error = Plan::new(service.target(), options).await.err().unwrap().0;
-    assert!(
-        error.contains("restore it with AWS Backup") && error.contains("--copy"),
-        "{error}"
-    );
-}
-
-#[tokio::test]
 async fn the_progress_of_a_comparison_has_the_total_of_the_export() {
     // The table's statistics still say that it is empty.
     let service = TestService::new(Choices::exact(), 3_600.0).await;

@@ -3,9 +3,12 @@
 #[cfg(unix)]
 mod command;
 mod data;
+mod elsewhere;
 mod given_copy;
 mod join;
 mod outages;
+mod recovery_point;
+mod recovery_point_campaigns;
 mod restored_table;
 mod resume;
 mod safety;

@@ -20,16 +20,26 @@ use super::service::{HookAction, TestService};
 const DAY_S: f64 = 86_400.0;
 
 /// Stands for a process that is killed at one of its calls. Nothing that it sends later arrives.
-struct Mortal {
+pub struct Mortal {
     inner: Arc<dyn Target>,
     calls: AtomicU64,
     last_call: u64,
     /// Whether the last call still takes effect.
     is_delivered: bool,
-    killed: Notify,
+    pub killed: Notify,
 }
 
 impl Mortal {
+    pub fn new(inner: Arc<dyn Target>, last_call: u64, is_delivered: bool) -> Arc<Self> {
+        Arc::new(Self {
+            inner,
+            calls: AtomicU64::new(0),
+            last_call,
+            is_delivered,
+            killed: Notify::new(),
+        })
+    }
+
     fn send<'a, T: Send + 'a, E: From<Unreachable> + Send + 'a>(
         &'a self,
         call: Pending<'a, T, E>,
@@ -100,13 +110,7 @@ async fn kill_and_resume(is_lossy: bool, last_call: u64, is_delivered: bool) -> 
     if is_lossy {
         lose_an_item_once(&service);
     }
-    let mortal = Arc::new(Mortal {
-        inner: service.target(),
-        calls: AtomicU64::new(0),
-        last_call,
-        is_delivered,
-        killed: Notify::new(),
-    });
+    let mortal = Mortal::new(service.target(), last_call, is_delivered);
     let first = async {
         let drill = Drill::new(Plan::new(mortal.clone(), options.clone()).await.unwrap());
         let mut report = drill.run(pending()).await;

@@ -215,7 +215,10 @@ impl Hooks for TestService {
         let hook_action = self.hook.lock().unwrap()(operation, &mut body);
         // As on a network, an interrupt can arrive during any call.
         tokio::task::yield_now().await;
-        let request = Request::of(operation, &body);
+        let request = Request {
+            body: body.to_string().into_bytes(),
+            ..request.clone()
+        };
         match hook_action {
             HookAction::Forward => inner.call(&request).await,
             HookAction::Reject(error) => Ok(RawAnswer {

@@ -82,7 +82,7 @@ async fn a_restore_passes_only_within_the_time_tolerance() {
 }
 
 /// A random write. `style` selects 0: unique values, 1: recurring values, 2: short-lived items, or 3: a mix.
-fn random_write(rng: &mut Rng, style: u64) -> Request {
+pub fn random_write(rng: &mut Rng, style: u64) -> Request {
     let key = rng.u32(..8);
     match if style == 3 { rng.u64(..3) } else { style } {
         0 => write_request(&rng.u32(..200).to_string(), Some(rng.u32(..))),

@@ -291,7 +291,11 @@ async fn classify_differences(
     let Some(periods) =
         ExportPeriods::new(plan.instant_us, plan.band(), recovery_window.earliest_us)
     else {
-        not_proved.push("Which keys were written around the instant: the recovery window starts too late to show it.".to_owned());
+        let or_else = plan
+            .point
+            .as_ref()
+            .map_or("", |_| ", or the band lasts a day or more");
+        not_proved.push(format!("Which keys were written around the instant: the recovery window starts too late to show it{or_else}."));
         return Ok(());
     };
     work.progress.set(&format!(
@@ -330,12 +334,18 @@ async fn classify_differences(
         proving_us: Some(periods.proving_window_us),
         expiry: expiry(plan, data).await?,
     };
-    let classified = work
+    let mut classified = work
         .run_blocking(move |runtime| {
             verified.classify_refined(restore_window, refinements, &options, &extras, runtime)
         })
         .await?;
-    if classified.unrecorded > 0 {
+    if classified.violations > 0 && plan.point.as_ref().is_some_and(|it| it.is_band_uncertain) {
+        not_proved.push(format!(
+            "That the band is right, in which no write explains {}: the recovery point is a copy, and its original was not found.",
+            counted(classified.violations, "key")
+        ));
+        classified.undecided += std::mem::take(&mut classified.violations);
+    } else if classified.unrecorded > 0 {
         not_proved.push(format!(
             "The exports record no write that explains {}. They could omit one that was undone within {} s, but show no \
              sign of that in this table.",

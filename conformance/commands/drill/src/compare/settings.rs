@@ -4,7 +4,6 @@ mod commands;
 mod unknown;
 mod values;
 
-use lookback_client::Target;
 use serde_json::Value;
 
 use crate::json::JsonPointerExt;
@@ -101,6 +100,9 @@ async fn compare_setting(
     if plan.overrides(LIMITS) && kind == SettingKind::OnDemandLimits {
         return Err("the drill restored the copy with a higher limit on reads".to_owned());
     }
+    if kind == SettingKind::Encryption && plan.copy_key().is_some() {
+        return Err("the drill chose the key of the copy".to_owned());
+    }
     let service = plan.service.impatient();
     let source = match &plan.live_description {
         Some(live) => values::read(&service, kind, live)
@@ -127,7 +129,7 @@ async fn compare_setting(
         return Ok(SettingState::Same);
     }
     let difference = commands::SettingDifference {
-        region: &plan.copy_service.target.describe().identities.region,
+        region: plan.copy_service.region(),
         source_table: plan
             .live_description
             .as_ref()

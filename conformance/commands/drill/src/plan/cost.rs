@@ -36,7 +36,16 @@ pub fn line_items(plan: &Plan) -> Vec<(String, f64)> {
             });
         let hourly_cost = hourly_capacity_costs.sum::<f64>()
             + restored_gb * prices::STORAGE_GB_MONTH / prices::MONTH_HOURS;
-        line_items.push(("restore".to_owned(), restored_gb * prices::RESTORE_GB));
+        let price = match &plan.point {
+            Some(point) if point.is_cold() => prices::COLD_RESTORE_GB,
+            _ => prices::RESTORE_GB,
+        };
+        line_items.push(("restore".to_owned(), restored_gb * price));
+        // A recovery point is in the copy's region already.
+        if plan.point.is_none() && plan.copy_service.region() != plan.service.region() {
+            let amount = restored_gb * prices::TRANSFER_BETWEEN_REGIONS_GB;
+            line_items.push(("transfer to the other region".to_owned(), amount));
+        }
         line_items.push((format!("{hours:.1} hours of the copy"), hourly_cost * hours));
     }
     let live_table_gb = if matches!(plan.compared_with, ComparedWith::Live(_)) {

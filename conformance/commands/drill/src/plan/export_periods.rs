@@ -7,12 +7,14 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use lookback_checker::Contract;
-use lookback_protocol::time::{MINUTE_US, SECOND_US};
+use lookback_protocol::time::{DAY_US, MINUTE_US, SECOND_US};
 
 use crate::record::Band;
 
 /// The shortest period of an incremental export (EXPORT-INCR-006).
 const PERIOD_US_MIN: i64 = 15 * MINUTE_US;
+/// The longest one.
+const PERIOD_US_MAX: i64 = DAY_US;
 /// The number of sampling intervals per tolerance window. Fewer are used if they would be shorter than a second.
 const INTERVALS_PER_WINDOW: i64 = 24;
 
@@ -39,7 +41,7 @@ fn floor_to_second(instant_us: i64) -> i64 {
 
 impl ExportPeriods {
     /// Chooses the periods for a restore of `instant_us`. `None` if the point-in-time recovery window, which starts at
-    /// `earliest_us`, does not reach back far enough.
+    /// `earliest_us`, does not reach back far enough, or if the band is longer than an export's period can be.
     pub fn new(instant_us: i64, band: Band, earliest_us: i64) -> Option<Self> {
         let (contract, is_backup) = (Contract::dynamodb(), !matches!(band, Band::PointInTime(_)));
         // A sample excludes the writes at its own instant, so the last one is taken after the window's end.
@@ -51,11 +53,13 @@ impl ExportPeriods {
                 floor_to_second(instant_us + margins_us.after) + SECOND_US,
             ))
         };
-        let (start_us, end_us) = tolerance_window(if is_backup {
-            "on-demand-backup"
-        } else {
-            "point-in-time-restore"
-        })?;
+        let (start_us, end_us) = match band {
+            Band::RecoveryPoint([from, to]) => {
+                (floor_to_second(from.0), floor_to_second(to.0) + SECOND_US)
+            }
+            Band::PointInTime(_) => tolerance_window("point-in-time-restore")?,
+            Band::Backup(_) | Band::Unknown => tolerance_window("on-demand-backup")?,
+        };
         let (proving_start_us, proving_end_us) = match band {
             Band::Unknown => tolerance_window("point-in-time-restore")?,
             _ => (start_us, end_us),
@@ -74,13 +78,28 @@ impl ExportPeriods {
                 .step_by(step(from_us, to_us) as usize)
                 .chain([to_us])
         };
-        let sample_times_us = spread(start_us, end_us)
-            .chain(spread(proving_start_us, proving_end_us))
-            .chain(spread(export_start_us, export_end_us));
-        let step_us = step(export_start_us, export_end_us);
+        let mut sample_times_us = BTreeSet::from_iter(spread(start_us, end_us));
+        let mut step_us = step(export_start_us, export_end_us);
+        if let Band::RecoveryPoint(_) = band {
+            // This band may last hours. It is sampled as closely as a backup's only where the table is likely to be read: around
+            // the request, and around the start of the job, which is the instant.
+            let request_end_us = end_us.min(start_us + 2 * MINUTE_US + SECOND_US);
+            sample_times_us.retain(|it| *it > request_end_us);
+            sample_times_us.extend(spread(start_us, request_end_us));
+            sample_times_us.retain(|it| !(export_start_us..=export_end_us).contains(it));
+            sample_times_us.extend([start_us, end_us]);
+            step_us = step_us.max(step(start_us, end_us));
+        } else {
+            sample_times_us.extend(spread(proving_start_us, proving_end_us));
+        }
         let sample_times_us: BTreeSet<i64> = sample_times_us
+            .into_iter()
+            .chain(spread(export_start_us, export_end_us))
             .map(|sample_us| sample_us.max(recovery_start_us))
             .collect();
+        if sample_times_us.last()? - sample_times_us.first()? + PERIOD_US_MIN > PERIOD_US_MAX {
+            return None;
+        }
         let early_base_us = sample_times_us.first()? - PERIOD_US_MIN;
         // Once the recovery window has its full length, its start advances while the exports are requested, so keep a
         // minute of margin.

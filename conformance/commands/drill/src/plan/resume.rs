@@ -1,9 +1,9 @@
 //! Decides how a drill goes on from the file of `--resume`: with its copy, from the start, or only with its clean-up.
 
-use lookback_client::Target;
 use serde_json::{Value, json};
 
 use super::{Obstacle, Plan};
+use crate::jobs;
 use crate::json::JsonPointerExt;
 use crate::options::Origin;
 use crate::record::{STALE_AFTER_S, Status};
@@ -24,10 +24,16 @@ impl Plan {
         let state = self.checkpoint.get();
         let is_stale = self.resumed_after_s() > Some(STALE_AFTER_S);
         let is_given = self.options.copy.is_some();
-        let has_copy = !is_given && {
-            let copy = self.service.table_or_soon(self.name()).await?;
-            copy.is_some_and(|it| it.text("/TableStatus") != "DELETING")
+        // The job is asked first, because its table exists once it has ended.
+        let is_copy_found = match &state.job {
+            _ if is_given => false,
+            Some(id) if jobs::is_running(&self.copy_service, id).await? => true,
+            _ => {
+                let copy = self.copy_service.table_or_soon(self.name()).await?;
+                copy.is_some_and(|it| it.text("/TableStatus") != "DELETING")
+            }
         };
+        let has_copy = is_copy_found || (self.starts_job() && state.has_unknown_job());
         // A failure is final. Only a slow restore leaves something to compare, and its times are kept.
         let is_judged = state.record.as_ref().is_some_and(|record| {
             let mut failures = record
@@ -43,7 +49,7 @@ impl Plan {
             false => self.read().await,
         };
         // Where neither the source nor the copy is found, the account may be wrong, and a clean-up would miss the copy.
-        let is_right_account = has_copy || !self.source_description.is_null();
+        let is_right_account = is_copy_found || !self.source_description.is_null();
         self.ending = match read {
             Err(mismatch @ Obstacle::Mismatch(_)) => return Err(mismatch),
             Err(obstacle) if !is_stale && !is_right_account => return Err(obstacle),
@@ -75,6 +81,7 @@ impl Plan {
     /// The table's ARN and the options that decide what is created.
     pub(super) fn subject(&self) -> Value {
         let options = &self.options;
+        let is_own_copy_apart = self.services().count() > 1;
         json!({
             "table": self.source_description.at("/TableArn"),
             "origin": match &options.origin {
@@ -87,6 +94,9 @@ impl Plan {
             "of_backup": options.is_copy_of_backup.then_some(true),
             "bucket": options.bucket.as_ref().map(|it| format!("{}/{}", it.name, it.prefix)),
             "export_kms_key": options.export_kms_key,
+            "copy_region": is_own_copy_apart.then(|| self.copy_service.region()),
+            "copy_kms_key": options.copy_kms_key,
+            "bucket_owner": options.bucket_owner,
         })
     }
 
@@ -109,7 +119,7 @@ impl Plan {
             pairs.push(("table", json!(earlier_table), json!(table_name(table))));
         }
         if let Some(record) = &state.record {
-            let region = &self.service.target.describe().identities.region;
+            let region = self.service.region();
             let shard = record.shard.as_deref().unwrap_or("0/1");
             pairs.push(("region", json!(record.region), json!(region)));
             pairs.push(("shard", json!(shard), json!(self.options.shard.to_string())));

@@ -65,13 +65,6 @@ pub async fn describe_backup(
     arn: &str,
     table: Option<&str>,
 ) -> Result<(Value, i64), Obstacle> {
-    // The third part of an ARN is its service.
-    if arn.split(':').nth(2) == Some("backup") {
-        return Err(Obstacle::Lasting(format!(
-            "{arn} is a recovery point of AWS Backup, which DynamoDB cannot read; restore it with AWS Backup (aws backup \
-             start-restore-job), and instead of --backup give --table SOURCE --copy RESTORED --of-backup, with its CreationDate as --at"
-        )));
-    }
     let response = service
         .call("DescribeBackup", json!({ "BackupArn": arn }))
         .await;

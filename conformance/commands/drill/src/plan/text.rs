@@ -28,11 +28,26 @@ impl Plan {
             counted(source.count("/ItemCount"), "item"),
             prices::gigabytes(source.count("/TableSizeBytes"))
         );
-        let origin = self
-            .backup_arn()
-            .map_or("point-in-time recovery".to_owned(), |arn| {
-                format!("the backup {arn}")
-            });
+        let origin = match (self.backup_arn(), &self.point) {
+            (Some(arn), Some(point)) => {
+                let storage = if point.is_cold() {
+                    " in cold storage"
+                } else {
+                    ""
+                };
+                let role = point.restore_role(&self.options).unwrap_or_default();
+                format!("the recovery point {arn}{storage}, by a job with the role {role}")
+            }
+            (Some(arn), None) => format!("the backup {arn}"),
+            (None, _) => "point-in-time recovery".to_owned(),
+        };
+        let place = match self.copy_service.is_beside(&self.service) {
+            true => String::new(),
+            false if self.copy_service.region() == self.service.region() => {
+                " in the other account".to_owned()
+            }
+            false => format!(" in {}", self.copy_service.region()),
+        };
         let instant = ManifestTime(self.instant_us);
         let capacity = if self.quotas.lacks_capacity {
             ", on demand, because of the account's quota"
@@ -47,12 +62,20 @@ impl Plan {
         match &self.options.copy {
             Some(copy) => rows.push((
                 "copy",
-                format!("{copy}, which should be the table as of {instant}; it is only read"),
+                format!(
+                    "{copy}{place}, which should be the table as of {instant}; it is only read"
+                ),
             )),
             None => rows.extend([
                 ("restore", format!("as of {instant}, from {origin}")),
-                ("into", format!("{}{capacity}", self.name())),
+                ("into", format!("{}{place}{capacity}", self.name())),
             ]),
+        }
+        if let Some([from, to]) = self.point.as_ref().map(|it| it.band) {
+            rows.push((
+                "band",
+                format!("the recovery point may hold each item as of any time from {from} to {to}"),
+            ));
         }
         if self.checkpoint.is_resumed {
             rows.push(("resume", "with the copy and the exports that exist; the estimate includes what they have cost".to_owned()));
@@ -65,6 +88,10 @@ impl Plan {
             ComparedWith::GivenExport(location) => format!("with the export {location}"),
             ComparedWith::Live(rate) => format!(
                 "with the live table, at {rate} read units per second. Differences are drift; --bucket would judge them"
+            ),
+            ComparedWith::Nothing if self.point.is_some() => format!(
+                "with nothing: {} no longer exists, or is of another account. --export names an export to compare with",
+                source.text("/TableArn")
             ),
             ComparedWith::Nothing => {
                 "with nothing: the table no longer exists. --export names an export to compare with"
@@ -114,6 +141,15 @@ impl Plan {
             };
             gaps.push(format!(
                 "{policy} IAM rules that name the table or its tags"
+            ));
+        }
+        gaps.extend(
+            self.copy_key()
+                .map(|key| format!("the copy is encrypted with {}", key.text())),
+        );
+        if let Some(owner) = &self.options.bucket_owner {
+            gaps.push(format!(
+                "the account {owner} owns the bucket, and can read the export"
             ));
         }
         if let ComparedWith::NewExport(_) = self.compared_with {

@@ -7,8 +7,11 @@ use serde_json::Value;
 
 use crate::layout::{duration, row};
 use crate::record::{Authority, Band, Check, Data, Report, SettingState, Status, kind_label};
+use crate::validation;
 
 const VALUE_CHARACTERS_MAX: usize = 120;
+/// The checks that come after the findings.
+const CONCLUDING_CHECKS: [&str; 2] = ["clean-up", validation::CHECK];
 
 pub(super) const COMMANDS_HINT: &str =
     "After a real restore, set TABLE and TABLE_ARN to the new table and run:";
@@ -61,7 +64,7 @@ impl Report {
     }
 
     /// The verdict with a one-line summary.
-    pub(super) fn headline(&self) -> String {
+    pub(crate) fn headline(&self) -> String {
         let verdict = self.verdict();
         if let Some(summary) = &self.joined {
             return format!("{}: {summary}", verdict.label());
@@ -224,6 +227,11 @@ impl Report {
             Band::PointInTime(authority) => ("a second", "a point in time", Some(authority)),
             Band::Backup(authority) => ("a minute", "a backup", Some(authority)),
             Band::Unknown => ("a second or a minute", "", None),
+            Band::RecoveryPoint([from, to]) => {
+                return Some(format!(
+                    "from a minute before the creation of the recovery point to its completion: {from} to {to}"
+                ));
+            }
         };
         let reason = match authority {
             Some(Authority::Drill) => format!("the drill restored {kind}"),
@@ -247,11 +255,13 @@ impl Report {
     /// The end of [`Self::text`]: the clean-up and the verdict.
     #[doc(hidden)]
     pub fn conclusion_text(&self) -> String {
-        let clean_up = self.check("clean-up").map(check_row).into_iter();
+        let checks = CONCLUDING_CHECKS
+            .into_iter()
+            .filter_map(|it| self.check(it));
         let left = self.left.iter().map(|it| row("left", it));
         format!(
             "{}{}\n",
-            String::from_iter(clean_up.chain(left)),
+            String::from_iter(checks.map(check_row).chain(left)),
             self.headline()
         )
     }
@@ -259,7 +269,10 @@ impl Report {
     /// The beginning of [`Self::text`], which is known before the clean-up.
     #[doc(hidden)]
     pub fn findings_text(&self) -> String {
-        let checks = self.checks.iter().filter(|it| it.name != "clean-up");
+        let checks = self
+            .checks
+            .iter()
+            .filter(|it| !CONCLUDING_CHECKS.contains(&it.name.as_str()));
         let mut checks: String = checks.map(check_row).collect();
         if self.joined.is_some() {
             let subject = format!("{} as of {}; {}", self.table, self.instant, self.location());
@@ -272,6 +285,7 @@ impl Report {
                 format!(", and the newest restorable one {}", duration(age_s))
             });
         checks += &row("source", &format!("{}, {}", self.table, self.location()));
+        checks.extend(self.copy_arn.as_ref().map(|arn| row("copy", arn)));
         checks += &row(
             "age",
             &format!(

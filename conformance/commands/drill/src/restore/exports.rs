@@ -79,6 +79,7 @@ async fn start(
     let members = [
         ("TableArn", Some(plan.source_description.text("/TableArn"))),
         ("S3Bucket", Some(&bucket.name)),
+        ("S3BucketOwner", plan.options.bucket_owner.as_deref()),
         ("S3Prefix", Some(&prefix)),
         ("S3SseAlgorithm", kms_key.map(|_| "KMS")),
         ("S3SseKmsKeyId", kms_key),
@@ -136,7 +137,7 @@ pub async fn wait_for_location(
         ("COMPLETED", "") => Err(CommandError("the service's export has no manifest; leave out --bucket to compare with the live table".to_owned())),
         ("COMPLETED", manifest) => Ok(format!("{}/{manifest}", bucket.root)),
         (status, _) => Err(CommandError(format!(
-            "the export is {status} ({}: {}); check the permissions on the bucket (docs/drill.md)",
+            "the export is {status} ({}: {}); check the permissions on the bucket (docs/drill.md). One of another account needs --bucket-owner",
             export.text("/FailureCode"), export.text("/FailureMessage")
         ))),
     }

@@ -1,6 +1,6 @@
 //! A running restore drill keeps updating a heartbeat tag on its restored table (the copy). `lookback sweep`, which deletes
-//! leftovers and may run on another machine, uses the tag to tell a running drill from a killed one. A drill that
-//! judges somebody else's copy updates a file in its S3 folder instead.
+//! leftovers and may run on another machine, uses the tag to tell a running drill from a killed one. A drill whose
+//! folder in S3 may have no copy of its own beside it updates a file there.
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
@@ -22,32 +22,30 @@ const FILE: &str = "heartbeat";
 /// rejects requests from clocks that are more than 15 minutes off.
 const STALE_MS: u64 = 31 * 60 * 1_000;
 
-/// Updates the heartbeat periodically, forever. Only the first failure prints a warning.
-pub async fn send_periodically(work: &Work, copy: &Value) -> Infallible {
-    let (options, mut has_warned) = (&work.plan.options, false);
+/// Updates the heartbeat periodically, forever. `copy` is the copy's description, once that can be tagged. Only the first failure
+/// prints a warning.
+pub async fn send_periodically(work: &Work, copy: Option<&Value>) -> Infallible {
+    let (plan, options, mut has_warned) = (&work.plan, &work.plan.options, false);
+    let own_copy = copy.filter(|_| options.copy.is_none());
+    let is_tag_enough = own_copy.is_some() && plan.copy_service.is_beside(&plan.service);
     loop {
-        let now = now_ms().to_string();
-        let problem = match (&options.copy, &options.bucket) {
-            (None, _) => {
-                let request = json!({ "ResourceArn": copy.at("/TableArn"), "Tags": [{ "Key": TAG, "Value": now }] });
-                let answer = work
-                    .plan
-                    .service
-                    .impatient()
-                    .send("TagResource", &request)
-                    .await;
-                answer.map_or_else(
-                    |error| Some(error.0),
-                    |it| (!it.is_ok()).then(|| it.outline()),
-                )
-            }
-            (Some(_), Some(bucket)) => work
-                .write_file(bucket, FILE, now)
-                .await
-                .err()
-                .map(|error| error.0),
-            (Some(_), None) => None,
-        };
+        let (now, mut problem) = (now_ms().to_string(), None);
+        if let Some(copy) = own_copy {
+            let request = json!({ "ResourceArn": copy.at("/TableArn"), "Tags": [{ "Key": TAG, "Value": now }] });
+            let answer = plan
+                .copy_service
+                .impatient()
+                .send("TagResource", &request)
+                .await;
+            problem = answer.map_or_else(
+                |error| Some(error.0),
+                |it| (!it.is_ok()).then(|| it.outline()),
+            );
+        }
+        if let Some(bucket) = options.bucket.as_ref().filter(|_| !is_tag_enough) {
+            let written = work.write_file(bucket, FILE, now).await;
+            problem = problem.or(written.err().map(|error| error.0));
+        }
         if let Some(problem) = problem.filter(|_| !std::mem::replace(&mut has_warned, true)) {
             print_diagnostic(&format!(
                 "warning: the drill cannot mark its copy or folder as in use ({problem}), so a sweep may take this drill for a killed one"

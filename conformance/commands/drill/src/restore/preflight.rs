@@ -22,7 +22,7 @@ pub async fn check(work: &Work) -> Result<(), CommandError> {
             return Err("running exports use up the account's default quota; try again when some have ended".to_owned());
         }
         if plan.options.copy.is_none() && !plan.checkpoint.is_resumed {
-            let allowed = try_deletion(&plan.service).await;
+            let allowed = try_deletion(&plan.copy_service).await;
             allowed.map_err(|error| format!("the drill could not delete its copy: {error}; correct the policy (docs/drill.md)"))?;
         }
         match &plan.compared_with {

@@ -99,10 +99,13 @@ impl Work {
     /// Enters what earlier invocations may have created into the ledger.
     pub fn new(plan: Plan) -> Self {
         if plan.has_predecessor {
-            let mut ledger = plan.service.target.ledger();
             if plan.checkpoint.is_resumed && plan.options.copy.is_none() {
-                ledger.note_possible(plan.service.copy());
+                plan.copy_service
+                    .target
+                    .ledger()
+                    .note_possible(plan.copy_service.copy());
             }
+            let mut ledger = plan.service.target.ledger();
             if let Some(bucket) = &plan.options.bucket {
                 ledger.adopt(plan.folder(bucket).resource());
             }
