@@ -8,8 +8,6 @@ use crate::json::JsonPointerExt;
 use crate::record::{Check, Report, Status};
 use crate::service::{Service, require_success};
 
-/// The name of the check.
-pub const CHECK: &str = "validation";
 const PUT: &str = "PutRestoreValidationResult";
 
 /// Sends the result, and says how that went. `None` for a verdict that is no result.
@@ -29,7 +27,7 @@ pub async fn send(service: &Service, job: &str, report: &Report) -> Option<Check
             format!("AWS Backup has not taken the result {result}: {error}"),
         ),
     };
-    Some(Check::new(CHECK, status, detail))
+    Some(Check::new("validation", status, detail))
 }
 
 async fn put(

@@ -54,7 +54,7 @@ def scan(client: Client) -> list[dict]:
 
 def wait_for_job(client: Client, kind: str, job_id: str) -> dict:
     """Wait for any end. A backup job may start eight hours late."""
-    for _ in range(2 if "ten-minutes" in planted else 24 * 12):
+    for _ in range(2 if kind == "Backup" and "ten-minutes" in planted else 24 * 12):
         advance_clock(300)
         job = client.call(f"Describe{kind}Job", **{f"{kind}JobId": job_id})
         job = job.get("CopyJob", job)

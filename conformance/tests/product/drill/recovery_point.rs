@@ -11,7 +11,7 @@ use lookback_drill::{Drill, Options, Origin, Report};
 use lookback_reference::Choices;
 use serde_json::{Value, json};
 
-use super::elsewhere::{ROLE, drill, plan};
+use super::elsewhere::{ORDERS, ROLE, drill, plan, text};
 use super::service::{HookAction, TestService, write_request};
 
 const PLACES: [Caller; 3] = [Caller::Own, Caller::OtherRegion, Caller::OtherAccount];
@@ -233,6 +233,61 @@ async fn dynamodb_restores_an_instant_or_a_backup_into_another_region() {
         );
     }
     assert!(service.is_clean_everywhere().await);
+}
+
+#[tokio::test]
+async fn a_table_that_another_account_has_imported_is_judged_there() {
+    let (service, caller) = (
+        TestService::new(Choices::exact(), 3_600.0).await,
+        Caller::OtherAccount,
+    );
+    let at = service.restore_point_now().await;
+    let export = json!({ "TableArn": ORDERS, "S3Bucket": "drills", "S3Prefix": "moved" });
+    let arn = text(
+        &service.call_ok("ExportTableToPointInTime", export).await["ExportDescription"]["ExportArn"],
+    );
+    service.advance_s(600.0).await;
+    let source = service
+        .call_ok("DescribeTable", json!({ "TableName": "orders" }))
+        .await["Table"]
+        .take();
+    let index = &source["GlobalSecondaryIndexes"][0];
+    let prefix = format!(
+        "moved/AWSDynamoDB/{}/data/",
+        arn.rsplit('/').next().unwrap()
+    );
+    let import = json!({
+        "ClientToken": "move", "InputFormat": "DYNAMODB_JSON", "InputCompressionType": "GZIP",
+        "S3BucketSource": { "S3Bucket": "drills", "S3KeyPrefix": prefix, "S3BucketOwner": "111122223333" },
+        "TableCreationParameters": {
+            "TableName": "orders", "BillingMode": "PAY_PER_REQUEST", "KeySchema": source["KeySchema"],
+            "AttributeDefinitions": source["AttributeDefinitions"],
+            "GlobalSecondaryIndexes": [{ "IndexName": "by-state", "KeySchema": index["KeySchema"], "Projection": index["Projection"] }],
+        },
+    });
+    service
+        .send(Request {
+            caller,
+            ..Request::of("ImportTable", &import)
+        })
+        .await;
+    service.advance_s(600.0).await;
+    let options = Options {
+        copy: Some("orders".to_owned()),
+        is_copy_of_backup: true,
+        ..service.options(at)
+    };
+    assert_report(
+        &drill(service.target(), caller, options.clone()).await,
+        Status::Passed,
+        "444455556666:table/orders",
+    );
+    service.send(delete_item(caller, &json!("orders"))).await;
+    assert_report(
+        &drill(service.target(), caller, options).await,
+        Status::Failed,
+        "1 wrong",
+    );
 }
 
 /// Judges the job of a restore test, and returns the report and the result that the job then has.

@@ -10,8 +10,10 @@ use lookback_drill::report::Status;
 use lookback_drill::sweep::Sweep;
 use lookback_drill::{Drill, Options, Origin, Report};
 use lookback_reference::{ChoiceKind, Choices};
+use serde_json::json;
+use tokio::sync::Notify;
 
-use super::elsewhere::{at, drill, plan};
+use super::elsewhere::{ORDERS, at, drill, plan};
 use super::resume::Mortal;
 use super::service::{HookAction, TestService, shift_time};
 use super::time_tolerance::random_write;
@@ -80,7 +82,7 @@ async fn worst_legal_behaviour_fails_no_drill_of_a_point_in_a_hundred_seeds() {
     println!(
         "{passed} of 100 drills passed, the others are unproved; {within_band} keys within the band"
     );
-    assert!(passed >= 80 && within_band > 0);
+    assert!(passed >= 90 && within_band > 0);
 }
 
 /// What is drilled, and where its copy is.
@@ -168,7 +170,7 @@ async fn kill(subject: Subject, is_resumed: bool, last_call: u64, is_delivered: 
         let listed = service.call_backup(
             place,
             "ListRecoveryPointsByResource",
-            serde_json::json!({ "ResourceArn": super::elsewhere::ORDERS }),
+            json!({ "ResourceArn": ORDERS }),
         );
         assert_eq!(
             listed.await["RecoveryPoints"].as_array().unwrap().len(),
@@ -206,4 +208,66 @@ async fn a_drill_elsewhere_that_is_killed_at_each_call_leaves_nothing() {
         Subject::InstantInOtherRegion,
     ];
     kill_at_calls(&subjects, 1).await;
+}
+
+#[tokio::test]
+async fn a_drill_that_is_interrupted_while_its_job_is_pending_waits_for_the_table_and_deletes_it() {
+    // The first interrupt comes before the drill knows the id of its job.
+    for last_operation in ["StartRestoreJob", "DescribeRestoreJob"] {
+        let (service, place) = (
+            TestService::new(Choices::typical(), 3_600.0).await,
+            Caller::OtherAccount,
+        );
+        let options = service
+            .drill_of_point(&service.start_backup_job().await, place)
+            .await;
+        let called = Arc::new(Notify::new());
+        let signal = called.clone();
+        service.set_hook(move |operation, _| {
+            if operation == last_operation {
+                signal.notify_one();
+            }
+            HookAction::Forward
+        });
+        let drill = Drill::new(
+            plan(
+                service.target(),
+                place,
+                Options {
+                    bucket: None,
+                    ..options
+                },
+            )
+            .await
+            .unwrap(),
+        );
+        let mut report = drill.run(called.notified()).await;
+        drill.clean_up(&mut report).await;
+        assert_eq!((report.verdict(), report.left.len()), (Status::Error, 0));
+        assert!(service.is_clean_everywhere().await, "{last_operation}");
+        let jobs = service
+            .call_backup(place, "ListRestoreJobs", json!({}))
+            .await;
+        assert_eq!(jobs["RestoreJobs"][0]["Status"], "COMPLETED");
+    }
+}
+
+#[tokio::test]
+async fn a_lost_response_starts_no_second_job() {
+    let service = TestService::new(Choices::exact(), 3_600.0).await;
+    let options = service
+        .drill_of_point(&service.start_backup_job().await, Caller::Own)
+        .await;
+    let mut is_first = true;
+    service.set_hook(move |operation, _| {
+        match operation == "StartRestoreJob" && std::mem::take(&mut is_first) {
+            true => HookAction::LoseResponse,
+            false => HookAction::Forward,
+        }
+    });
+    assert_eq!(service.drill(options).await.verdict(), Status::Passed);
+    let jobs = service
+        .call_backup(Caller::Own, "ListRestoreJobs", json!({}))
+        .await;
+    assert_eq!(jobs["RestoreJobs"].as_array().unwrap().len(), 1);
 }

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-const ORDER: &str = "json layout names options description service folder verifier record checkpoint \
-                     plan restore compare verdict report cleanup drill sweep lib";
+const ORDER: &str = "json layout names options description service folder verifier record checkpoint jobs \
+                     plan restore compare verdict report validation cleanup drill sweep lib";
 
 /// The text of a module and of those below it.
 fn source(path: &Path) -> String {

@@ -7,11 +7,10 @@ use serde_json::Value;
 
 use crate::layout::{duration, row};
 use crate::record::{Authority, Band, Check, Data, Report, SettingState, Status, kind_label};
-use crate::validation;
 
 const VALUE_CHARACTERS_MAX: usize = 120;
 /// The checks that come after the findings.
-const CONCLUDING_CHECKS: [&str; 2] = ["clean-up", validation::CHECK];
+const CONCLUDING_CHECKS: [&str; 2] = ["clean-up", "validation"];
 
 pub(super) const COMMANDS_HINT: &str =
     "After a real restore, set TABLE and TABLE_ARN to the new table and run:";
