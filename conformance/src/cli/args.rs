@@ -262,6 +262,13 @@ pub struct CheckArgs {
     pub max_wait: Option<Seconds>,
     /// Spread cases that wait longer than --max-wait over several runs: FILE keeps their state, and the same command, run
     /// again, finishes those that are due. For services whose clock cannot be moved (docs/aws.md)
+    ///
+    /// A case may be late by 1 % of its wait, and at least by 30 s. After that a pass still counts, but a failing case is
+    /// indeterminate and starts again. Once everything is judged, the command only repeats the report.
+    ///
+    /// FILE survives a crash, after which the case that was running starts again. Only one process can use it at a time. It is
+    /// rejected and left as it is if it is damaged, belongs to another service, region or account, or has a case that has
+    /// changed.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["in_process", "clock_url"], help_heading = CASES)]
     pub resume: Option<PathBuf>,
     /// Concurrent cases; with --start-cmd and a movable clock, each has an instance of its own [default: 8; up to 16 instances; 1 on
@@ -296,9 +303,15 @@ pub struct CheckArgs {
     #[command(flatten)]
     pub budget: BudgetArgs,
     /// Keep every request and response of the cases, without secrets or account numbers; FILE.gz is compressed (docs/aws.md)
+    ///
+    /// This works on any service, but not together with --resume. The file is JSON Lines, with a header and one line of at most
+    /// 1 GiB for each case. It omits retried throttles, checks of the connection and the final sweep.
     #[arg(long, value_name = "FILE", conflicts_with = "resume", help_heading = REPORTS)]
     pub record: Option<PathBuf>,
     /// Check a file of --record again, offline; list where the model disagrees and which unspecified cases it settles
+    ///
+    /// To settle a case, write the response as its expectation and replay it with --case. Expectations may change freely, but a
+    /// case is indeterminate if its requests or waits have changed, or if it had not ended when the run stopped.
     #[arg(long, value_name = "FILE", help_heading = REPORTS)]
     #[arg(conflicts_with_all = ["endpoint", "aws", "in_process", "choices", "seed", "record", "resume", "lacks", "max_wait"])]
     pub replay: Option<PathBuf>,

@@ -2,15 +2,10 @@
 
 use crate::server::{RESTORE_AS_SOURCE, Server, pitr_profile};
 
-/// The TOML profile (backup and restore commands) from docs/postgresql.md. With `keeps_settings`, the restored copy
-/// keeps the source's ALTER SYSTEM settings.
+/// The TOML profile (backup and restore commands) that docs/postgresql.md links to. With `keeps_settings`, the restored
+/// copy keeps the source's ALTER SYSTEM settings.
 fn documented_profile(keeps_settings: bool) -> String {
-    let page = include_str!("../../../docs/postgresql.md");
-    let lines = page
-        .lines()
-        .skip_while(|it| *it != "```toml")
-        .skip(1)
-        .take_while(|it| *it != "```");
+    let lines = include_str!("../../../docs/postgresql-profile.toml").lines();
     let lines = lines.filter(|it| !(keeps_settings && it.contains("auto.conf")));
     // Two restores instead of twenty keep the test short.
     lines

@@ -26,6 +26,10 @@ pub struct AwsArgs {
     #[arg(long, value_name = "NAME", requires = "aws", help_heading = AWS)]
     pub profile_name: Option<String>,
     /// With --aws: an existing bucket for the files of exports and imports [default: buckets that the run creates]
+    ///
+    /// The bucket has to be in the same region. Each case gets a folder below the prefix, and nothing outside those folders is
+    /// touched. The few cases that send no valid S3 prefix are unsupported. A versioned bucket keeps the deleted files until a
+    /// lifecycle rule removes them.
     #[arg(long, value_name = "NAME[/PREFIX]", requires = "aws", help_heading = AWS)]
     pub bucket: Option<BucketLocation>,
 }
@@ -58,6 +62,10 @@ impl AwsArgs {
 #[non_exhaustive]
 pub struct BudgetArgs {
     /// With --aws: refuse a plan whose estimate is above this many US dollars, such as 2 or 0.50
+    ///
+    /// The estimate comes from running the same work on the reference model, at the prices of us-east-1; most regions cost
+    /// more. It leaves out the free tier, tax, KMS, CloudWatch, AWS Config and repeated cases, and has never been compared with
+    /// a bill.
     #[arg(long, value_name = "USD", requires = "aws", help_heading = AWS)]
     pub budget: Option<Dollars>,
 }

@@ -61,6 +61,13 @@ pub struct SoakArgs {
     #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["endpoint", "clock_url", "choices", "profile", "regressions", "faults"])]
     pub sql: Option<String>,
     /// An empty database of that store, or several [default: a server that the run starts]
+    ///
+    /// A URL or a list of keyword=value. It follows libpq's rules for the service file, the PG variables, the password file,
+    /// sslmode and certificates, and the time-out of a connection defaults to 60 s. GSSAPI, encrypted keys, `sslcrldir`,
+    /// `requirepeer`, `require_auth`, TLS before 1.2 and the verification of X.509 version 1 certificates give an error.
+    ///
+    /// The profile's commands cannot prompt for a password, and its user must be able to read the password file. Passwords are
+    /// removed from messages, histories and reports.
     #[arg(long, value_name = "URL", requires = "sql", help_heading = SQL_HEADING)]
     pub url: Vec<String>,
     /// Print every command of the store profile, test that the shell can read it and that its programs are installed; run nothing

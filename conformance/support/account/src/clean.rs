@@ -2,6 +2,11 @@
 //!
 //! Resources are found through the service's listings, which are read until two consecutive listings are empty. No state of the
 //! run is needed, so this also works after a run was killed.
+//!
+//! The clean-up switches off deletion protection, and waits for running restores. With `--bucket` it also waits for exports,
+//! which would still write files. It covers the other region and account that cases use. In a sweep, a failed listing gives
+//! status 2, with two exceptions that are only printed: the search for the exports of drills, and a listing of the other region
+//! or of the buckets if access is denied or the region is not enabled.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,8 @@
 //! Finds and caches AWS credentials: from a named profile, or else from the default provider chain of the AWS SDKs.
+//!
+//! They are renewed five minutes before they expire, or when they are rejected as expired. If that fails, the run stops with
+//! status 2, and `check` and `soak` report what they have judged. The settings for FIPS and dual-stack endpoints apply,
+//! although no request has gone to those yet.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};

@@ -75,15 +75,10 @@ fn intercept_after(
     operation_called
 }
 
-/// The IAM actions of one statement of the policy in docs/drill.md.
+/// The IAM actions of one statement of the policy in docs/drill-policy.json.
 fn documented_actions(statement: &str) -> BTreeSet<String> {
-    let page = include_str!("../../../../docs/drill.md");
-    let policy: Value = serde_json::from_str(
-        page.split("```")
-            .find_map(|block| block.strip_prefix("json"))
-            .unwrap(),
-    )
-    .unwrap();
+    let file = include_str!("../../../../docs/drill-policy.json");
+    let policy: Value = serde_json::from_str(file).unwrap();
     let statement = policy["Statement"]
         .as_array()
         .unwrap()

@@ -1,4 +1,4 @@
-//! Checks requests against the IAM policies in docs/aws.md and docs/drill.md.
+//! Checks requests against the IAM policies in docs/aws-policy.json and docs/drill-policy.json.
 
 use std::collections::BTreeSet;
 
@@ -11,31 +11,24 @@ use crate::stand_in::gateway::ACCOUNT;
 /// An IAM action and its resource.
 pub type Access = (String, String);
 
-/// The policy of docs/aws.md for this AWS partition. `has_shared_bucket` selects the variant for an existing bucket
+/// The policy of docs/aws-policy.json for this AWS partition. `has_shared_bucket` selects the variant for an existing bucket
 /// (`--bucket`) instead of the one for buckets that Lookback creates.
 fn documented_policy(partition: &str, has_shared_bucket: bool) -> Vec<Access> {
-    let page =
-        include_str!("../../../../docs/aws.md").replace("arn:aws:", &format!("arn:{partition}:"));
+    let file = include_str!("../../../../docs/aws-policy.json")
+        .replace("arn:aws:", &format!("arn:{partition}:"));
     let excluded_sid_prefix = if has_shared_bucket {
         "OwnBuckets"
     } else {
         "SharedBucket"
     };
-    allowed_by(&page, excluded_sid_prefix)
+    allowed_by(&file, excluded_sid_prefix)
 }
 
-/// The pairs of action and resource pattern in the IAM policy on a Markdown page, without the statements whose Sid
+/// The pairs of action and resource pattern in the text of an IAM policy, without the statements whose Sid
 /// starts with `excluded_sid_prefix`.
-fn allowed_by(page: &str, excluded_sid_prefix: &str) -> Vec<Access> {
-    let page = page.replace("111122223333", ACCOUNT);
-    let policy = page
-        .split("```json")
-        .nth(1)
-        .unwrap()
-        .split("```")
-        .next()
-        .unwrap();
-    let policy: Value = serde_json::from_str(policy).unwrap();
+fn allowed_by(file: &str, excluded_sid_prefix: &str) -> Vec<Access> {
+    let file = file.replace("111122223333", ACCOUNT);
+    let policy: Value = serde_json::from_str(&file).unwrap();
     let string_or_list = |value: &Value| -> Vec<String> {
         serde_json::from_value(value.clone())
             .unwrap_or_else(|_| vec![value.as_str().unwrap().to_owned()])
@@ -67,10 +60,10 @@ pub fn denied(
     not_allowed(&documented_policy(partition, has_shared_bucket), accesses)
 }
 
-/// The accesses that the policy of docs/drill.md does not allow to `lookback drill --bucket`, a trial restore.
+/// The accesses that the policy of docs/drill-policy.json does not allow to `lookback drill --bucket`, a trial restore.
 pub fn denied_by_drill_policy(accesses: &BTreeSet<Access>) -> Vec<Access> {
-    let page = include_str!("../../../../docs/drill.md");
-    not_allowed(&allowed_by(page, "OnlyWithoutBucket"), accesses)
+    let file = include_str!("../../../../docs/drill-policy.json");
+    not_allowed(&allowed_by(file, "OnlyWithoutBucket"), accesses)
 }
 
 fn not_allowed(allowed: &[Access], accesses: &BTreeSet<Access>) -> Vec<Access> {
@@ -211,7 +204,7 @@ fn the_policy_allows_exactly_the_dynamodb_actions_that_the_test_cases_use() {
     let mismatched_actions = Vec::from_iter(used.symmetric_difference(&allowed));
     assert!(
         mismatched_actions.is_empty(),
-        "update the policy in docs/aws.md: {mismatched_actions:?}"
+        "update the policy in docs/aws-policy.json: {mismatched_actions:?}"
     );
 }
 

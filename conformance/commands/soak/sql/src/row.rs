@@ -1,4 +1,6 @@
 //! Maps the rows of the test tables to DynamoDB items.
+//!
+//! The history and `--json` name each statement as the DynamoDB operation with its effect, such as `PutItem` for `UPSERT`.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,8 @@
 //! Runs a SQL soak test: starts a server if needed, creates the tables, runs the load and the restores, and cleans up.
+//!
+//! A command has 600 s, and a restored server 300 s more to replay its log. Restores that have not begun `--max-wait` after the
+//! load are left out. Ctrl-C ends the run early and cleans up, but a restore in place is completed first. After a second Ctrl-C
+//! or a kill, a background process drops what was restored, and the next run drops the tables.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicI64, Ordering};

@@ -2,6 +2,9 @@
 //!
 //! Each case is run again on the model. The last response of each step is compared with the recorded one in full, including the
 //! parts that the case does not check.
+//!
+//! The comparison leaves out times, identifiers, listings, pages and responses above 16 KiB. A different status may only be due
+//! to timing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;

@@ -1,4 +1,8 @@
 //! The guarantees of PostgreSQL and YugabyteDB for their backups, restores and dumps.
+//!
+//! In PostgreSQL a commit gets its time before readers see it, so a restore may hold a commit that was still waiting for its
+//! disk or for another server. Only the contract `snapshot` reports that. YugabyteDB's `snapshot-restore` is restored in place,
+//! and undoes the writes that clients make during and just after `take`.
 
 use std::collections::BTreeMap;
 
