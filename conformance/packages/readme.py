@@ -16,7 +16,7 @@ from pathlib import Path
 
 from lookback_dynamodb import Server
 
-SHORTER = {"--seconds": "2", "--seeds": "1", "--steps": "20"}
+SHORTER = {"--minutes": "0.01", "--seconds": "2", "--seeds": "1", "--steps": "20"}
 UNDECIDED = 3
 
 

@@ -358,7 +358,7 @@ fn the_documented_emulator_tables_match_the_expectation_files() {
     let tables = [
         ("docs/results.md", MARKS, totals(&columns)),
         (
-            "README.md",
+            "docs/results.md",
             paths::MARKS,
             paths::markdown(&rows.collect::<Vec<_>>()),
         ),
@@ -374,12 +374,14 @@ fn the_documented_emulator_tables_match_the_expectation_files() {
     }
 }
 
-/// `docs/track-record.md` lists bugs found in emulators, as rows of `| emulators | what goes wrong | case |`.
+/// `docs/results.md` lists bugs found in emulators, as rows of `| emulators | what goes wrong | case |`.
 #[test]
 fn every_bug_in_the_track_record_is_still_an_expected_failure() {
     let source = source();
-    let page = page("docs/track-record.md");
-    let table = page.lines().filter(|line| line.starts_with('|'));
+    let page = page("docs/results.md");
+    let lines = page.lines();
+    let lines = lines.skip_while(|line| !line.starts_with("| emulators |"));
+    let table = lines.take_while(|line| line.starts_with('|'));
     let rows: Vec<&str> = table.skip(2).collect();
     assert!(!rows.is_empty());
     for row in rows {

@@ -12,7 +12,7 @@ const COMMAND_TERMINATORS: [&str; 5] = ["&&", "||", "|", ">", ";"];
 
 /// How to regenerate the benchmark tables in the documentation.
 const REGENERATE_HINT: &str =
-    "run `lookback bench --report docs/benchmarks.json --into docs/benchmarks.md --into README.md`";
+    "run `lookback bench --report docs/benchmarks.json --into docs/results.md`";
 
 /// The path and text of each Markdown file in the repository root, `docs` and `corpus`.
 fn pages() -> Vec<(PathBuf, String)> {
@@ -280,14 +280,12 @@ fn documented_benchmark_figures_match_the_measurements() {
     let read = |name: &str| std::fs::read_to_string(root.join(name)).unwrap();
     let report = lookback_bench::report::Report::read(&read("docs/benchmarks.json")).unwrap();
     let headline = table::headline(&report);
-    for name in ["README.md", "docs/benchmarks.md"] {
-        let page = read(name);
-        let shown = marked_section(&page, "speed");
-        assert_eq!(shown, Some(headline.as_str()), "{name}: {REGENERATE_HINT}");
-    }
+    let page = read("docs/results.md");
+    let shown = marked_section(&page, "speed");
+    assert_eq!(shown, Some(headline.as_str()), "{REGENERATE_HINT}");
     let conditions = table::measured(&report);
     assert!(
-        read("docs/benchmarks.md").contains(&conditions),
-        "docs/benchmarks.md must say: {conditions}"
+        page.contains(&conditions),
+        "docs/results.md must say: {conditions}"
     );
 }

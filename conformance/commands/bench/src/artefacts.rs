@@ -1,4 +1,6 @@
 //! Times individual backups, restores and exports, from the request to completion.
+//!
+//! Exports name an `S3Prefix`, because moto fails without one. They take at least a second on the reference server.
 
 use std::time::Instant;
 

@@ -5,6 +5,15 @@
 //! 2. `trial` collects the ratios, and chooses the operation of the next round among those that have no verdict.
 //! 3. `interval` bounds the median ratio of an operation, and `excess` looks for the errors and pauses that a median hides.
 //! 4. [`Gate`] holds their results, and its verdicts follow from them alone. `text` and `page` show it.
+//!
+//! A turn is 50 ms of load at 8 connections, or one backup, restore or export of 1,000 items, and a coin decides who is first.
+//! Every operation gets at least 30 rounds if time allows. One that is found slower gets as many again, and only its last
+//! interval counts.
+//!
+//! If no operation is slower than tolerated, the risk of status 1 is at most 1 % for all of them together. If one is, the risk
+//! of status 0 is at most 5 %. The tests for errors and for pauses each add 0.5 % to the former. These risks cover the noise
+//! between rounds, and not what lasts for a whole run, such as one process that is a few percent slower than another of the
+//! same build.
 
 mod excess;
 mod interval;

@@ -1,4 +1,6 @@
 //! A closed-loop load generator: each connection sends its next request as soon as the last response arrives.
+//!
+//! Such a loop hides queueing delay, and on a small machine it competes with the services.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,8 @@
 //! Measures one operation at one number of connections. The services take turns until the ratios are precise enough.
+//!
+//! A turn lasts 0.2 s, on 10,000 items. After at least six rounds, measuring ends when every confidence interval is within 5 %
+//! of its median, or when the time is up. A service that cannot finish six rounds gets no interval. One that does not respond
+//! within 5 s is dropped from that operation, and its late responses are awaited for up to 120 s.
 
 use std::time::{Duration, Instant};
 

@@ -2,6 +2,10 @@
 //!
 //! Only a round in which it happens to one service says anything. Between equal services, a fair coin picks that one, whatever the
 //! load on the machine. As in [`super::interval`], the evidence is a mean of likelihood ratios, so it may be read after every round.
+//!
+//! The candidate fails if it surely has more errors, and its share of failed tries is over 1.5 times the baseline's. It also
+//! fails if it surely has more pauses, and its mean time is beyond the limit. A *pause* is a turn that is behind the other by
+//! more than the baseline's usual time. What happens less than about once in 15 rounds can go unseen.
 
 use serde::{Deserialize, Serialize};
 
