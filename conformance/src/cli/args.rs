@@ -235,6 +235,10 @@ pub struct CheckArgs {
     #[arg(long, short)]
     pub verbose: bool,
     /// Run the cases in these files, or in the JSON files of a folder and its subfolders
+    ///
+    /// Links are followed, and FOLDER/backup/nightly.json gets the id file/backup/nightly. Hidden folders, backups of editors,
+    /// disabled files, schemas, JSON without steps or title, and other files are named in a note and left out. An invalid case,
+    /// a case with another ending such as .jsonc, and a broken link give status 2.
     #[arg(long = "case-file", value_name = "FILE", num_args = 1.., help_heading = CASES)]
     pub case_files: Vec<PathBuf>,
     /// Run the cases that fail in this report of --json; of a red gate, only those that got worse
@@ -294,6 +298,8 @@ pub struct CheckArgs {
     #[arg(long, value_name = "FILE", help_heading = REPORTS)]
     pub baseline: Option<PathBuf>,
     /// Write the conformance levels that were reached as a shields.io badge file
+    ///
+    /// The badge is grey if nothing failed and no level was run in full.
     #[arg(long, value_name = "FILE", help_heading = REPORTS)]
     pub badge: Option<PathBuf>,
     /// Whether and how real DynamoDB is checked

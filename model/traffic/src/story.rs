@@ -1,5 +1,5 @@
 //! Stories: small tables in which every key stands for one combination of how it was written, when, and what it holds
-//! (docs/generated-data.md). One restore then proves hundreds of facts, and the wrong keys say what the defect is.
+//! (corpus/situations.md). One restore then proves hundreds of facts, and the wrong keys say what the defect is.
 //!
 //! - `keys` and `hard_keys` generate the combinations, and `writes` and `statements` their requests;
 //! - `teller` and `recoveries` turn a plot into the steps of a case, and keep track of what each table holds;

@@ -5,6 +5,9 @@
 //!
 //! - [`steps`]: the commands of each step; [`request`]: the command of one request; [`functions`]: the shell functions they call;
 //! - [`shell`]: variables and quoting; [`condition`]: an expectation as a jq condition.
+//!
+//! The script does not allow for delays, and prints a `NOTE` where it cannot do what Lookback does. It stops with status 1 when
+//! a poll times out, and with 2 when the service is unreachable.
 
 mod condition;
 mod functions;

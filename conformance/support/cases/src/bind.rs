@@ -2,6 +2,10 @@
 //!
 //! - [`text`]: splits a string into literal text and names;
 //! - [`compute`]: `$add`, `$replace`, `$last`, `$first`; [`records`]: `$apply`, `$compose`.
+//!
+//! Names are also replaced in the names of members. A `${` without an end is ordinary text, and a string that consists of one
+//! `${name}` takes the type of its value. On a real clock, `${now}` is the time of this machine, corrected by a `Date` header
+//! that is more than a second off.
 
 pub mod compute;
 pub mod records;

@@ -59,6 +59,10 @@ pub struct Case {
     /// One sentence that states the expected behaviour.
     pub title: String,
     /// Ids of the clauses that this case checks. A failure is reported under the first.
+    ///
+    /// If that clause is unknown or has weak evidence, the failure is weak, unless the case cites a record of class `W`, which
+    /// AWS has verified. So cite a clause from a single source first if the case relies on it. A relation whose clause has weak
+    /// evidence is checked only if that clause is the first, and cases with generated data check no relations.
     #[schemars(length(min = 1))]
     pub clauses: Vec<String>,
     /// Ids of the recorded observations of DynamoDB that support the expected responses.

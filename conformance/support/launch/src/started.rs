@@ -2,6 +2,12 @@
 //!
 //! The clock is the service's own if it offers the [clock protocol](lookback_client::clock). Otherwise it is moved by the first
 //! [`Mover`] that the service's timestamps prove to work, and else it is the real one.
+//!
+//! The library and the tracer shift the wall clock of the service and all its children, and requests are signed with the moved
+//! time. Sleeps, time-outs, monotonic clocks and file times stay real, except that a Go program's monotonic clock moves too,
+//! because `time.Since` reads it. Deadlines of `io_uring`, `futex_waitv` and message queues are not converted, nor monotonic
+//! ones in the C parts of a Go program, so such waits last too long. Without `CAP_SYS_PTRACE`, as in Docker, the tracer cannot
+//! write to a process that the service forks after changing its user, unless that starts a new program.
 
 mod instance;
 mod jumps;

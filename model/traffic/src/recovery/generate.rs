@@ -29,7 +29,7 @@ pub struct Programs {
     /// Whether every table has just a few items. Otherwise all kinds of datasets occur, with up to about 10,000 items
     /// or items of up to 400 KB.
     pub has_small_data: bool,
-    /// Whether programs also recover items while other things go on (docs/exploration.md). Without that, a seed gives the
+    /// Whether programs also recover items while other things go on (corpus/situations.md). Without that, a seed gives the
     /// programs of the releases that had no situations.
     pub has_situations: bool,
     /// Whether the states before and after a situation are recovered too. Without that, a seed gives the programs of 07437955.

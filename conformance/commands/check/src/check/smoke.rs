@@ -1,4 +1,8 @@
 //! The cases of `--profile smoke`.
+//!
+//! They are the stories, and the cheapest further cases that catch each kind of damage on every path and in every format, a
+//! path that returns the items of the wrong time, and a retention that does not last 35 days. None waits for a real timer, and
+//! none makes an incremental export of the largest items.
 
 use std::collections::BTreeMap;
 

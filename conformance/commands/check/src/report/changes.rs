@@ -1,4 +1,7 @@
 //! `lookback compare`: the changes between two runs of the same target.
+//!
+//! Both need the same `--tier`. A new difference in the data makes a case worse even if it did not pass before. Missing a
+//! short-lived status such as CREATING is no change, because that depends on latency.
 
 use std::collections::BTreeMap;
 

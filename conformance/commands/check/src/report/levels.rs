@@ -1,4 +1,8 @@
 //! Conformance levels: named sets of cases, and a target's progress towards each.
+//!
+//! A level needs all its cases to be attempted. As exceptions, `restores` needs no movable clock, neither it nor `exports`
+//! needs a second region, and no level needs encrypted tables: such cases count only where they run. Cases that need a KMS key
+//! never count. The soak under faults runs only with `--level survives`, and never with `--aws`.
 
 mod essential;
 

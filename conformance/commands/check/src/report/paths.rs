@@ -2,6 +2,8 @@
 //! live table showed.
 //!
 //! The `data-*` cases send generated edge-case items through each path: unusual keys, extreme values and large sizes.
+//!
+//! The row `several paths` counts the cases that take more than one path, whichever of them they blame.
 
 mod counts;
 mod proof;

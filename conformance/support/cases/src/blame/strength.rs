@@ -3,6 +3,9 @@
 //! A case is reported under the first clause that it cites. If that clause is only inferred, a failure counts as
 //! weak evidence. But wrong items also violate the documented guarantee of their backup, export or import, and the strength of
 //! that guarantee then applies instead.
+//!
+//! Wrong items stay weak only where the sources disagree on which are right, as for a transaction at the very instant of a
+//! restore. A call that only prepares a case is blamed under its own clause.
 
 use crate::case::Case;
 use crate::case::paths::is_data_case_id;

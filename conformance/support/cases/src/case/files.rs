@@ -19,10 +19,16 @@ pub const POLICY_KEY: &str = "?policy";
 #[serde(deny_unknown_fields)]
 pub struct PutStep {
     /// The object's key.
+    ///
+    /// The key `?policy` sets the bucket's policy, and the case is not shown if S3 rejects that.
     pub put: String,
     /// The bucket's name.
     pub bucket: String,
     /// Its lines: text as it is, anything else as compact JSON; each ends with a line feed.
+    ///
+    /// `{"$data": DATASET}` stands for the items of a dataset. Beside it may stand `format` (`DYNAMODB_JSON`, `ION` or `CSV`),
+    /// the number of `objects` under the key, and the gzip `members` or Zstandard frames of each (both 1 by default). CSV needs
+    /// a dataset with `"flat": true`, which cannot have binary keys.
     pub lines: Option<Vec<Value>>,
     /// Its text.
     pub text: Option<String>,
@@ -68,6 +74,8 @@ pub struct ObjectStep {
     /// The bucket's name.
     pub bucket: String,
     /// What it must look like: `body` is `{"size", "md5", "etag", "gzip", "text", "json", "lines"}`.
+    ///
+    /// `md5` is in base64. `text`, `json` and `lines` are decompressed from gzip, and are null if they cannot be decoded.
     pub expect: Option<Expectation>,
     /// Name -> JSON pointer into the `body` of `expect`.
     #[serde(default)]
@@ -83,6 +91,9 @@ pub struct ExportStep {
     /// The export's ARN.
     pub export: String,
     /// The export must hold exactly these items: a list, or a variable that holds one.
+    ///
+    /// Beside `$data` may stand `or_since`, and `having`, an attribute that selects the items. The `items`, `records` and
+    /// `lines` of the body then stay empty.
     pub are: Option<Value>,
     /// Partial items: for each, some item must have at least its attributes.
     pub contain: Option<Value>,
@@ -90,8 +101,23 @@ pub struct ExportStep {
     pub lack: Option<Value>,
     /// The export must hold exactly these records, `{"keys", "old", "new"}`: a list, or a variable that holds one. Records
     /// whose old and new images are equal are ignored.
+    ///
+    /// Beside `$data` may stand `new_image_only`, and `since`, the dataset at the start of the period.
     pub changes: Option<Value>,
-    /// What the export must look like: `body` is what docs/cases.md lists.
+    /// What the export must look like: `body` has these members, in which anything missing is null.
+    ///
+    /// - `description`: the response of DescribeExport.
+    /// - `id`, `root`, `folder`: the last part of the ARN, the prefix followed by `AWSDynamoDB/`, and the export's folder below
+    ///   it.
+    /// - `keys`: every key relative to `root`, with `ID` for the export's id.
+    /// - `summary`, `summary_text`: manifest-summary.json. `files`, `files_text`: manifest-files.json, line by line.
+    /// - `data`: the data files, each as `{"key", "items", "md5", "etag", "size", "gzip"}`.
+    /// - `items`, `records`, `lines`: their content as DynamoDB JSON, as `{"keys", "old", "new", "at_us", "at_s"}`, and as
+    ///   text.
+    /// - `sums`: the item counts `{"described", "summary", "files", "data"}`.
+    /// - `encryption`: the files' distinct values of `x-amz-server-side-encryption`, with null for none. The case is not shown
+    ///   if S3 never reports that header.
+    /// - `wrong`: lists of contradictions, `{"checksums", "md5s", "etags", "counts", "lines"}`.
     pub expect: Option<Expectation>,
     /// Name -> JSON pointer into the `body` of `expect`.
     #[serde(default)]

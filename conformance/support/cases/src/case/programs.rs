@@ -1,5 +1,10 @@
-//! Expands a case file with a `programs` member into one case per topic of situations (docs/exploration.md). The steps of each
+//! Expands a case file with a `programs` member into one case per topic of situations (corpus/situations.md). The steps of each
 //! are a recovery program from a fixed seed.
+//!
+//! The situations of a topic need the same features, such as client tokens or a second region, and their case is unsupported if
+//! the service lacks one. The copy of the state during a situation is read in every way, and the other copies with one Scan.
+//! The paths `point-in-time` and `system-backup` wait about a minute at most, so they also run on a real clock, except for the
+//! topics `expiry` and `edges`.
 
 use lookback_traffic::recovery::Program;
 use lookback_traffic::recovery::situation::{Path, Situation};

@@ -42,6 +42,17 @@ pub enum Step {
 #[serde(deny_unknown_fields)]
 pub struct CallStep {
     /// The operation's name.
+    ///
+    /// Or `$write`, which sends the next round of the dataset `data` to `table`, and offers the resulting dataset at `/data`.
+    /// `${data}` is the case's dataset before its first round, `${data.loaded}` the same after it, and `${data.other}` that of
+    /// the next seed. These members of `in` change the round:
+    ///
+    /// - `"expiring_at": SECONDS` puts items whose attribute `expires_s` expires then, and `/expired` is the dataset after
+    ///   their deletion. If the case waits for that, the round also puts items that expired over five years ago, which DynamoDB
+    ///   keeps.
+    /// - `"activity": "plain"` writes a few ordinary items.
+    /// - `"activity": {"churn": N}` makes N changes to 25 items.
+    /// - `"activity": {"replay": N}` repeats a transaction with its token, after a later write of its items.
     pub call: String,
     /// The body, DynamoDB JSON 1.0.
     #[serde(rename = "in", default = "empty_object")]
@@ -55,10 +66,18 @@ pub struct CallStep {
     #[serde(rename = "as")]
     pub caller: Option<OtherCaller>,
     /// Replaces parts of the HTTP request.
+    ///
+    /// Without it, members are sent in alphabetical order. A case that sets or judges a method, a path or a header is
+    /// unsupported with `--in-process`.
     pub raw: Option<Raw>,
     /// Like `expect`, but the call is repeated until it holds.
     pub until: Option<Expectation>,
     /// The time limit, in seconds. Default: 60.
+    ///
+    /// A limit of 60 or more is not strict, in any kind of step. A service that still reports a status such as CREATING gets
+    /// the rest of `--max-wait`, after which the case is indeterminate. On a movable clock it gets four more hours, and then
+    /// the case fails. If `--max-wait` ends a poll before its limit, the case is indeterminate, unless the response has stopped
+    /// changing and shows no such status.
     pub within_s: Option<Quantity>,
     /// The pause between two calls, in seconds. Default: 0.25, growing.
     pub every_s: Option<Quantity>,
@@ -117,6 +136,9 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<S
 #[serde(deny_unknown_fields)]
 pub struct WaitStep {
     /// Seconds.
+    ///
+    /// Or `"lag"`, which waits until the present is restorable: 660 s, or 5 s on a real clock if the service reports no lag. A
+    /// wait of 6 to 30 minutes goes on, for up to 30 more, until the latest restorable time is a minute past its start.
     pub wait_s: Quantity,
     /// Why the case must wait.
     pub why: Option<String>,
@@ -147,6 +169,13 @@ pub struct ItemsStep {
     /// An index to scan instead, with eventual consistency.
     pub index: Option<String>,
     /// Exactly these items.
+    ///
+    /// Numbers are compared by value, and sets without order. `{"$data": DATASET}`, as the only element, stands for the items
+    /// of a dataset. Beside it may stand:
+    ///
+    /// - `scan_only`, which leaves out the reads by key, by Query and through indexes;
+    /// - `or_since`, an earlier dataset: each item may be as it was at any time since then;
+    /// - `indexes`, those that the table must have: `all` (default), `global`, `none`, or those `listed` by DescribeTable.
     pub are: Option<Vec<Value>>,
     /// Partial items: for each, some item must have at least its attributes.
     pub contain: Option<Vec<Value>>,
@@ -187,7 +216,14 @@ pub struct PagesStep {
 #[serde(deny_unknown_fields)]
 pub struct LetStep {
     /// Name -> value, with `$add`, `$replace`, `$last`, `$first`.
-    // `$apply` and `$compose` are available too.
+    ///
+    /// Values may be nested, and may refer to each other.
+    ///
+    /// - `{"$add": [a, b]}` is the sum, and `{"$replace": [text, old, new]}` the text with `old` replaced.
+    /// - `{"$last": [text, "/"]}` is what follows the last `/`, and `$first` what precedes the first. The case fails if there
+    ///   is none.
+    /// - `{"$apply": [items, records]}` is the items after the records of an incremental export.
+    /// - `{"$compose": [first, second]}` is the records of two adjoining periods, as those of one.
     #[serde(rename = "let")]
     pub values: BTreeMap<String, Value>,
     /// A comment; it has no effect.

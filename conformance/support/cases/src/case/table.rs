@@ -19,6 +19,9 @@ pub struct TableSpec {
     #[schemars(regex(pattern = "^.+:[SNB]$"))]
     pub range: Option<String>,
     /// Further members of CreateTable, merged over the rest.
+    ///
+    /// Billing is on demand by default, and `AttributeDefinitions` replace the default ones. `$definition` adds the keys, the
+    /// billing mode and the indexes (`all`, `global` or `none`) of the case's dataset.
     #[serde(default)]
     pub with: Map<String, Value>,
     /// Items in DynamoDB JSON, put one by one.

@@ -1,4 +1,13 @@
 //! The known differences of a failing case, in a form that is the same in every run.
+//!
+//! Responses are compared member by member, and a wrong member that goes missing is a new difference. Names, times and messages
+//! are left out, and so is whatever else varies between runs:
+//!
+//! - Items that a step lists are identified by a checksum, which ignores the order of items and of set elements.
+//! - Generated items are counted. More than 100 missing items are rounded up to a power of ten, and the loss of all items is a
+//!   separate entry.
+//! - If a listing is known to return the wrong entries, it does not matter which ones, because that depends on other cases.
+//! - In a case that fails anyway, an export or import may already be over at its first response, with its end time and counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,6 +2,16 @@
 //! case's expected behaviour is supported.
 //!
 //! The decision is a `Standing`.
+//!
+//! Differences outside `--tier` are ignored, and a user's own cases are never new. A difference in a step that the release
+//! which wrote the file did not reach counts as a new case. If a release has changed the text of a known failure, a new
+//! difference in its data is inconclusive, because it may only have another name. A listed case without `differences` may fail
+//! in any way, so `check` warns about it.
+//!
+//! A case that tests a short-lived status, such as CREATING, may miss it on a busy machine, which is never unexpected. If the
+//! file was written by a run that missed the status, the file says nothing about the later steps, so only wrong data counts
+//! there. The status of a backup is not tracked: the cases `lifecycle/creating-backup-*` pass once it is AVAILABLE, so a wrong
+//! error before then may come and go.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -2,6 +2,9 @@
 //!
 //! - Work in a thread takes real time. A jump while it runs can end its time-out.
 //! - A service may measure how long a token or a limit lasts by a monotonic clock, which does not jump.
+//!
+//! While the service reports work as CREATING, UPDATING or `IN_PROGRESS`, the clock therefore runs at most 20 times as fast as
+//! real time, for the first real second.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -1,5 +1,9 @@
 //! Proves by its timestamps that a service follows the clock that Lookback moves for it, and by its tables that it has
 //! them to itself.
+//!
+//! The clock advances by an hour, and a new table's `CreationDateTime` has to follow, or failing that a backup's creation time
+//! or the `Date` header. The proof is repeated after each case that moved the clock by a minute or more, and at the end of
+//! `soak` and `explore`. If it fails then, that case or run is not judged.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,12 @@
 //! Decides which differences count against a conformance level: those in data and essential behaviour, never wording.
 //!
 //! The `data-*` cases use generated edge-case items: unusual keys, extreme values and large sizes.
+//!
+//! Essential behaviour is this:
+//!
+//! - Valid requests are accepted, and those that conflict with the state, such as a restore over a table, are rejected.
+//! - Tables have their status, keys and indexes, recovery is on when enabled, and the checksums and counts of exports agree.
+//! - Settings read back in the groups `infrastructure` and `restored-settings`.
 
 use serde_json::Value;
 

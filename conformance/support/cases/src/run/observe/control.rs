@@ -2,6 +2,9 @@
 //!
 //! These requests are no part of the case, and nothing that happens to them changes its verdict. A case with bulk data reads its
 //! tables only after wrong items, and is [run once more](crate::run::schedule::attempt) if that was too late.
+//!
+//! There is no control if the service rejects the lookups, if the case was continued by `--resume`, or in a recording of
+//! release 0.3.0 or earlier.
 
 use futures::future::BoxFuture;
 use serde_json::{Value, json};

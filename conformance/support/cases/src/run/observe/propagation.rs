@@ -2,6 +2,18 @@
 //!
 //! Only responses that match a known delay are retried, and only for a limited time. A case that tests the delay itself polls
 //! explicitly (`until`), with its own time limit (`within_s`).
+//!
+//! | after | the service may still | for |
+//! |---|---|---|
+//! | the creation of a table | reject CreateBackup and UpdateContinuousBackups with ContinuousBackupsUnavailableException | 90 s |
+//! | UpdateContinuousBackups | reject a restore or an export because of its time, or because recovery is unavailable | 90 s |
+//! | a change of tags | reject DeleteTable, or the next change of tags | 60 s |
+//! | the creation of an index | reject its deletion while it is being allocated | 120 s |
+//! | DeleteTable | reject a restore to that name with TableAlreadyExistsException | 60 s |
+//! | UpdateContinuousBackups | describe the earlier settings | 10 s |
+//! | a new backup, export or import, or DeleteBackup | return the earlier listing, or describe the backup as DELETED | 10 s |
+//!
+//! If `--max-wait` is shorter than such a delay, the case is indeterminate.
 
 use super::poll::Poll;
 use super::session::{Session, Stop};

@@ -3,6 +3,10 @@
 //! A case that cites the rate of an operation, and is throttled in it, runs a second time: alone, after a pause, and with each
 //! call of that operation *paced*, that is, sent a whole interval after the response to the previous one. However slow the machine
 //! or the network is, the service cannot then have received them faster than documented, so any throttle fails the case.
+//!
+//! Other clients could use up the rate, so this applies only in process, on loopback or with a movable clock, and never with
+//! `--aws`. If the first clause says that a job uses no capacity, a throttled read or write, or any
+//! ProvisionedThroughputExceededException, fails the call at once. Such a case has to stay within its table's capacity.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;

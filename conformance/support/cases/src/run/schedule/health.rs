@@ -1,4 +1,7 @@
 //! Notices that a case has broken the target, so that the cases after it are not blamed.
+//!
+//! The target is broken if ListTables or ListBackups stops working for 15 s. The remaining cases are then indeterminate, so
+//! risky cases, such as malformed messages, run last and alone.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError};

@@ -2,6 +2,10 @@
 //!
 //! A failure that a jump of the clock [may have caused](Doubts) counts only if it repeats in a run whose work gets real time, and
 //! whose monotonic clocks jump too.
+//!
+//! The second verdict counts, with one exception. If the first run had wrong items and a run without jumps passes, the case is
+//! not judged, because the cause may be the jump or a race in the service. The tracer moves monotonic clocks only for Go, so
+//! for any other traced program a case that needs that is not judged.
 
 use std::time::Duration;
 

@@ -4,6 +4,9 @@
 //! Suspect cases therefore run again, one at a time, and the second verdict counts. A case that has unexpectedly lost
 //! data is no suspect: a second result could only hide that. The cases that [`throttling`](super::throttling) wants to run
 //! alone are suspects too.
+//!
+//! Second runs stop when ten of them have confirmed a verdict, because the run has failed anyway. A smoke run without
+//! expectations, with `--start-cmd` and a movable clock, repeats only what met a server error, a throttle or a lost connection.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -4,6 +4,9 @@
 //! - A jump of the clock is no week of running: expired items may be deleted by a real timer, and never in the past.
 //!
 //! Neither is a check. Once the service has had its time the case continues, and its next steps judge the service.
+//!
+//! The wait for expired items follows a jump of two days or more, and needs a `--max-wait` of at least 60. A wrong lag counts
+//! in the tier `behaviour`, and the items of the reported time are expected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;

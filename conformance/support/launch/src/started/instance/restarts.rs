@@ -1,4 +1,7 @@
 //! Kills a persistent service between a change and the request that relies on it, so that every case also tests what is stored.
+//!
+//! It does so before a restore or an export, and before a read of backups, tags, or the settings of recovery and time to live:
+//! only if something has changed since the last start, and never while the service reports work in progress.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;

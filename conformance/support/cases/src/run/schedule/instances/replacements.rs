@@ -1,6 +1,9 @@
 //! Spares a run the cases that others [replace](Case::replaces), once those have found every item right.
 //!
 //! Otherwise the replaced cases run: each needs less of a service, and so may still judge a path.
+//!
+//! `quick` leaves out only the replaced cases with many or large items. `--case`, `--profile full`, a baseline, and
+//! expectations that name a replaced case always run it.
 
 use std::collections::BTreeMap;
 

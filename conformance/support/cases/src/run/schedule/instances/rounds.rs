@@ -1,6 +1,9 @@
 //! Spares a run the costly cases of a recovery path that cheaper ones have already shown to be wrong.
 //!
 //! A case waits for all cases of its path in earlier rounds, so the same verdicts always lead to the same set of cases.
+//!
+//! The rounds are stories, listed items, generated data, and many or large items. With expectations or `--record`, every case
+//! runs.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,8 @@
 //! Compares a table with a generated dataset: by Scan, and then in each other way of reading.
+//!
+//! A recovered table is scanned as soon as it is ACTIVE. If the Scan is right, the table is read by key, in segments (up to 700
+//! items), by Query in both directions and through each index. Only a global index gets time to catch up. Finally the table is
+//! written to and read again. Emulators are slowest at returning items, so the quick profile reads most copies with one Scan.
 
 use std::collections::VecDeque;
 

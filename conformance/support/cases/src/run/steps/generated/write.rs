@@ -1,5 +1,8 @@
 //! The `$write` step: sends the next round (batch) of writes from a generated dataset, and records which of them the service
 //! acknowledged.
+//!
+//! A rejected valid write fails the case in the tier `behaviour`. The case continues without that item, unless more than a
+//! quarter of the round was rejected.
 
 use std::collections::BTreeSet;
 
