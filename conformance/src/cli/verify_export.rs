@@ -91,12 +91,19 @@ pub struct VerifyExportArgs {
     #[arg(long = "incremental", value_name = "EXPORT")]
     pub incrementals: Vec<String>,
     /// The names of the key attributes of the table
+    ///
+    /// Do not give it if the export's projection leaves out the key. Two such exports must then hold each item equally often.
     #[arg(long, value_name = "HASH[,RANGE]", value_parser = parse_key_names)]
     pub key: Option<KeyNames>,
     /// Write the differing items as the put and delete requests that would repair the side of --against
     #[arg(long, value_name = "FILE", requires = "against")]
     repair: Option<PathBuf>,
     /// With --repair: write conditional requests, which hold only while the item is as it was compared
+    ///
+    /// Each line is an action of TransactWriteItems: a Put for a missing item, an Update for one that differs, and a Delete for
+    /// an extra one. No condition can notice an attribute with a new name, which Update keeps and Delete removes with the item.
+    /// An item gets no line if it was written between the Scan and the writing of the file, or if it needs a condition on more
+    /// than 132 attributes. The report counts those.
     #[arg(long, requires = "repair")]
     if_unchanged: bool,
     /// With --repair: vouch that the exports have no filter and no projection, where DescribeExport cannot tell
@@ -109,6 +116,10 @@ pub struct VerifyExportArgs {
     #[arg(long, value_name = "K/N", help_heading = LIMITS_HEADING)]
     shard: Option<Shard>,
     /// A folder that jobs share: each --shard stores what it has read there, and a last run without --shard compares it all
+    ///
+    /// The last run rejects parts that are missing, left from an earlier comparison, or of other inputs. --read-rate applies to
+    /// each job. Without a shared folder, each --shard reads everything and judges its part of the keys, and the export is
+    /// sound only if every job says so.
     #[arg(long, value_name = "DIR", help_heading = LIMITS_HEADING)]
     parts: Option<PathBuf>,
     /// The DynamoDB endpoint, where it is not that of AWS; also the default for S3 [default: AWS_ENDPOINT_URL]

@@ -2,6 +2,10 @@
 //!
 //! For each kind, a [`Contract`] defines the anchor, the band, and which items must be read at the same instant.
 //! Several contracts are built in; a custom one is a JSON file (`lookback schema contract`).
+//!
+//! The built-in kinds of artefact are `on-demand-backup`, `system-backup`, `point-in-time-restore`, `export`, `export-at` for
+//! an export of a given time, and `incremental-export`. A store may have kinds of its own, but a name that is nearly a built-in
+//! one is rejected as misspelt.
 
 mod builtin;
 

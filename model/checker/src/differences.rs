@@ -1,5 +1,8 @@
 //! Counts of the missing, extra and changed items of a backup, restore or export. A *permitted instant* is one at which
 //! the service's guarantees allow it to have read an item.
+//!
+//! If a short search cannot tell whether an item is extra, it counts as changed. An item whose ordinary reads already
+//! contradict its writes is not counted.
 
 use std::fmt;
 

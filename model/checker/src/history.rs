@@ -67,6 +67,19 @@ impl History {
 }
 
 /// One line of a history.
+///
+/// The header comes first, and the other lines follow in order of time or at most 10 s late. A line may refer only to an
+/// earlier call, and a call returns once. Unknown members are ignored, but unknown kinds are rejected. Half a line at the
+/// end, as a killed recorder leaves it, is ignored with a note.
+///
+/// A Scan or Query shows that an item was absent only if one client reads all its pages. The segments of a parallel Scan
+/// may each have their own client, but if such Scans overlap, or repeat or omit a segment, the verdict is at best unknown.
+///
+/// A restore that has no `artefact` line needs its origin:
+///
+/// - of an on-demand backup: CreateBackup, with `BackupArn` and `BackupCreationDateTime` in its response;
+/// - of a SYSTEM backup: DeleteTable, and a ListBackups that shows the backup with the same `TableId`;
+/// - to a point in time: `RestoreDateTime` in the request or in `RestoreSummary`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]

@@ -31,7 +31,7 @@ fn profile_with_later_faults() -> Profile {
 
 #[test]
 fn every_kind_is_in_the_manual() {
-    let page = include_str!("../../../docs/simulation-reference.md");
+    let page = include_str!("../../README.md");
     let rows = page
         .lines()
         .skip_while(|it| !it.starts_with("| in a plan |"));

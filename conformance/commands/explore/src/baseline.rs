@@ -2,6 +2,9 @@
 //!
 //! Programs run on the change. Those that do not pass there run on the baseline too, and whatever the baseline gets right in
 //! them is a [suspect](suspect). Meanwhile suspects are repeated on both builds in turns, and those that are worse are shrunk.
+//!
+//! A suspect is repeated at most 60 times. The run is not judged if wrong data stays undecided, if only the change leaves a
+//! program without a verdict, or if nothing was compared.
 
 mod build;
 mod findings;

@@ -1,4 +1,9 @@
 //! Compares the reference service's response with the target's, and groups the differences into classes ([`Cause`]).
+//!
+//! Differences have the same cause if they agree in the operation, the kind, the place in the body, and the two responses
+//! without their names and values. The kind is `accepted` or `refused` if only the target accepts or rejects the request, and
+//! `unanswered` if one service does not respond. Otherwise it says what differs: the `error`, the `message` or the `body`. A
+//! response that differs in several places has several causes, so that a known one cannot hide another.
 
 use std::collections::BTreeSet;
 

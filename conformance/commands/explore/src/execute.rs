@@ -1,5 +1,10 @@
 //! Runs one item program on the target and on the reference service, and compares their responses. Each service, with the
 //! program's tables on it, is a [`Side`].
+//!
+//! Each updated item is read back, and every table and index is scanned at the end. Scans and limited index reads are compared
+//! after their last page. One that repeats a cursor, or exceeds 200 pages in a segment, is reported at `/(no last page)`. Time
+//! passes only if both clocks can be moved. A program ends at the first difference after which the two services may hold
+//! different items.
 
 use std::collections::{BTreeMap, BTreeSet};
 

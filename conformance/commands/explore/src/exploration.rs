@@ -1,4 +1,13 @@
 //! The report of a whole `lookback explore` run. Its exit status, text and JSON all derive from one outcome.
+//!
+//! The outcome is unknown if:
+//!
+//! - a program or a saved case was throttled, timed out or unsupported, or a table was not ACTIVE within `--max-wait`;
+//! - no restore, export or import returned the right items;
+//! - CreateTable, PutItem, GetItem or Scan is missing, or fails most valid calls;
+//! - item programs made 10,000 calls or more, and less than a quarter were accepted, or some parameter was in no accepted call.
+//!
+//! With `--focus all`, a service that has no backups, recovery or imports is judged by item programs alone.
 
 use std::path::Path;
 

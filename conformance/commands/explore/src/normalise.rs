@@ -1,5 +1,7 @@
 //! Normalises responses by removing what may legally differ between two services: identifiers, times, transient statuses and
 //! unspecified orders.
+//!
+//! That includes item counts and sizes, the result of ListTables, and the capacity that a Scan consumes.
 
 use lookback_protocol::number::Number;
 use lookback_traffic::program::{Body, Program, ProgramStep};

@@ -2,6 +2,10 @@
 //!
 //! Each program runs as a test case that asserts only guaranteed behaviour, so a failing one can be saved unchanged. A failure
 //! counts only if the reference model passes the same case.
+//!
+//! Tables are read after each round of writes, so that an item which is already wrong there is blamed on the live table. Once a
+//! recovery has returned wrong items of its own, later differences of the program are not reported, since they may be mere
+//! consequences. With expectations they are, so that a known loss does not hide a new one.
 
 mod campaign;
 mod execute;

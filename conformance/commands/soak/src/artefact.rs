@@ -3,6 +3,11 @@
 //! The items of each are recorded in the history. Failures are counted in [`Notes`]. An operation is left out if the target
 //! *lacks* a capability that it needs: the user has declared so with `--lacks`, or the target has responded that it does not
 //! implement it. The module `lacks` has the names of the capabilities.
+//!
+//! The run is patient with a slow service. It tries a backup, restore or export ten times after a throttle, HTTP 5xx or a lost
+//! connection, and a new backup may stay invisible for 60 s, or 10 minutes on a movable clock. It restores points in time at a
+//! whole second, at a millisecond and at the latest restorable time. About half of the exports are in Ion, and on a movable
+//! clock incremental ones are compared, old images included, with the full export before them.
 
 mod admin_client;
 mod control;

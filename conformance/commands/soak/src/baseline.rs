@@ -2,6 +2,11 @@
 //!
 //! A history cannot be repeated, so runs are compared by their causes. The first pair of runs raises the suspects. Each further
 //! pair is a turn for all that are open, and may raise more if it shows wrong data.
+//!
+//! A cause needs at least six repetitions to be called worse, and one that both builds have is called so less than once in
+//! 1,000 times. The repetitions end after eight for each sighting, and after 40 in all. Wrong data that is undecided then is
+//! not judged, and any other cause is unsteady. A feature that the change no longer offers is a cause. On a movable clock, a
+//! repetition has 30 s of load, and more if the cause stays away.
 
 mod entries;
 

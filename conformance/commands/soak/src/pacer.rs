@@ -3,6 +3,10 @@
 //! During the load, the clock advances in fractions of a second, and the tasks that wake up run between the steps. A step
 //! never passes the wake-up time of a task that must wake at an exact time. After the load, the clock jumps from one
 //! wake-up time to the next.
+//!
+//! A service may read a backup's items some real seconds after the request. A moved clock would be minutes ahead by then, and a
+//! correct backup would seem too new. So 40 s after a backup or export is requested, the clock stops jumping until that job has
+//! ended, or for 12 real seconds. If most jobs take longer, the run no longer waits for them.
 
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,8 @@
 //! Checks a recorded run against a contract.
+//!
+//! A missing backup is a violation also under the contract `dynamodb`, where `history check` calls it unknown because another
+//! client may have deleted it. The run owns its tables and backups, and reads the recovery status of a table just before it
+//! deletes the table.
 
 pub(crate) mod causes;
 mod harm;

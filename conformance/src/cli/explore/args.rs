@@ -118,6 +118,9 @@ pub struct ExploreArgs {
     #[arg(long, value_name = "N")]
     pub steps: Option<u64>,
     /// Keep going for this time, shrinking included, or until --steps; slow services can exceed it
+    ///
+    /// The last fifth is for shrinking. With --focus all, recovery programs get three quarters of the rest. A run also exceeds
+    /// the time if it has not yet judged each path, or decided whether a difference from the baseline is chance.
     #[arg(long, value_name = "N", value_parser = crate::cli::bench::args::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
     pub(crate) minutes: Option<f64>,
     /// Continue after a new difference, and group differences by cause
@@ -130,6 +133,11 @@ pub struct ExploreArgs {
     #[arg(long, value_name = "NAME")]
     pub target: Option<String>,
     /// Write the report as JSON: item programs at the top level, recovery programs under "recovery"
+    ///
+    /// `outcome` is the verdict of the whole run, and `not_compared` lists the essential comparisons that it could not make.
+    /// There are no totals: the counts at the top level are those of item programs, whose differences are under `differences`
+    /// and `causes`. Those of recovery programs and saved cases are under `findings`. With a baseline, `against_baseline` has
+    /// the comparison, which alone decides the outcome.
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
     /// Run part K of N of the programs, with K from 0; needs --seed
@@ -167,6 +175,9 @@ pub struct ExploreArgs {
     #[arg(long, help_heading = RECOVERY)]
     pub small_data: bool,
     /// Send recovery programs through aws-sdk-dynamodb; needs a build with --features sdk
+    ///
+    /// The SDK builds and retries the requests, and the report names the responses that it cannot parse. A request of a saved
+    /// case bypasses the SDK if it has a member that recovery programs do not use.
     #[arg(long, help_heading = RECOVERY)]
     pub sdk: bool,
     /// How the explored model or reference server decides what the documentation leaves open

@@ -84,6 +84,8 @@ pub struct SoakArgs {
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
     /// Put a proxy between clients and service that loses responses, delays and repeats requests, and breaks connections
+    ///
+    /// Backups, restores and the clock bypass the proxy.
     #[arg(long)]
     pub faults: bool,
     /// The service of --start-cmd keeps its data through a crash: --faults also kills it in the middle of the load, and starts
@@ -91,6 +93,8 @@ pub struct SoakArgs {
     #[arg(long, requires_all = ["start_cmd", "faults"], conflicts_with_all = ["endpoint", "aws", "sql"], help_heading = RESTART_HEADING)]
     pub persistent: bool,
     /// A shell command that kills the service and starts it again; it runs in the middle of the load
+    ///
+    /// The command has --max-wait, or at least a minute, to exit with 0. The service then has another minute to respond.
     #[arg(long, value_name = "CMD", requires = "endpoint", help_heading = RESTART_HEADING)]
     pub restart_cmd: Option<String>,
     /// What the service promises: dynamodb, dynamodb-observed, dynamodb-exclusive, snapshot, log-prefix, statement, postgresql,

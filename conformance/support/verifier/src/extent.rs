@@ -1,5 +1,8 @@
 //! Finds out whether exports hold their whole table. Their files do not show a filter or a projection, but DescribeExport does
 //! (EXPORT-FULL-023).
+//!
+//! It asks the service of the table. Between two exports it asks `--endpoint`; for exports in S3, that defaults to
+//! `AWS_ENDPOINT_URL`, and to AWS only if the bucket is on AWS.
 
 use lookback_client::{Answer, Target};
 use serde_json::{Value, json};

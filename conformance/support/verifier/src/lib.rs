@@ -12,6 +12,16 @@
 //! tables and buckets.
 //!
 //! A record's digests take 32 bytes, or 64 when exports are compared. They overflow to disk, so memory use is bounded.
+//!
+//! These limits apply. Once an endpoint has responded, an outage is waited out for ten minutes.
+//!
+//! | beyond | status |
+//! | --- | --- |
+//! | 16 MiB in a line of a data file | 1 |
+//! | 256 MiB in a manifest | 2 |
+//! | 10,000 exports or 1,000 searched folders under a prefix | 2 |
+//! | 1,000 shards | 2 |
+//! | 10,000 pages, 2,000,000 entries, or 64 MiB in one response of an S3 listing | 2 |
 
 mod cancel;
 mod compared_inputs;

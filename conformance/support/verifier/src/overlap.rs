@@ -1,4 +1,7 @@
 //! Classifies overlaps between the periods of incremental exports, and the differences that an overlap may cause.
+//!
+//! An item that is created in the overlap and deleted in the same period looks like a lost one, so the exports are then not
+//! fully verified.
 
 use lookback_formats::laws::Mismatch;
 use lookback_formats::manifest::ExportKind;

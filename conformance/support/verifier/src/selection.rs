@@ -1,4 +1,7 @@
 //! Chooses the exports to verify, where a location holds several.
+//!
+//! Without `--max-age`, or against another export, the user has to name the full export to begin with. If a prefix has an
+//! export of its own, those in deeper folders are only named in a note.
 
 use lookback_command::{CommandError, counted};
 use lookback_formats::manifest::{ExportKind, Summary};

@@ -1,4 +1,7 @@
 //! A table holds each key once, so a read or an artefact that returns one twice is wrong.
+//!
+//! The verdict is unknown if a write may have moved the key between two pages. An index is checked within each page only, and
+//! may hold two versions of an item.
 
 use super::availability::{call_fact, violation};
 use crate::trace::{DuplicateSource, Trace};

@@ -4,6 +4,10 @@
 //! opposite orders, or each overwrites what the other has checked. Items that such operations connect form a *component*.
 //! `cycles` finds contradictions in linear time where values identify their writes, and `search` decides small components
 //! exactly. What neither has judged is reported in a remark, or makes the verdict unknown if only lost responses are at fault.
+//!
+//! The search covers up to 256 connected operations, or 2,048 on up to 16 items. A transaction without a response, or one that
+//! a fault duplicated, takes effect as a whole or not at all, and only if all its conditions hold. Attempts with the same token
+//! and actions are one transaction.
 
 mod cycles;
 mod search;

@@ -1,4 +1,8 @@
 //! How the clock of the service under test (the target) relates to that of the process that recorded the history.
+//!
+//! Without an estimate, the clocks count as equal. If the creation times of tables, backups and exports contradict that, and
+//! one offset of up to 15 minutes explains them all, the checker uses that offset and says so, unless the contract has a
+//! `skew_us`.
 
 use lookback_protocol::time::{MINUTE_US, SECOND_US};
 

@@ -142,7 +142,7 @@ fn a_finding_is_kept_in_the_users_folder_and_fails_later_runs_until_it_is_fixed(
 #[test]
 fn every_clause_that_takes_days_is_accounted_for() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let page = std::fs::read_to_string(root.join("docs/simulation-reference.md")).unwrap();
+    let page = std::fs::read_to_string(root.join("sim/README.md")).unwrap();
     let (_, section) = page.split_once("## Clauses that take days").unwrap();
     let mut missing = Vec::new();
     for file in std::fs::read_dir(root.join("corpus/clauses")).unwrap() {

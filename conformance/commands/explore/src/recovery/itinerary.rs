@@ -4,6 +4,9 @@
 //! program of its own, between programs of random steps and programs that take one kind of data through one path.
 //! A path that fails its probe or its opening is mostly left out. No other
 //! result has a bearing on the programs, so they do not depend on how many run at once, or on which ends first.
+//!
+//! With `--expectations`, programs depend on the seed alone, and each random one ends with two situations. On a real clock,
+//! programs are shorter, the first 32 have small tables, and every third is a single pair that fits into `--max-wait`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

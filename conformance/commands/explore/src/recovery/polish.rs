@@ -1,4 +1,7 @@
 //! Makes the case of a shrunk program easier to read: its data is spelled out, and the steps that it does not need are left out.
+//!
+//! Requests and items are spelled out if they fit in 64 KB and the case still fails in that form. Expiring items, incremental
+//! exports and generated import files always stay generated data. Steps are left out only on a movable clock.
 
 use lookback_cases::case::{Case, load, plain_data};
 use serde_json::{Value, json};

@@ -1,4 +1,6 @@
 //! Shrinks a failing recovery program to the smallest one that fails in the same way.
+//!
+//! No further attempt starts after 45 s.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,17 @@
 //! After the load: an artefact on every path by which items come back, whatever the seed has drawn.
+//!
+//! On a movable clock the run takes every path, long after the last write. On a real clock it takes only those that the load
+//! has missed, and waits up to `--max-wait` for each. A recovery window whose start follows a moved clock never opens, which is
+//! a violation. The run then names no time: it exports the present, and restores the latest time once.
+//!
+//! The run can pass without a path in these cases:
+//!
+//! | case | example |
+//! | --- | --- |
+//! | The service does not offer it. | `--lacks pitr`, or UnknownOperationException |
+//! | The contract promises nothing about it. | a contract file without `export` |
+//! | The clock is real. | There are no incremental exports. An empty backup, restore or export, or a recovery window on AWS that has not opened yet, is listed as `skipped`. |
+//! | The file of `--profile` has no operation that leads to it. | The path is listed as `skipped`. |
 
 use lookback_traffic::artefact::back_up;
 use lookback_traffic::{AdminOperation, AdminOperationKind as Kind, Profile};

@@ -1,6 +1,28 @@
 //! Identifies violations by their *causes*, and sets aside those that `--expectations` lists.
 //!
 //! A cause is `PATH: KIND`. Users keep these texts in files, so they must not change, and are never taken from a message.
+//!
+//! | violation | examples |
+//! | --- | --- |
+//! | wrong items | `on-demand-backup: wrong items`, whether missing, extra or changed; `on-demand-backup: duplicate items` |
+//! | another rule | `point-in-time-restore: index-entries`, `live table: read-instant` |
+//! | a clause of the control plane | `control plane: SURVIVAL-001` |
+//! | a path fails | `system-backup: not listed`, `on-demand-backup: cannot be restored`, `export as ION: no data file`, `recovery window: never opens` |
+//! | a feature is missing | `ion: not offered` |
+//! | copies repeat a defect of the live table | `control plane: TABLE-001`, `DescribeTable: wrong AttributeDefinitions`, `live table: index-entries` |
+//!
+//! Expectations do not excuse what was not judged. A lost table always fails the run. If `live table: item-order` is expected,
+//! the outcome is unknown, because the copies of an item cannot be judged while its ordinary reads contradict its writes.
+//!
+//! Since one violation can hide another from the checker, the history is judged again without the paths that are wrong. These
+//! still stay hidden:
+//!
+//! - a second defect with the same path and kind, however many items it affects;
+//! - a broken rule across items, such as a torn snapshot, on a path that has wrong items;
+//! - what lies behind an expected failure, such as the items of an export without files, and the incremental export that would
+//!   follow it;
+//! - behind wrong entries of a live index, entries of its copies that are wrong in the same way: missing, extra or repeated;
+//! - behind an expected violation of the live table, further duplicate items, and transactions that fit into no common order.
 
 use std::collections::{BTreeMap, BTreeSet};
 

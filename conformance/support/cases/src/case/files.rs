@@ -26,7 +26,7 @@ pub struct PutStep {
     pub bucket: String,
     /// Its lines: text as it is, anything else as compact JSON; each ends with a line feed.
     ///
-    /// `{"$data": DATASET}` stands for the items of a dataset. Beside it may stand `format` (`DYNAMODB_JSON`, `ION` or `CSV`),
+    /// `{"$data": DATASET}` stands for the items of a dataset. It also takes `format` (`DYNAMODB_JSON`, `ION` or `CSV`),
     /// the number of `objects` under the key, and the gzip `members` or Zstandard frames of each (both 1 by default). CSV needs
     /// a dataset with `"flat": true`, which cannot have binary keys.
     pub lines: Option<Vec<Value>>,
@@ -92,7 +92,7 @@ pub struct ExportStep {
     pub export: String,
     /// The export must hold exactly these items: a list, or a variable that holds one.
     ///
-    /// Beside `$data` may stand `or_since`, and `having`, an attribute that selects the items. The `items`, `records` and
+    /// `$data` also takes `or_since`, and `having`, an attribute that selects the items. The `items`, `records` and
     /// `lines` of the body then stay empty.
     pub are: Option<Value>,
     /// Partial items: for each, some item must have at least its attributes.
@@ -102,7 +102,7 @@ pub struct ExportStep {
     /// The export must hold exactly these records, `{"keys", "old", "new"}`: a list, or a variable that holds one. Records
     /// whose old and new images are equal are ignored.
     ///
-    /// Beside `$data` may stand `new_image_only`, and `since`, the dataset at the start of the period.
+    /// `$data` also takes `new_image_only`, and `since`, the dataset at the start of the period.
     pub changes: Option<Value>,
     /// What the export must look like: `body` has these members, in which anything missing is null.
     ///

@@ -171,7 +171,7 @@ pub struct ItemsStep {
     /// Exactly these items.
     ///
     /// Numbers are compared by value, and sets without order. `{"$data": DATASET}`, as the only element, stands for the items
-    /// of a dataset. Beside it may stand:
+    /// of a dataset. It also takes:
     ///
     /// - `scan_only`, which leaves out the reads by key, by Query and through indexes;
     /// - `or_since`, an earlier dataset: each item may be as it was at any time since then;

@@ -1,4 +1,6 @@
 //! Transactions and reads whose interval overlaps several tables of one name, because the name was used again.
+//!
+//! A read that both the old and the new table could explain does not change the verdict.
 
 use std::collections::{BTreeMap, BTreeSet};
 
