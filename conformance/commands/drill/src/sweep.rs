@@ -2,6 +2,9 @@
 //!
 //! Copies are found by ListTables, and files by ListExports and in a given bucket, so no state of the drill is needed. Copies
 //! cost the most, and are deleted before the files are searched.
+//!
+//! A running drill is one whose tag or file changes while the sweep watches it for 45 s. A drill that is still restoring is
+//! spared too, unless `--prefix` names it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,5 +1,11 @@
 //! Sets up the environment of the user's command, so that its AWS clients find the local test server and no real
 //! credentials.
+//!
+//! `AWS_ENDPOINT_URL` and its variants for DynamoDB, S3, STS and tagging name the server, which is also added to `NO_PROXY`.
+//! The fixtures find the rehearsal in `LOOKBACK_REHEARSAL_ENDPOINT`, and then ignore their own options for `serve`. The command
+//! has no instance metadata and no standard input, and naming an AWS profile is an error. The region, `AWS_MAX_ATTEMPTS` and
+//! `AWS_RETRY_MODE` are kept, and all other `AWS_*`, `AMAZON_*` and `BOTO_*` variables are removed. An SDK that ignores
+//! `AWS_ENDPOINT_URL` sends the dummy keys to AWS, which rejects them.
 
 use std::env;
 

@@ -1,4 +1,7 @@
 //! Runs the user's command under one generated scenario per seed, then shrinks and confirms the first failure.
+//!
+//! The first run has no faults and no choices. The lowest failing seed is shrunk and saved, even if the shrinking is
+//! interrupted. A failure is reported only if it repeats three times, while the run without faults passes three more times.
 
 use std::cell::Cell;
 use std::ops::RangeInclusive;

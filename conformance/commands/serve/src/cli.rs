@@ -101,6 +101,14 @@ pub struct Args {
     pub seed: u64,
     /// Where exports are written and imports are read: memory:, file:DIR (both served as S3 on the same port) or the URL
     /// of an S3 endpoint (keys and region from the environment)
+    ///
+    /// In a folder, attributes of objects are saved in DIR/.lookback-attributes until the file changes, while the owners, tags
+    /// and settings of buckets stay in memory. Parts of a key that are empty or only dots are percent-encoded, and a key that
+    /// cannot be a path is stored as .lookback-object-DIGEST, beside a file that holds the key. If the file system ignores
+    /// case, keys that differ only in case are one object.
+    ///
+    /// After a restart with the same --start, new exports get ids that the folder does not hold yet. At an S3 endpoint, an
+    /// export fails instead of overwriting another.
     #[arg(long, default_value = "memory:", value_name = "PLACE")]
     pub s3: Location,
     /// How long a backup is CREATING under exact choices, in milliseconds

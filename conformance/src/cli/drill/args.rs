@@ -93,6 +93,8 @@ pub struct DrillArgs {
     #[arg(long, value_name = "ACCOUNT", requires = "bucket", help_heading = ELSEWHERE)]
     bucket_owner: Option<String>,
     /// Fail if the table and its indexes take longer, such as 45m
+    ///
+    /// The drill polls, so it can overstate that time by 5 %, at most by 10 s. For a short restore, the error is up to 0.5 s.
     #[arg(long, value_name = "TIME", value_parser = age)]
     max_restore_time: Option<Duration>,
     /// Real DynamoDB, with the credentials that the AWS SDKs find; not yet run on AWS
@@ -130,6 +132,9 @@ pub struct DrillArgs {
     #[arg(long, value_name = "K/N", default_value = "0/1", help_heading = COMPARISON)]
     shard: Shard,
     /// Join the --json reports of the shards of --at or --backup: passes if all ran and passed. Sends no request
+    ///
+    /// All need the same table, instant and --copy. The --max-restore-time of the join applies to each shard, and its
+    /// --tolerate to all of them together. A shard without keys is accepted if another one has some.
     #[arg(long, value_name = "FILE", num_args = 1.., help_heading = COMPARISON)]
     #[arg(conflicts_with_all = ["shard", "json", "dry_run", "resume"])]
     pub join: Vec<PathBuf>,
@@ -137,6 +142,10 @@ pub struct DrillArgs {
     #[arg(long, help_heading = COMPARISON)]
     pub keep: bool,
     /// Keep the copy and the exports after an interrupt or an error; the same command then goes on with them
+    ///
+    /// If the earlier drill had reached its verdict, the command reports that and cleans up. If it has lost its copy, it starts
+    /// again. If its instant has left the recovery window, or its source or bucket is gone, it cleans up and is unproved. FILE
+    /// is deleted after the clean-up.
     #[arg(long, value_name = "FILE", conflicts_with = "keep", help_heading = LIMITS)]
     pub resume: Option<PathBuf>,
     /// Start without trying the disk space and the rights to write and delete
@@ -158,6 +167,9 @@ pub struct DrillArgs {
     #[arg(long, value_name = "N", default_value = "20", help_heading = REPORTS)]
     differences: usize,
     /// Refuse a plan whose estimate is higher, in US dollars
+    ///
+    /// The estimate assumes that the copy lives two hours longer than it takes to read. It counts each incremental export at
+    /// the minimum billed size, although each covers about 16 minutes of writes.
     #[arg(long, value_name = "DOLLARS", help_heading = LIMITS)]
     pub budget: Option<Dollars>,
     /// How long to wait for each restore, export and deletion, in seconds

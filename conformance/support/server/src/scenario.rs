@@ -3,6 +3,10 @@
 //!
 //! A *choice* is a behaviour that DynamoDB's documentation leaves open. It is either *exact* (the simplest behaviour) or
 //! *adversarial* (the worst legal one).
+//!
+//! In that file, `nth` counts the calls of an operation since the server started, retries included. A fault with a member
+//! `test` applies to the server of that test, and `description` is ignored. A file of version 1 replays as it was recorded: all
+//! tests share one server, and polling skips the delay of `backups_enabling`.
 
 mod choice;
 mod session;

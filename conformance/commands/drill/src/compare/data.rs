@@ -2,6 +2,18 @@
 //!
 //! A restore may read each item at any time within a tolerance window around the restored instant. Reports call that window
 //! the *band*.
+//!
+//! If the copy differs from the export, the drill looks for writes in the band with up to 33 incremental exports, or 75 for a
+//! recovery point. They show the table every five seconds for a minute on either side of the instant, and every second within
+//! the band of a point in time. An item is right if the table had that value within the band, undecided if it was written
+//! within the band, and wrong if it was last written before.
+//!
+//! An item without any write is wrong too. But one that is created and deleted between two exports may show no write, so it is
+//! only undecided if the exports of this table demonstrably omit changes, or if it is extra and some item was written within
+//! the band. If recovery was enabled less than 17 minutes before the instant, the drill has to wait for later exports, and more
+//! keys may stay undecided. A write that both the restore and the export have lost is not seen.
+//!
+//! The live table never proves `--at`, because a restore that wrongly includes later writes would equal it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

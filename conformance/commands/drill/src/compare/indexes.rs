@@ -1,5 +1,9 @@
 //! Checks that the restored table (the copy) has the source's keys and indexes, and that each index holds exactly the
 //! projections of the copy's items.
+//!
+//! Each index has 75 s to respond to a Query and hold those entries. Of a vector index, only the definition is compared. A
+//! global index that a given copy lacks leaves the drill unproved, since the table may have got it later, unless a backup
+//! records it. The same holds for the copy of a restore job.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};

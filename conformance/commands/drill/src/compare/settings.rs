@@ -1,4 +1,8 @@
 //! Compares the settings of the restored table (the copy) with those of the source table.
+//!
+//! These are point-in-time recovery, tags, the stream, Kinesis destinations, time to live, deletion protection, the table
+//! class, encryption, capacity, on-demand limits, warm throughput, global indexes, contributor insights, replicas and the
+//! resource policy. The copy is compared with the source as it is now, or with the backup if the table is deleted.
 
 mod commands;
 mod unknown;

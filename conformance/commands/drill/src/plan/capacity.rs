@@ -1,4 +1,8 @@
 //! Chooses the capacity of the restored table (the copy), and estimates how long reading it takes.
+//!
+//! The copy gets on-demand billing if it would otherwise inherit more than 25 write units or exceed the account's capacity. It
+//! gets more read capacity than the table if reading it would otherwise take over ten minutes. A restore job keeps the table's
+//! capacity.
 
 use lookback_client::prices::READ_UNIT_BYTES;
 use serde_json::{Value, json};

@@ -1,4 +1,9 @@
 //! Says what a comparison of the copy's items proves.
+//!
+//! A given copy that lacks an expired item, and has time to live enabled, is unproved: the item may have been deleted after the
+//! restore. A copied recovery point has the band of its original; if that is gone, wrong keys are only undecided. For a table
+//! that got its name back, differences are undecided with `--of-backup`, or with an export of another instant. An export with a
+//! filter or a projection neither passes nor fails a copy.
 
 use lookback_command::counted;
 

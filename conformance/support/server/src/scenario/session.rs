@@ -1,4 +1,8 @@
 //! Runs a scenario on one server: selects and records the faults.
+//!
+//! Depending on the seed, 3 % to 40 % of the calls get a fault, and fewer after an operation's fourth call. Identical requests
+//! get at most two, so an SDK's three attempts are enough. The response to CompleteMultipartUpload is never lost, and only the
+//! first export, import or job of a kind fails.
 
 mod test_servers;
 mod time;

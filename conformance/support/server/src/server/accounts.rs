@@ -1,4 +1,7 @@
 //! Maps access keys to accounts.
+//!
+//! A key of twelve digits is the number of its account. In pytest, moto's keys and roles, and clients that were created before
+//! the test, belong to the fixture's account.
 
 use axum::http::request::Parts;
 use lookback_reference::Caller;

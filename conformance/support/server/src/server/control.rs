@@ -10,6 +10,9 @@
 //! | any other method | HTTP 405 |
 //!
 //! Requests carry no signature. Numbers may have fractions down to a microsecond; finer ones are rounded.
+//!
+//! `Date` headers follow the clock. Once it has moved, responses also have `Age: 0`, because the AWS SDK for JavaScript would
+//! otherwise adjust its own clock and repeat every rejected call.
 
 use serde_json::{Map, Value};
 

@@ -9,6 +9,9 @@
 //! | any other method | HTTP 405 |
 //!
 //! Requests carry no signature. Each kind is a variant of [`lookback_faults::Fault`].
+//!
+//! If several faults select a call, the first one applies. Under `--replay`, the member `unreached` lists the saved faults that
+//! no call has met.
 
 use std::time::Duration;
 

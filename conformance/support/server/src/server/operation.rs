@@ -3,6 +3,9 @@
 //! An SDK waiter polls immediately and then sleeps for 20 seconds. To spare it that sleep, a `Describe*` call that finds a
 //! transitional status is repeated: after a short wait on the real clock, or after the automatic clock
 //! ([`ClockKind::Auto`]) has jumped to the time at which the status changes.
+//!
+//! The automatic clock also jumps after a rejected call, so that a retry succeeds. With the header `X-Lookback-At-Once`, which
+//! `lookback check` sends, a request gets the current status on every clock.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;

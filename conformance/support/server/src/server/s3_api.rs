@@ -4,6 +4,16 @@
 //! addressed by path (`/bucket/key`). Signatures are **not verified**. A new bucket belongs to the account of the request's
 //! access key (see [`lookback_reference::Caller::account_of`]), or to the shared account that [`Accounts`](super::Accounts)
 //! assigns to that key.
+//!
+//! Conditions and checksums are checked as S3 does, and other operations return `NotImplemented`. Some settings are accepted
+//! and have no effect:
+//!
+//! - An object's storage class and ACL are ignored. Its encryption is reported, but the bytes stay unencrypted, and an export
+//!   to another S3 asks for none.
+//! - A bucket's location, policy, lifecycle, encryption, public access block, ownership controls, CORS, website, logging,
+//!   acceleration and request payment are only stored, up to 1 MiB each.
+//! - A bucket's ACL always reads as private, and versioning, replication and Object Lock as off. ListObjectVersions shows one
+//!   version of each object.
 
 mod attributes;
 mod chunked;

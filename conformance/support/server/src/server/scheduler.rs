@@ -3,6 +3,14 @@
 //! Transfers (exports and imports) run one at a time on a worker thread. Restores and index backfills are copied by a
 //! background task, or by a request that needs the table. All this work locks the model for one batch at a time. The lock is
 //! fair, so other requests run between batches.
+//!
+//! A request that moves the clock waits for all due exports and imports. On the real clock, the only other requests that wait
+//! for them are `Describe*` calls. On the other clocks, an S3 request also waits for those in its bucket. No such wait exceeds
+//! 50 seconds, after which the work continues in the background.
+//!
+//! A few steps are not batched, and delay all requests: enabling time to live, expiring many items at once, and restoring or
+//! exporting items that have since been deleted. With `--clock auto`, reads during an import can make later timestamps differ
+//! between runs, while `--clock manual` repeats exactly.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;

@@ -1,5 +1,8 @@
 //! GetResources of the Resource Groups Tagging API, for this server's tables and buckets. Tools such as Cloud Custodian read all
 //! tags through it, and another emulator would tell them that there are none.
+//!
+//! It lists those that have or had tags. A request that names the resources of another service is rejected, so that they do not
+//! look untagged.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,18 @@
 //! Reads the source objects of one import into its table in the model, which is the in-memory DynamoDB implementation.
+//!
+//! DynamoDB JSON and Ion items may span several lines, and Ion items may stand in a top-level list, although AWS promises
+//! neither. CSV follows RFC 4180, with any line ending and an optional byte-order mark, and an empty cell gives no attribute.
+//! An item that the table rejects is left out. Malformed text, or a value such as `{"N": "n/a"}`, ends the reading of its
+//! object. An empty object is an error of a CSV import without a `HeaderList`.
+//!
+//! The total size is limited only by memory, but these limits also end an object:
+//!
+//! | what | limit |
+//! |---|---|
+//! | one JSON or Ion value, even a top-level list | 32 MiB and 500,000 elements |
+//! | one CSV row | 4 MiB |
+//! | a compressed object, expanded | 256 MiB or 200 times its size, whichever is more |
+//! | the window of a Zstandard frame | 128 MiB |
 
 mod advice;
 

@@ -1,5 +1,8 @@
 //! Gives each test of a rehearsed suite what its fixture gives it elsewhere: an empty server. That has a session of its own with the
 //! same seed, so a test meets the same faults whichever tests run before or beside it.
+//!
+//! The exception is a command that creates tables before its first test. All tests then share the command's server, so that
+//! they find those tables.
 
 use std::sync::Arc;
 

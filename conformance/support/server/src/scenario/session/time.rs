@@ -2,6 +2,14 @@
 //!
 //! The server adds the client's sleeps and its real time. The client's wall clock gets the *lead*: whatever else has moved the
 //! server's. It then shows the server's time, plus the real time that the server has not added yet.
+//!
+//! | the command | the clock |
+//! | --- | --- |
+//! | polls a status with `Describe*` | jumps to the end of that status |
+//! | repeats DescribeContinuousBackups without a write in between | advances five minutes |
+//! | repeats another read in that way, such as GetObject for a manifest | jumps to the next pending event, up to an hour ahead |
+//! | sleeps for a second or more after a call | advances by that time, and the sleep returns at once |
+//! | computes, or sleeps in another way | follows real time, in steps of at least a second |
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
