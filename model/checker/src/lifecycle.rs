@@ -5,14 +5,29 @@
 //! [`Contract::dynamodb_exclusive`] nothing is therefore known about tables, and only the rules remain that hold whatever
 //! other clients do.
 //!
-//! | subject | under every contract of DynamoDB | only under `dynamodb-exclusive` |
-//! |---|---|---|
-//! | tables | | The operations of backups, recovery and exports find a table that exists, and do not find one that does not. They may take 15 minutes to notice its creation or deletion. A restore does not take a name that is in use. A complete ListTables shows the tables that exist, and no deleted one. |
-//! | recovery | The latest restorable time is at most 10 minutes old. No time lies in the future or more than 36 days back. | Status, period and earliest time follow from the calls. A restore or export succeeds inside the window, and fails before it or without recovery. An incremental period lasts from 15 minutes to a day. |
-//! | backups | A deleted backup is gone. A SYSTEM backup cannot be deleted, and is gone 35 days and an hour after it was first listed. A listing repeats nothing. | A USER backup exists until it is deleted, and a SYSTEM backup for 35 days to the second. Each has a call that caused it, and one deletion leaves one SYSTEM backup. Each is in exactly the complete listings whose filters it matches. |
-//! | exports | An export is described for 90 days and no longer. | It is listed as long as its table exists. For eight hours, a repeated request with the same token starts no second export or import. |
-//! | members of responses | | Each agrees with its request and with earlier responses, by the relations that cases use too. For example, a restored table has the key, indexes and billing of its source or of the overrides, and a COMPLETED export stays so. A member that the history leaves out is not judged. A wrong value that the source's description shows too is reported under that CreateTable or DescribeTable. |
-//! | rate limits | | No call is throttled below its rate, and a throttled call has no effect. |
+//! Under every contract of DynamoDB:
+//!
+//! - Recovery. The latest restorable time is at most 10 minutes old. No time lies in the future or more than 36 days back.
+//! - Backups. A deleted backup is gone. A SYSTEM backup cannot be deleted, and is gone 35 days and an hour after it was first
+//!   listed. A listing repeats nothing.
+//! - Exports. An export is described for 90 days and no longer.
+//!
+//! Only under `dynamodb-exclusive`:
+//!
+//! - Tables. The operations of backups, recovery and exports find a table that exists, and do not find one that does not. They
+//!   may take 15 minutes to notice its creation or deletion. A restore does not take a name that is in use. A complete
+//!   ListTables shows the tables that exist, and no deleted one.
+//! - Recovery. Status, period and earliest time follow from the calls. A restore or export succeeds inside the window, and
+//!   fails before it or without recovery. An incremental period lasts from 15 minutes to a day.
+//! - Backups. A USER backup exists until it is deleted, and a SYSTEM backup for 35 days to the second. Each has a call that
+//!   caused it, and one deletion leaves one SYSTEM backup. Each is in exactly the complete listings whose filters it matches.
+//! - Exports. It is listed as long as its table exists. For eight hours, a repeated request with the same token starts no
+//!   second export or import.
+//! - Members of responses. Each agrees with its request and with earlier responses, by the relations that cases use too. For
+//!   example, a restored table has the key, indexes and billing of its source or of the overrides, and a COMPLETED export stays
+//!   so. A member that the history leaves out is not judged. A wrong value that the source's description shows too is reported
+//!   under that CreateTable or DescribeTable.
+//! - Rate limits. No call is throttled below its rate, and a throttled call has no effect.
 //!
 //! While a DeleteBackup is under way, a listing may show the backup or not. The same holds for any calls that overlap, and for
 //! 15 minutes after a call that got no response: every response that fits a possible state passes. Only errors about existence,

@@ -1,4 +1,7 @@
 //! The result of a restore drill, for the terminal and as JSON, JUnit XML and HTML.
+//!
+//! It is printed before the clean-up, and its files are written both before and after that. Each drill first deletes the
+//! earlier reports in these files, even with `--dry-run`.
 
 mod html;
 mod junit;

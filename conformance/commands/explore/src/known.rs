@@ -2,12 +2,12 @@
 //!
 //! The first entry of the file's `causes` that matches counts.
 //!
-//! | member | meaning |
-//! | --- | --- |
-//! | `about` | a sentence on what differs |
-//! | `class`, `cite` | `record-says-model` or `document-says-model` if a recorded response or the documentation shows the model to be right, with the ids of that evidence; else `undecided` |
-//! | `kinds` | the kinds that match |
-//! | `operation`, `at`, `request`, `model`, `found` | regular expressions for the operation, the place, the request, the model's response and the service's. An entry needs at least one, and an `undecided` entry needs one besides `operation` |
+//! - `about`: a sentence on what differs.
+//! - `class`, `cite`: `record-says-model` or `document-says-model` if a recorded response or the documentation shows the model
+//!   to be right, with the ids of that evidence; else `undecided`.
+//! - `kinds`: the kinds that match.
+//! - `operation`, `at`, `request`, `model`, `found`: regular expressions for the operation, the place, the request, the model's
+//!   response and the service's. An entry needs at least one, and an `undecided` entry needs one besides `operation`.
 
 use std::collections::BTreeMap;
 

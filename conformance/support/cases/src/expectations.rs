@@ -2,14 +2,17 @@
 //!
 //! An unexpected pass fails a run too: an expectation that is no longer true hides the next regression.
 //!
-//! | member | holds |
-//! | --- | --- |
-//! | `target` | the service's name in reports: at first that of `--target` or of the file, and yours to edit |
-//! | `expectations` | each case that fails, weakly too, or is unsupported or undecided, with a reason that you may replace by your own |
-//! | `differences` | how each failing case fails |
-//! | `wrong_items` | checksums of the keys of up to 100 wrong items of each read, so that the example of a larger loss is a new one |
-//! | `ran` | each case that has run: its verdict, a checksum of what the case sends and expects, and the revision of Lookback's runner |
-//! | `not_run` | the other cases of the catalogue |
+//! A file has these members:
+//!
+//! - `target`: the service's name in reports: at first that of `--target` or of the file, and yours to edit.
+//! - `expectations`: each case that fails, weakly too, or is unsupported or undecided, with a reason that you may replace by
+//!   your own.
+//! - `differences`: how each failing case fails.
+//! - `wrong_items`: checksums of the keys of up to 100 wrong items of each read, so that the example of a larger loss is a new
+//!   one.
+//! - `ran`: each case that has run: its verdict, a checksum of what the case sends and expects, and the revision of Lookback's
+//!   runner.
+//! - `not_run`: the other cases of the catalogue.
 
 #[doc(hidden)]
 pub mod changes;

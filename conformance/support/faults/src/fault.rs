@@ -1,4 +1,6 @@
 //! The kinds of faults and their effect on a call.
+//!
+//! A stale read misses at most 100 writes. An export or import that is denied leaves no object and no table.
 
 use std::time::Duration;
 

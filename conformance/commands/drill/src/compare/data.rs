@@ -12,8 +12,6 @@
 //! only undecided if the exports of this table demonstrably omit changes, or if it is extra and some item was written within
 //! the band. If recovery was enabled less than 17 minutes before the instant, the drill has to wait for later exports, and more
 //! keys may stay undecided. A write that both the restore and the export have lost is not seen.
-//!
-//! The live table never proves `--at`, because a restore that wrongly includes later writes would equal it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

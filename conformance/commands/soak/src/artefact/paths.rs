@@ -6,12 +6,11 @@
 //!
 //! The run can pass without a path in these cases:
 //!
-//! | case | example |
-//! | --- | --- |
-//! | The service does not offer it. | `--lacks pitr`, or UnknownOperationException |
-//! | The contract promises nothing about it. | a contract file without `export` |
-//! | The clock is real. | There are no incremental exports. An empty backup, restore or export, or a recovery window on AWS that has not opened yet, is listed as `skipped`. |
-//! | The file of `--profile` has no operation that leads to it. | The path is listed as `skipped`. |
+//! - The service does not offer it: `--lacks pitr`, or UnknownOperationException.
+//! - The contract promises nothing about it: a contract file without `export`.
+//! - The clock is real. There are no incremental exports. An empty backup, restore or export, or a recovery window on AWS that
+//!   has not opened yet, is listed as `skipped`.
+//! - The file of `--profile` has no operation that leads to it. The path is listed as `skipped`.
 
 use lookback_traffic::artefact::back_up;
 use lookback_traffic::{AdminOperation, AdminOperationKind as Kind, Profile};

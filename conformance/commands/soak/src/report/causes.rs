@@ -2,14 +2,16 @@
 //!
 //! A cause is `PATH: KIND`. Users keep these texts in files, so they must not change, and are never taken from a message.
 //!
-//! | violation | examples |
-//! | --- | --- |
-//! | wrong items | `on-demand-backup: wrong items`, whether missing, extra or changed; `on-demand-backup: duplicate items` |
-//! | another rule | `point-in-time-restore: index-entries`, `live table: read-instant` |
-//! | a clause of the control plane | `control plane: SURVIVAL-001` |
-//! | a path fails | `system-backup: not listed`, `on-demand-backup: cannot be restored`, `export as ION: no data file`, `recovery window: never opens` |
-//! | a feature is missing | `ion: not offered` |
-//! | copies repeat a defect of the live table | `control plane: TABLE-001`, `DescribeTable: wrong AttributeDefinitions`, `live table: index-entries` |
+//! These are examples of causes:
+//!
+//! - Wrong items: `on-demand-backup: wrong items`, whether missing, extra or changed; `on-demand-backup: duplicate items`.
+//! - Another rule: `point-in-time-restore: index-entries`, `live table: read-instant`.
+//! - A clause of the control plane: `control plane: SURVIVAL-001`.
+//! - A path fails: `system-backup: not listed`, `on-demand-backup: cannot be restored`, `export as ION: no data file`,
+//!   `recovery window: never opens`.
+//! - A feature is missing: `ion: not offered`.
+//! - Copies repeat a defect of the live table: `control plane: TABLE-001`, `DescribeTable: wrong AttributeDefinitions`, `live
+//!   table: index-entries`.
 //!
 //! Expectations do not excuse what was not judged. A lost table always fails the run. If `live table: item-order` is expected,
 //! the outcome is unknown, because the copies of an item cannot be judged while its ordinary reads contradict its writes.

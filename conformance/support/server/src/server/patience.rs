@@ -4,13 +4,16 @@
 //! whatever takes minutes has to be waited out by sleeps that move the clock. A client whose sleeps do not move it gets the
 //! jumps back, because it would otherwise wait for an hour of real time.
 //!
-//! If the client's patience cannot be told, the report says `not tried`:
+//! The report says `not tried` where it is not known whether the command would wait long enough:
 //!
-//! | the command | what happens |
-//! | --- | --- |
-//! | sleeps in a way that is not skipped, as in Java, Go, asyncio, other threads and some sleeps of Node.js; or polls for more than 30 real seconds | The next poll moves the clock to the end of the wait, and later seeds leave out `long_waits`. |
-//! | sends the same request ten times without a sleep | The tenth request moves the clock to the end of the wait, because the command is evidently not going to sleep. |
-//! | runs under `timeout`, `alarm` or `setitimer`, and its skipped sleeps add up to more than that limit | The limit would end the command on AWS. Here it counts real time and does not fire, because it may be a test runner's guard against a hang. |
+//! - The command sleeps in a way that is not skipped, as in Java, Go, asyncio, other threads and some sleeps of Node.js; or
+//!   polls for more than 30 real seconds. The next poll moves the clock to the end of the wait, and later seeds leave out
+//!   `long_waits`.
+//! - The command sends the same request ten times without a sleep. The tenth request moves the clock to the end of the wait,
+//!   because the command is evidently not going to sleep.
+//! - The command runs under `timeout`, `alarm` or `setitimer`, and its skipped sleeps add up to more than that limit. The limit
+//!   would end the command on AWS. Here it counts real time and does not fire, because it may be a test runner's guard against
+//!   a hang.
 //!
 //! A time limit that a parent process keeps in another way, such as that of Python's `subprocess.run`, also counts real time,
 //! and the report does not mention it.
