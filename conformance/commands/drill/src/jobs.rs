@@ -36,7 +36,8 @@ pub async fn completed(service: &Service, id: &str) -> Result<Option<Value>, Com
     let Some(job) = describe(service, id).await? else {
         let region = service.region();
         return Err(CommandError(format!(
-            "there is no restore job {id} in {region}; check the region and the account"
+            "there is no restore job {id} in {region}; check the region and the account. Those of the copy are --copy-region, \
+             and --copy-profile or --copy-access-key"
         )));
     };
     match job.text("/Status") {

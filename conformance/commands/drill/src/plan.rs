@@ -267,6 +267,9 @@ impl Plan {
         let has_only_export = self.options.export.is_some() && self.options.bucket.is_none();
         let region = self.copy_service.region();
         let problem = match self.copy_service.table(name).await? {
+            None if self.options.restore_job.is_some() => {
+                format!("the table {name} of the restore job has been deleted; give a later job")
+            }
             None => format!(
                 "there is no table {name} in {region}; check --copy, --region and the account"
             ),
@@ -333,7 +336,7 @@ impl Plan {
         let (instant, window) = (ManifestTime(self.instant_us), self.recovery_window);
         let Some(window) = window.filter(|it| it.earliest_us <= self.instant_us) else {
             return Err(Obstacle::Lasting(format!(
-                "{} cannot be exported as of {instant}, because point-in-time recovery does not reach that instant; leave out \
+                "{} cannot be exported as of {instant}, because point-in-time recovery does not reach that instant, or the table is deleted; leave out \
                  --bucket, or give an existing export by --export",
                 self.table
             )));

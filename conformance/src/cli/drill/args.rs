@@ -68,20 +68,20 @@ pub struct DrillArgs {
     #[arg(long, value_name = "KEY", requires = "bucket", help_heading = COMPARISON)]
     export_kms_key: Option<String>,
     /// The role with which AWS Backup restores a recovery point [default: the role that made the point]
-    #[arg(long, value_name = "ARN", requires = "backup", conflicts_with = "copy", help_heading = ELSEWHERE)]
+    #[arg(long, value_name = "ARN", requires = "backup", conflicts_with_all = ["copy", "restore_job"], help_heading = ELSEWHERE)]
     restore_role: Option<String>,
     /// Judge the table of this completed restore job, such as a restore test's, as the copy of its recovery point
     #[arg(long, value_name = "ID", help_heading = ELSEWHERE)]
     #[arg(conflicts_with_all = ["backup", "at_us", "copy", "max_restore_time", "join"])]
     restore_job: Option<String>,
     /// Tell that job SUCCESSFUL after status 0, or FAILED after status 1. The result is final, and ends a restore test
-    #[arg(long, requires = "restore_job", conflicts_with = "shard", help_heading = ELSEWHERE)]
+    #[arg(long, requires = "restore_job", conflicts_with_all = ["shard", "backup", "copy", "at_us"], help_heading = ELSEWHERE)]
     pub(super) send_validation: bool,
     /// Restore into this region, or look there for --copy or --restore-job [default: that of the recovery point, or --region]
     #[arg(long, value_name = "NAME", help_heading = ELSEWHERE)]
     copy_region: Option<String>,
     /// With --aws: the profile of the account that has the copy, the recovery point or the restore job
-    #[arg(long, value_name = "NAME", requires = "aws", help_heading = ELSEWHERE)]
+    #[arg(long, value_name = "NAME", help_heading = ELSEWHERE)]
     copy_profile: Option<String>,
     /// With --endpoint: the access key of that account
     #[arg(long, value_name = "KEY", conflicts_with = "aws", help_heading = ELSEWHERE)]
@@ -206,6 +206,12 @@ impl DrillArgs {
 
     /// The arguments that connect to the place of the copy, if that is another region or account than `--region` and its keys.
     pub(super) fn of_copy(&self, region: String) -> Result<Option<Self>, CommandError> {
+        if self.copy_profile.is_some() && !self.aws {
+            return Err(CommandError(
+                "--copy-profile is for AWS itself; at an --endpoint, give --copy-access-key"
+                    .to_owned(),
+            ));
+        }
         let is_other_account = self.copy_profile.is_some() || self.copy_access_key.is_some();
         if is_other_account && self.restores() && self.options().origin.recovery_point().is_none() {
             return Err(CommandError(

@@ -221,6 +221,21 @@ async fn a_drill_reaches_aws_backup_and_a_second_account_over_http() {
             2,
             "restores into no other account",
         ),
+        (
+            format!("--backup {point} --send-validation"),
+            2,
+            "cannot be used with",
+        ),
+        (
+            format!("--restore-job {job} --restore-role {ROLE}"),
+            2,
+            "cannot be used with",
+        ),
+        (
+            format!("--backup {point} --copy-profile vault"),
+            2,
+            "give --copy-access-key",
+        ),
     ] {
         let line = format!("drill --endpoint {url} {options}");
         let output = tokio::task::block_in_place(|| lookback(&line.split(' ').collect::<Vec<_>>()));

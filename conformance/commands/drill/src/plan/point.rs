@@ -99,11 +99,15 @@ impl Point {
             found = search(source, arn).await?;
         }
         let description = found.ok_or_else(|| {
-            Obstacle::Lasting(format!(
-                "there is no recovery point {arn} in {}; check --backup and the account (--copy-profile or \
-                 --copy-access-key). To restore a point elsewhere, copy it there with AWS Backup first",
-                copy.region()
-            ))
+            let advice = match options.restore_job {
+                Some(_) => "it has been deleted since its restore job; give a later job",
+                None => {
+                    "its backup job has to be COMPLETED. Otherwise check --backup and the account (--copy-profile or \
+                     --copy-access-key). To restore a point elsewhere, copy it there with AWS Backup first"
+                }
+            };
+            let region = copy.region();
+            Obstacle::Lasting(format!("there is no recovery point {arn} in {region}; {advice}"))
         })?;
         check(&description, source.region(), options).map_err(Obstacle::Lasting)?;
         let original = match is_copy(&description) {

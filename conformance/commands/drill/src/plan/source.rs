@@ -69,7 +69,7 @@ pub async fn describe_backup(
         .call("DescribeBackup", json!({ "BackupArn": arn }))
         .await;
     let response = response.map_err(|error| {
-        let why = format!("{error}; give --backup an ARN from `aws dynamodb list-backups`");
+        let why = format!("{error}; give --backup an ARN from `aws dynamodb list-backups`, or the whole ARN of a recovery point");
         match error.0.contains("BackupNotFoundException") {
             true => Obstacle::Lasting(why),
             false => Obstacle::Passing(why),

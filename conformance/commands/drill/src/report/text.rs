@@ -143,6 +143,9 @@ impl Report {
             Status::Unproved => {
                 format!("{} restores, but its data is not proved right", self.table)
             }
+            Status::Error if names.clone().eq(["validation"]) => {
+                "the drill has its result, but AWS Backup has not taken it".to_owned()
+            }
             Status::Error => "the drill did not finish".to_owned(),
             Status::Failed => names.collect::<Vec<_>>().join(", "),
         };
