@@ -36,9 +36,12 @@ const REQUEST_COST_BYTES: usize = 4096;
 /// The promises of 35 days. A service that breaks one has lost data, although it returns no wrong item.
 const RETENTION_CLAUSES: [&str; 2] = ["PITR-CFG-015", "SYSTEM-BACKUP-006"];
 /// The cases that no mutant of items leads to.
-const FURTHER_CASES: [&str; 6] = [
+const FURTHER_CASES: [&str; 8] = [
     // Stories give each backup its own name, because a service may reject one that is in use.
     "backup-create/same-name-makes-another-backup",
+    "backup-create/same-name-keeps-both-backups",
+    // Stories stay in one region.
+    "pitr-restore/across-regions",
     // It proves an earlier state to a service that rejects the binary keys of the story.
     "export-full/state-at-a-time",
     // It gives the cell of several paths to a service that has only backups and point-in-time recovery.
@@ -76,6 +79,7 @@ fn is_eligible(case: &Case) -> bool {
 fn is_further(case: &Case) -> bool {
     let dimension = Dimension::of_story(&case.id).filter(|_| case.capability() != "data-chain");
     case.replaces().next().is_some()
+        || case.id == "backup-create/same-name-keeps-both-backups"
         || dimension.is_some_and(|it| !matches!(it, Dimension::Writes | Dimension::Age))
 }
 

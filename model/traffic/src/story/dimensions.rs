@@ -7,7 +7,7 @@ use super::crossing::{Crossing, Path};
 use super::imports;
 use super::keys::Cast::{Basic, Few, Literals, Only};
 use super::keys::{Action, Key, SortKey, When};
-use super::plots::{BEFORE, FIRST, FORMER, IMPORTED, LAST, OFF, ONCE, SECOND};
+use super::plots::{BEFORE, FIRST, FORMER, IMPORTED, LAST, OFF, ONCE, SAME_SIZE, SECOND};
 use super::recoveries::{BAND, Kept};
 use super::teller::{DAY_S, TABLE, Teller};
 use super::writes::with;
@@ -31,6 +31,7 @@ pub(super) fn keys(path: Path) -> Teller {
     let mut teller = Teller::new(SortKey::Text, &[(LITERALS, Literals, &[BEFORE])]);
     teller.add_twins(BEFORE);
     teller.add_twins(FIRST);
+    teller.add_false_values(FIRST);
     teller.add_sequels(BEFORE, FIRST, SECOND);
     let mut it = Crossing::new(teller, path);
     it.tell(BEFORE);
@@ -45,7 +46,11 @@ pub(super) fn keys(path: Path) -> Teller {
 
 /// The most common recovery: a deleted table comes back under its own name, and is used again.
 pub(super) fn restored(path: Path) -> Teller {
-    let chapters = [(FORMER, Basic, &[SOURCE][..]), (FIRST, Few, &[SOURCE])];
+    let chapters = [
+        (FORMER, Basic, &[SOURCE][..]),
+        (FIRST, Few, &[SOURCE]),
+        (SAME_SIZE, Only(Action::Replace, 2), &[SOURCE]),
+    ];
     let mut teller = Teller::new(SortKey::Bytes, &chapters);
     teller.add_twins(SOURCE);
     teller.tell(SOURCE, TABLE);
@@ -56,7 +61,18 @@ pub(super) fn restored(path: Path) -> Teller {
     teller.delete_table(TABLE);
     let subject = "the restore of a deleted table under its own name";
     teller.restore_in_place(&backup, TABLE, subject);
-    use_again(Crossing::new(teller, path), "of a restored table")
+    let mut it = Crossing::new(teller, path);
+    it.begin();
+    it.tell(FIRST);
+    if matches!(path, Path::Backup | Path::SystemBackup) {
+        // A service may take a table of the same size for unchanged, and reuse this backup.
+        it.teller.pause(BAND);
+        it.teller.backups([("outdated", TABLE)]);
+        it.teller.pause(BAND);
+    }
+    it.tell(SAME_SIZE);
+    it.mark("of a restored table");
+    it.end("of a restored table", 0)
 }
 
 pub(super) fn imported(path: Path) -> Teller {
@@ -65,17 +81,11 @@ pub(super) fn imported(path: Path) -> Teller {
     let table = imports::import_prepared_items(&mut teller, IMPORTED);
     let comparison = teller.comparison("the import", &teller.state(&table));
     teller.compare(json!({ "items": table }), "are", comparison);
-    use_again(
-        Crossing::of_table(teller, path, table),
-        "of an imported table",
-    )
-}
-
-fn use_again(mut it: Crossing, label: &'static str) -> Teller {
+    let mut it = Crossing::of_table(teller, path, table);
     it.begin();
     it.tell(FIRST);
-    it.mark(label);
-    it.end(label, 0)
+    it.mark("of an imported table");
+    it.end("of an imported table", 0)
 }
 
 /// Hard keys, into the name of a table that has been deleted.
@@ -179,6 +189,29 @@ fn throughput() -> Value {
 }
 
 impl Teller {
+    /// Values that a programming language takes for false, each as a whole attribute.
+    fn add_false_values(&mut self, when: When) {
+        let values = [
+            json!({ "BOOL": false }),
+            json!({ "N": "0" }),
+            json!({ "S": "" }),
+            json!({ "B": "" }),
+            json!({ "L": [] }),
+            json!({ "M": {} }),
+        ];
+        for (number, held) in values.into_iter().enumerate() {
+            self.keys.push(Key {
+                held,
+                facts: vec!["have an attribute that is false, zero or empty"],
+                ..Key::kept(
+                    &format!("{}/false/{number}", when.0),
+                    self.sort.plain(),
+                    when,
+                )
+            });
+        }
+    }
+
     /// An index leaves out the items that it cannot hold, and they stay in the table.
     fn add_misfits(&mut self) {
         let misfits = [

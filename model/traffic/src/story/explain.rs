@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::STORIES;
 use super::hard_keys::ANY_PART;
-use super::keys::{HOLDINGS, Route, Twist};
+use super::keys::{Action, HOLDINGS, Route, Twist};
 use super::teller::{Comparison, DAY_S, Teller, Write};
 use super::writes;
 
@@ -148,6 +148,7 @@ fn explain_in(
 
 /// The end of "the items that ...", in two parts, so that several facts can share their first.
 type Fact = (&'static str, &'static str);
+const DELETED: Fact = ("were deleted", "");
 const CHANGED_LATER: Fact = ("were changed afterwards", "");
 /// The facts of each key, the more general ones first.
 type Facts = BTreeMap<usize, Vec<Fact>>;
@@ -211,6 +212,7 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
         });
         let phrases = times.into_iter().flatten().chain(events).chain(how(last));
         facts.extend(phrases.map(|it| (verb, it)));
+        facts.extend(last.change.result.is_none().then_some(DELETED));
         facts.extend(losses(&accepted, start.map(|it| it.position)));
         if let Some(start) = start {
             let in_period = accepted.iter().filter(|(it, _)| *it >= start.position);
@@ -302,6 +304,7 @@ fn narrowest(wrong: &BTreeSet<usize>, among: &Facts, pair_count: usize) -> Group
             conditions,
         }
     };
+    let are_deleted = common.contains(&DELETED);
     let mut choices = vec![Vec::new()];
     for fact in common {
         let open = choices
@@ -323,6 +326,15 @@ fn narrowest(wrong: &BTreeSet<usize>, among: &Facts, pair_count: usize) -> Group
         if HOLDINGS.iter().any(|it| it.fact == fact.0) && !conditions.contains(fact) {
             conditions.push(*fact);
         }
+    }
+    // Among the items that should not be there, a deletion rules out few keys, but it is what a reader needs to know.
+    let deletion = Action::Delete.words().1;
+    if are_deleted
+        && !conditions
+            .iter()
+            .any(|it| *it == DELETED || it.1 == deletion)
+    {
+        conditions.insert(0, DELETED);
     }
     group(conditions)
 }

@@ -112,7 +112,7 @@ fn sentences_name_what_the_wrong_keys_share() {
         |key| {
             key.contains("/batch-delete") && !key.starts_with("former") && !key.starts_with("copy")
         },
-        "all 5 items that were last written by BatchWriteItem are there but should not be",
+        "all 5 items that were deleted and were last written by BatchWriteItem are there but should not be",
     );
     check(
         &restore,
@@ -172,7 +172,7 @@ fn a_key_is_found_by_its_value_and_a_foreign_one_is_counted() {
         )
         .unwrap()
         .sentence,
-        "the only one of the items that have a number key that was spelled in two ways is there but should not be; \
+        "the only one of the items that were deleted and have a number key that was spelled in two ways is there but should not be; \
          the key {\"pk\":{\"S\":\"other\"}} was never written"
     );
 }
