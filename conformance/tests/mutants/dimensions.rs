@@ -174,6 +174,17 @@ fn a_cell_names_what_was_not_judged(corpus: &Corpus) {
     assert_eq!(row("UpdateTable"), "right data; not judged: UpdateTable");
 }
 
+fn a_later_path_of_a_shared_table_does_not_unsettle_an_earlier_one(corpus: &Corpus) {
+    let ids = ["data-backup/story-short", "data-pitr/shared-table-bytes"];
+    let mut part = corpus.clone();
+    part.cases.retain(|it| ids.contains(&it.id.as_str()));
+    let rejects = mutant("", "")
+        .on("ListBackups")
+        .rejects("TableNotFoundException");
+    let text = screen(&part, &rejects, &ids);
+    assert!(text.contains("  backup              right data"), "{text}");
+}
+
 /// A restore to the wrong time leads, although more cases have imports that fail, in two ways.
 fn each_bad_row_gets_its_example_first(corpus: &Corpus) {
     let service = mutant("", "").handles(|model, call| match call.operation() {
@@ -223,6 +234,9 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         })
     });
     let of_reports = [
+        trial("story-is-not-unsettled-by-a-shared-table", || {
+            a_later_path_of_a_shared_table_does_not_unsettle_an_earlier_one(corpus)
+        }),
         trial("story-cell-names-what-was-not-judged", || {
             a_cell_names_what_was_not_judged(corpus)
         }),

@@ -112,6 +112,19 @@ fn column_of(case: &Case) -> Option<Option<RecoveryPath>> {
         .map(|path| (paths.len() == 1).then_some(*path))
 }
 
+/// A case with a shared table may end at any of its paths. The cases that it replaces then say what is left open.
+fn of_column(
+    corpus: &Corpus,
+    case: &Case,
+    column: Option<RecoveryPath>,
+    ending: &Ending<'_>,
+) -> Shows {
+    match of_path(corpus, case, column, ending) {
+        Shows::NotCompared | Shows::NotOffered if case.has_shared_table() => Shows::NotRun,
+        shows => shows,
+    }
+}
+
 fn compares_items(case: &Case) -> bool {
     case.unspecified.is_none() && Tier::of_case(case) == Tier::Data
 }
@@ -271,13 +284,15 @@ impl Row {
                     *case,
                     ending
                         .as_ref()
-                        .map_or(Shows::NotRun, |it| of_path(corpus, case, column, it)),
+                        .map_or(Shows::NotRun, |it| of_column(corpus, case, column, it)),
                 )
             });
             let shown = Vec::from_iter(shown);
             let mut cell = path_cell(column, &shown);
             if let Some(path) = column.filter(|_| cell.answer == Answer::RightData) {
-                let has_ended_early = |case: &Case| ending(case).is_some_and(|it| it.is_early());
+                let has_ended_early = |case: &Case| {
+                    !case.has_shared_table() && ending(case).is_some_and(|it| it.is_early())
+                };
                 cell.unjudged = seen::unjudged(path, &shown, has_ended_early);
             }
             // Cases of incremental exports are skipped without a simulated clock. Both kinds of export use the same operation,
