@@ -191,7 +191,7 @@ fn wrong_items_that_are_not_repeated_still_fail(corpus: &Corpus) {
         || runner::model(&crate::model::unmodified()),
         &[case(corpus, STORY)],
     ));
-    assert_eq!(cell(corpus, &results[1..], "backup"), "right data");
+    assert_eq!(cell(corpus, &results[1..], "backup"), "right data, in part");
     assert_eq!(cell(corpus, &results, "backup"), "not judged");
 }
 
@@ -264,7 +264,7 @@ fn errors_of_statements_are_rejections(corpus: &Corpus) {
     let results = judge(&service, &[case(corpus, "data-backup/story-long")]);
     assert!(summary(&results[0]).contains("ValidationError: not understood"));
     assert_eq!(cell(corpus, &results, "live table"), "wrong responses");
-    assert_eq!(cell(corpus, &results, "backup"), "right data");
+    assert_eq!(cell(corpus, &results, "backup"), "right data, in part");
 }
 
 fn a_row_names_only_its_own_reasons(corpus: &Corpus) {

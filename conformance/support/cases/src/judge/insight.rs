@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use lookback_client::{Answer, shortened};
 use lookback_protocol::wire::AnswerItem;
+use lookback_traffic::dataset::Dataset;
 use lookback_traffic::story::{WrongKeys, explain};
 use serde::Deserialize;
 use serde_json::Value;
@@ -11,7 +12,6 @@ use serde_json::Value;
 use super::wrong::Compared;
 use crate::case::{Case, ExportStep, Step};
 use crate::finding::{Blamed, Finding, Insight, Mismatch, Place, Read, RecoveryPath};
-use crate::transcript::Items;
 
 /// The longest call or reason that an insight keeps, in characters.
 const KEPT_CHARS_MAX: usize = 400;
@@ -158,10 +158,7 @@ pub fn of_joined(case: &Case, step: &ExportStep) -> Option<Insight> {
 }
 
 /// What the wrong items of a dataset that lead the report have in common.
-pub fn of_generated(items: &Items, compared: &Compared, blames: &[Blamed]) -> Option<Insight> {
-    let Items::Generated(dataset) = items else {
-        return None;
-    };
+pub fn of_generated(dataset: &Dataset, compared: &Compared, blames: &[Blamed]) -> Option<Insight> {
     // Other reads return only a part of the items.
     let is_whole = compared.place == Place::Read(Read::default()) && !compared.is_aborted;
     let (schema, leading) = (dataset.schema(), blames.iter().min().filter(|_| is_whole)?);

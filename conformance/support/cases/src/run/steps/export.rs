@@ -125,7 +125,12 @@ impl Session<'_> {
                         &blames,
                     )
                 })
-                .or_else(|| insight::of_generated(items.as_ref()?, compared, &blames));
+                .or_else(|| match items {
+                    Some(Items::Generated(dataset)) => {
+                        insight::of_generated(dataset, compared, &blames)
+                    }
+                    _ => None,
+                });
             differences.extend(blame::findings(self.step_id(), compared, &blames, insight));
         }
         if !differences.is_empty() {

@@ -97,7 +97,7 @@ impl Session<'_> {
             .request_of_example(blames)
             .map(|it| (it.clone(), None));
         let findings = blamed.iter().flat_map(|(it, blames)| {
-            let insight = insight::of_generated(&items, it, blames);
+            let insight = insight::of_generated(&dataset, it, blames);
             blame::findings(self.step_id(), it, blames, insight)
         });
         Err(self.fail(findings.collect()))
