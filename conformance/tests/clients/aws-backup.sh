@@ -21,5 +21,5 @@ say "the correct runbook with boto3"
 "$BINARY" rehearse --jobs 2 --save "$WORK/found.json" --seeds 10 -- "${MOVE[@]}" --boto3
 say "the SDK for JavaScript"
 start_server --clock auto
-NODE_PATH="$NPM_CLIENTS/node_modules" node "$ROOT/conformance/tests/clients/programs/aws_backup.cjs" "$ENDPOINT"
+NODE_PATH="$NPM_CLIENTS/node_modules" node "$ROOT/conformance/tests/clients/aws-backup.cjs" "$ENDPOINT"
 stop_server

@@ -3,7 +3,10 @@ const assert = require("node:assert/strict");
 const { Backup, paginateListRecoveryPointsByResource } = require("@aws-sdk/client-backup");
 const { DynamoDB, waitUntilTableExists } = require("@aws-sdk/client-dynamodb");
 
-const config = { endpoint: process.argv[2], region: "us-east-1", credentials: { accessKeyId: "111122223333", secretAccessKey: "x" } };
+// Without an endpoint, the SDK would call AWS.
+const endpoint = process.argv[2] ?? "";
+assert.match(endpoint, /^http:\/\/127\.0\.0\.1:\d+\/?$/, "give the URL of a server on loopback");
+const config = { endpoint, region: "us-east-1", credentials: { accessKeyId: "111122223333", secretAccessKey: "x" } };
 const [db, backup] = [new DynamoDB(config), new Backup(config)];
 const IamRoleArn = "arn:aws:iam::111122223333:role/backup";
 const Item = { id: { S: "1" } };
