@@ -65,7 +65,9 @@ class Client:
         if use_boto3:
             import boto3
 
-            self.sdk = boto3.client(service, self.region, aws_access_key_id=self.account, aws_secret_access_key="x")
+            # Without an endpoint, boto3 would call AWS.
+            keys = {"aws_access_key_id": self.account, "aws_secret_access_key": "x"}
+            self.sdk = boto3.client(service, self.region, endpoint_url=os.environ["AWS_ENDPOINT_URL"], **keys)
 
     def call(self, operation: str, **request: object) -> dict:
         if self.sdk:
