@@ -75,6 +75,7 @@ mod stories;
 mod survival;
 mod system_backups;
 mod tables;
+mod tour;
 mod transactions;
 mod validation;
 mod validation_values;
@@ -181,6 +182,7 @@ fn main() {
     trials.extend(control::trials(whole_corpus));
     trials.extend(evidence::trials(whole_corpus));
     trials.extend(stories::trials(whole_corpus));
+    trials.extend(tour::trials());
     trials.extend(dimensions::trials(whole_corpus));
     trials.extend(shared_prefix::trials(whole_corpus));
     trials.extend(gate::trials(whole_corpus));

@@ -169,7 +169,7 @@ pub fn trials(corpus: &'static Corpus) -> [Trial; 3] {
     })
 }
 
-fn names_arn(call: &Call) -> bool {
+pub fn names_arn(call: &Call) -> bool {
     call.is(WRITES) && call.body.to_string().contains("arn:aws:")
 }
 
@@ -178,7 +178,7 @@ fn tables(model: &Model) -> Vec<String> {
     names.iter().map(|it| it.text("").to_owned()).collect()
 }
 
-fn empty_histories(model: &mut Model) {
+pub fn empty_histories(model: &mut Model) {
     for history in tables(model).iter().map(|name| format!("{name}.history")) {
         let schema = model.describe_table(history.as_str()).list("/KeySchema");
         for item in model.items(&history) {

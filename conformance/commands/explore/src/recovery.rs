@@ -15,6 +15,7 @@ mod polish;
 mod regressions;
 mod shrink;
 mod summary;
+mod tour;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;

@@ -51,6 +51,8 @@ pub struct Write {
     token: Option<u32>,
     /// What a repeated transaction asks for. It has no `effects`.
     repeated: Vec<Effect>,
+    /// Whether keys that are numbers get a trailing zero. They must be integers.
+    pub(super) respells_keys: bool,
 }
 
 impl Write {
@@ -67,6 +69,7 @@ impl Write {
             parameters: Vec::new(),
             token: None,
             repeated: Vec::new(),
+            respells_keys: false,
         }
     }
 
@@ -125,7 +128,16 @@ impl Write {
                 ("PutItem", (_, Some(item))) => ("Item", AnswerItem(Arc::clone(item))),
                 (_, (key, _)) => ("Key", schema.key_item(key).into()),
             };
-            action.insert(name.to_owned(), json!(item));
+            let mut item = json!(item);
+            let keys = [schema.hash].into_iter().chain(schema.range);
+            for key in keys.filter(|_| self.respells_keys) {
+                if let Some(Value::String(digits)) =
+                    item.get_mut(key).and_then(|it| it.get_mut("N"))
+                {
+                    digits.push_str(".0");
+                }
+            }
+            action.insert(name.to_owned(), item);
             if self.operation != "BatchWriteItem" {
                 action.insert("TableName".to_owned(), json!(table));
             }

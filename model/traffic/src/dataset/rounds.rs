@@ -65,7 +65,13 @@ pub(super) fn writes(
             );
             (key, item.filter(|_| change % 7 != 3))
         })),
-        Activity::Plain => plain(schema, format!("{} {round}", dataset.seed), round),
+        Activity::Plain | Activity::ByArn | Activity::Respelled => {
+            let mut writes = plain(schema, format!("{} {round}", dataset.seed), round);
+            for write in &mut writes {
+                write.respells_keys = activity == Activity::Respelled;
+            }
+            writes
+        }
         Activity::Replay(token) => replay(schema, round, token),
         Activity::Write if dataset.kind == Kind::Mixed => mixed::writes(dataset, before, round),
         Activity::Write => {

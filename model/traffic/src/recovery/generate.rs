@@ -13,7 +13,7 @@ use super::situation::{Pair, Path, Situation};
 use super::state::{State, Table};
 use super::timeline::*;
 use super::{Id, NewTable, Overrides, Program, RecoveryValueTree, Step};
-use crate::dataset::{Dataset, Kind};
+use crate::dataset::{Activity, Dataset, Kind};
 use crate::rng::SeededRng;
 use activities::ACTIVITIES;
 use crossing::Data;
@@ -138,10 +138,23 @@ impl Programs {
         generator.finish()
     }
 
+    /// A short program that takes a round of writes in one of [`Activity::NOTATIONS`] through a path.
+    #[doc(hidden)]
+    pub fn draw_notation(&self, seed: u64, number: u64, notation: Activity, path: Path) -> Program {
+        let mut generator = Generator::new(SeededRng::new(seed, number), self.wait_s_max);
+        // Its keys are numbers.
+        let data = Dataset::new(Kind::History, generator.rng.below(1_000_000));
+        generator.take_rewritten(path, data, notation);
+        generator.finish()
+    }
+
     /// A program that consists of one pair. It is empty if that would wait too long.
     #[doc(hidden)]
     pub fn draw_pair(&self, seed: u64, number: u64, pair: Pair) -> Program {
-        let mut generator = Generator::new(SeededRng::new(seed, number), self.wait_s_max);
+        let mut generator = Generator {
+            has_single_pair: true,
+            ..Generator::new(SeededRng::new(seed, number), self.wait_s_max)
+        };
         generator.cross(pair, self.data_of_crossings());
         generator.finish()
     }
@@ -198,6 +211,8 @@ struct Generator {
     full_wait_per_mille: u32,
     wait_s_max: u64,
     has_every_state: bool,
+    /// Whether the program consists of one pair. Unlike other programs, these are in no released expectations or cases.
+    has_single_pair: bool,
 }
 
 impl Generator {
@@ -211,6 +226,7 @@ impl Generator {
             full_wait_per_mille: 1_000,
             wait_s_max,
             has_every_state: true,
+            has_single_pair: false,
         }
     }
 

@@ -5,6 +5,7 @@ use proptest::strategy::ValueTree;
 use super::state::{Prediction, State};
 use super::timeline::{BACKUP_TOLERANCE_S, DAY_S, EXPORT_PERIOD_S_MIN, PITR_TOLERANCE_S};
 use super::{Format, NewTable, Overrides, Program, Scope, Step};
+use crate::dataset::Activity;
 
 impl Program {
     /// Strictly simpler programs, the largest reductions first.
@@ -108,7 +109,8 @@ impl Program {
 fn direct_creation_steps(state: &State, step: &Step) -> Option<[Step; 3]> {
     let (Step::RestoreBackup { target, .. }
     | Step::RestoreToTime { target, .. }
-    | Step::ImportExport { target, .. }) = step
+    | Step::ImportExport { target, .. }
+    | Step::ImportFiles { target, .. }) = step
     else {
         return None;
     };
@@ -175,6 +177,7 @@ fn simpler_steps(step: &Step) -> Vec<Step> {
         }
         Step::Export { format, .. } => *format = Format::Json,
         Step::ImportFiles { compression, .. } => *compression = None,
+        Step::WriteAs { activity, .. } if activity.is_plain() => *activity = Activity::Plain,
         _ => {}
     }
     match simpler_request {

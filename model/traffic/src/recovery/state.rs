@@ -133,10 +133,8 @@ impl State {
                 self.create_table(target, Definition::new(data, |_| has_indexes), empty)?;
             }
             Step::WriteAs { activity, .. }
-                if !matches!(
-                    activity,
-                    Activity::Plain | Activity::Churn(_) | Activity::Replay(_)
-                ) =>
+                if !activity.is_plain()
+                    && !matches!(activity, Activity::Churn(_) | Activity::Replay(_)) =>
             {
                 return Err(None);
             }

@@ -103,7 +103,7 @@ pub enum Step {
     ListExports { table: Id },
     /// Sends more calls at once than the documented rate allows in a second.
     Burst { table: Id, burst: Burst },
-    /// Sends a round of [`Activity::Plain`], [`Activity::Churn`] or [`Activity::Replay`].
+    /// Sends a round of [`Activity::Plain`] in any notation, [`Activity::Churn`] or [`Activity::Replay`].
     WriteAs { table: Id, activity: Activity },
     /// Saves the time that lies exactly `duration_s` after the saved time `since`, and waits until it has passed.
     MarkAfter {

@@ -1,8 +1,7 @@
 //! Decides which recovery programs a run takes, and in which order.
 //!
-//! A *guided* run begins with one plain program for each path, its *opening*, and then has each pair of situation and path as a
-//! program of its own, between programs of random steps and programs that take one kind of data through one path.
-//! A path that fails its probe or its opening is mostly left out. No other
+//! A *guided* run begins with one plain program for each path, its *opening*, and then follows a [tour](super::tour) of short
+//! programs, between programs of random steps. A path that fails its opening, or else its probe, is mostly left out. No other
 //! result has a bearing on the programs, so they do not depend on how many run at once, or on which ends first.
 //!
 //! With `--expectations`, programs depend on the seed alone, and each random one ends with two situations. On a real clock,
@@ -10,30 +9,21 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use lookback_traffic::dataset::Kind;
-use lookback_traffic::recovery::situation::{Pair, Path};
-use lookback_traffic::recovery::{Feature, Program, Step, pairs_from};
+use lookback_traffic::recovery::situation::Path;
+use lookback_traffic::recovery::{Feature, Program};
 
 use super::Settings;
+use super::tour::{Visit, tour};
 
-/// So many programs have small tables: emulators are slow on large ones, and most defects show on small ones.
+/// Among so many programs, the random ones have small tables: emulators are slow on large ones, and most defects show on small ones.
 pub(super) const FIRST_PROGRAMS: u64 = 32;
 const OPENING_PROGRAMS: u64 = Path::ALL.len() as u64;
-/// So many programs do not depend on the opening, and so can run while it waits for a real timer.
+/// The random programs before this number do not depend on the openings, and so can run while one waits for a real timer.
 const PROGRAMS_BEFORE_GUIDANCE: u64 = 48;
-/// Of so many programs, one has random steps, until every pair has had its turn. Then every second one has.
-const RANDOM_PROGRAM_INTERVAL: u64 = 4;
+/// Of so many programs, one has random steps, until the first tour has ended. Then every second one has.
+const RANDOM_PROGRAM_INTERVAL: u64 = 6;
 /// Of so many programs, one still takes a path that is known to be wrong, because it may have a second defect.
 const WRONG_PATH_INTERVAL: u64 = 4;
-
-/// The kinds of data that are cheap enough to take through every path.
-const KINDS: [Kind; 5] = [
-    Kind::History,
-    Kind::Text,
-    Kind::Numbers,
-    Kind::Documents,
-    Kind::Bytes,
-];
 
 pub(super) struct Itinerary<'a> {
     settings: &'a Settings,
@@ -41,13 +31,11 @@ pub(super) struct Itinerary<'a> {
     missing: BTreeSet<Feature>,
     /// The paths that are known to be wrong.
     wrong: BTreeSet<Path>,
-    /// The paths whose opening is running, and whether those that have ended were wrong.
-    opening: BTreeMap<Path, Option<bool>>,
-    /// The pairs that have not had their turn in this round, and the number of rounds before it.
-    pairs: VecDeque<Pair>,
+    /// The paths whose opening is running.
+    opening: BTreeSet<Path>,
+    /// What is left of this tour, and the number of tours before it.
+    tour: VecDeque<Visit>,
     round: u64,
-    /// The kinds of data that have not been through a path.
-    kinds: VecDeque<(Kind, Path)>,
     /// How many programs were to take each wrong path; under `None`, the random programs.
     turns: BTreeMap<Option<Path>, u64>,
     number: u64,
@@ -61,22 +49,13 @@ impl<'a> Itinerary<'a> {
         missing: BTreeSet<Feature>,
         wrong: BTreeSet<Path>,
     ) -> Self {
-        // Nearly every service has on-demand backups, so they reach every situation soonest.
-        let mut pairs = Vec::from_iter(pairs_from(settings.seed));
-        pairs.sort_by_key(|it| it.path != Path::Backup);
-        let kinds = KINDS
-            .into_iter()
-            .filter(|_| !settings.programs.has_small_data);
         Self {
             settings,
-            kinds: kinds
-                .flat_map(|kind| Path::ALL.map(|it| (kind, it)))
-                .collect(),
             has_movable_clock,
             missing,
             wrong,
-            opening: BTreeMap::new(),
-            pairs: pairs.into(),
+            opening: BTreeSet::new(),
+            tour: tour(settings.seed, settings.programs.has_small_data),
             round: 0,
             turns: BTreeMap::new(),
             number: 0,
@@ -96,15 +75,19 @@ impl<'a> Itinerary<'a> {
     }
 
     pub fn note_opening(&mut self, path: Path, is_wrong: bool) {
-        self.opening.insert(path, Some(is_wrong));
+        self.opening.remove(&path);
+        match is_wrong {
+            true => self.wrong.insert(path),
+            false => self.wrong.remove(&path),
+        };
     }
 
     /// The next program of this shard, with its number. `None` if the steps are used up, or it depends on a running program.
     pub fn next(&mut self) -> Option<(u64, Program)> {
         while self.steps < self.settings.steps {
             let number = self.number;
-            if number == PROGRAMS_BEFORE_GUIDANCE {
-                self.learn_from_opening()?;
+            if self.awaits_opening(number) {
+                return None;
             }
             let program = match self.is_guided() {
                 true => self.draw_guided(number),
@@ -114,23 +97,26 @@ impl<'a> Itinerary<'a> {
             let Some(program) = program else { continue };
             self.steps += program.steps().len() as u64;
             if self.settings.shard.contains(number) {
-                self.opening
-                    .extend(self.opened_path(number).map(|it| (it, None)));
+                self.opening.extend(self.opened_path(number));
                 return Some((number, self.offered(&program)));
             }
         }
         None
     }
 
-    fn learn_from_opening(&mut self) -> Option<()> {
-        self.opening.values().all(Option::is_some).then_some(())?;
-        for (path, is_wrong) in std::mem::take(&mut self.opening) {
-            match is_wrong {
-                Some(true) => self.wrong.insert(path),
-                _ => self.wrong.remove(&path),
-            };
+    fn awaits_opening(&self, number: u64) -> bool {
+        match (self.is_random(number), self.tour.front()) {
+            _ if number < OPENING_PROGRAMS => false,
+            (false, Some(visit)) => visit.paths().any(|it| self.opening.contains(&it)),
+            _ => number >= PROGRAMS_BEFORE_GUIDANCE && !self.opening.is_empty(),
         }
-        Some(())
+    }
+
+    fn is_random(&self, number: u64) -> bool {
+        number.is_multiple_of(match self.round {
+            0 => RANDOM_PROGRAM_INTERVAL,
+            _ => 2,
+        })
     }
 
     fn offered(&self, program: &Program) -> Program {
@@ -147,54 +133,27 @@ impl<'a> Itinerary<'a> {
     /// `None` if the service has no use for the program of this number.
     fn draw_guided(&mut self, number: u64) -> Option<Program> {
         let (mut generator, seed) = (self.settings.programs, self.settings.seed);
-        generator.has_small_data |= number < FIRST_PROGRAMS;
         if let Some(path) = self.opened_path(number) {
             let program = generator.draw_plain(seed, path);
             return (self.offered(&program) == program).then_some(program);
         }
-        let interval = match self.round {
-            0 => RANDOM_PROGRAM_INTERVAL,
-            _ => 2,
-        };
-        if (number - OPENING_PROGRAMS).is_multiple_of(interval) {
+        if self.is_random(number) {
             generator.has_situations = false;
+            generator.has_small_data |= number < FIRST_PROGRAMS;
             let program = generator.draw(seed, number);
-            return Some(match self.is_turn_of_wrong(None) {
-                true => program,
-                false => program.without_paths(|it| self.wrong.contains(&it)),
-            });
+            let is_whole = number < PROGRAMS_BEFORE_GUIDANCE || self.is_turn_of_wrong(None);
+            return Some(program.without_paths(|it| !is_whole && self.wrong.contains(&it)));
         }
-        if number >= PROGRAMS_BEFORE_GUIDANCE
-            && !number.is_multiple_of(2)
-            && let Some((kind, path)) = self.kinds.pop_front()
-        {
-            let program = generator.draw_data(seed, number, kind, path);
-            let is_offered = path == Path::Import || self.offered(&program) == program;
-            return (is_offered && self.takes(path, path)).then_some(program);
-        }
-        let pair = self.next_pair()?;
-        // The import of a pair reads an export.
-        let first = match pair.path {
-            Path::Import => Path::Export,
-            path => path,
-        };
-        self.takes(first, pair.path).then_some(())?;
-        let program = self.offered(&generator.draw_pair(seed, number, pair));
-        matches!(program.steps().last(), Some(Step::Crossed { .. })).then_some(program)
-    }
-
-    /// Whether to run a program that takes items through `first` and then through `path`.
-    fn takes(&mut self, first: Path, path: Path) -> bool {
-        !(self.wrong.contains(&first) || self.wrong.contains(&path))
-            || self.is_turn_of_wrong(Some(path))
-    }
-
-    fn next_pair(&mut self) -> Option<Pair> {
-        if self.pairs.is_empty() {
+        let visit = self.tour.pop_front()?;
+        if self.tour.is_empty() {
             self.round += 1;
-            self.pairs.extend(pairs_from(self.settings.seed));
+            self.tour = tour(seed, self.settings.programs.has_small_data);
         }
-        self.pairs.pop_front()
+        let is_wrong = visit.paths().any(|it| self.wrong.contains(&it));
+        (!is_wrong || self.is_turn_of_wrong(Some(visit.path()))).then_some(())?;
+        let program = visit.draw(&generator, seed, number);
+        let offered = self.offered(&program);
+        visit.is_served_by(&offered, &program).then_some(offered)
     }
 
     fn is_turn_of_wrong(&mut self, path: Option<Path>) -> bool {
@@ -206,6 +165,9 @@ impl<'a> Itinerary<'a> {
 
 #[cfg(test)]
 mod tests {
+    use lookback_traffic::recovery::Step;
+    use lookback_traffic::recovery::situation::Pair;
+
     use super::*;
 
     /// The programs of a run in which the opening of these paths fails. Openings end as late as they can.
@@ -238,11 +200,26 @@ mod tests {
     }
 
     #[test]
-    fn the_default_steps_reach_every_pair_and_those_of_backups_first() {
+    fn the_default_steps_reach_every_pair_and_those_of_backups_and_points_in_time_first() {
         let programs = programs(&settings(true, 10_000), &[]);
         assert_eq!(pairs(&programs), Pair::all().collect());
-        let early = pairs(&programs[..PROGRAMS_BEFORE_GUIDANCE as usize]);
-        assert!(Pair::all().all(|it| it.path != Path::Backup || early.contains(&it)));
+        let early = pairs(&programs[..81]);
+        let is_early = |it: &Pair| [Path::Backup, Path::PointInTime].contains(&it.path);
+        assert!(Pair::all().filter(is_early).all(|it| early.contains(&it)));
+    }
+
+    #[test]
+    fn programs_do_not_depend_on_when_the_openings_end() {
+        let (settings, wrong) = (settings(true, 3_000), [Path::PointInTime, Path::Import]);
+        let mut itinerary = Itinerary::new(&settings, true, BTreeSet::new(), BTreeSet::new());
+        let at_once = std::iter::from_fn(|| {
+            let (number, program) = itinerary.next()?;
+            if let Some(path) = itinerary.opened_path(number) {
+                itinerary.note_opening(path, wrong.contains(&path));
+            }
+            Some(program)
+        });
+        assert_eq!(Vec::from_iter(at_once), programs(&settings, &wrong));
     }
 
     #[test]

@@ -50,7 +50,8 @@ pub struct CallStep {
     /// - `"expiring_at": SECONDS` puts items whose attribute `expires_s` expires then, and `/expired` is the dataset after
     ///   their deletion. If the case waits for that, the round also puts items that expired over five years ago, which DynamoDB
     ///   keeps.
-    /// - `"activity": "plain"` writes a few ordinary items.
+    /// - `"activity": "plain"` writes a few ordinary items. `"by-arn"` names the table by its ARN in these writes, and
+    ///   `"respelled"` adds a trailing zero to keys that are numbers.
     /// - `"activity": {"churn": N}` makes N changes to 25 items.
     /// - `"activity": {"replay": N}` repeats a transaction with its token, after a later write of its items.
     pub call: String,

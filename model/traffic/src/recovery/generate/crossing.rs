@@ -61,6 +61,20 @@ impl Generator {
         crossing.bring_back_undisturbed()
     }
 
+    /// Like [`Self::take`], for plain items that a round of `activity` has changed before their capture.
+    pub(super) fn take_rewritten(
+        &mut self,
+        path: Path,
+        data: Dataset,
+        activity: Activity,
+    ) -> Option<()> {
+        let mut crossing = Crossing::without_situation(self, path, data, Data::Plain);
+        crossing.prepare()?;
+        let table = crossing.table;
+        crossing.add(Step::WriteAs { table, activity })?;
+        crossing.bring_back_undisturbed()
+    }
+
     /// Adds the steps that import files, and then restore that table to a time at which no write has touched its items.
     pub(super) fn import_and_restore(&mut self, data: Dataset) -> Option<()> {
         let mut crossing =

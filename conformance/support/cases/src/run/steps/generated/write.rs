@@ -36,9 +36,13 @@ impl Session<'_> {
         if let Some(transcript) = self.controls.of_case() {
             transcript.note_expected(&input.table, || Items::Generated(dataset.clone()));
         }
+        let table = match activity {
+            Activity::ByArn => self.arn_of_table(&input.table).await?,
+            _ => input.table,
+        };
         let mut round = Round {
             schema: dataset.schema(),
-            table: input.table,
+            table,
             effect_count: 0,
             omitted_count: 0,
             unexpected_effects: BTreeSet::new(),
@@ -110,6 +114,18 @@ impl Session<'_> {
             &into_answer(json!({ "data": written, "expired": expired })),
             false,
         )
+    }
+
+    async fn arn_of_table(&mut self, table: &str) -> Result<String, Stop> {
+        let request = Request::of("DescribeTable", &json!({ "TableName": table }));
+        let answer = self.send(request, |_| false).await?;
+        match answer.at("/Table/TableArn").and_then(Value::as_str) {
+            Some(arn) => Ok(arn.to_owned()),
+            None => Err(Stop::Indeterminate(format!(
+                "{}: DescribeTable gives no ARN of {table}",
+                self.step()
+            ))),
+        }
     }
 
     /// Whether a write that has just succeeded fails with the opposite condition. If not, it only has the same effect again.
