@@ -16,6 +16,7 @@ use lookback_cases::words;
 use lookback_command::CommandError;
 use lookback_traffic::recovery::situation::Path;
 use lookback_traffic::recovery::{Program, Script};
+use tokio::task::JoinSet;
 
 use super::{Explorer, Finding};
 use crate::expectations::Gate;
@@ -50,7 +51,7 @@ impl Explorer {
         &self,
         cases: &[Case],
         wait_s_max: u64,
-        on_finished: impl FnMut(&CaseResult),
+        mut on_finished: impl FnMut(&CaseResult),
     ) -> Result<Vec<CaseResult>, TargetLost> {
         let defaults = Options::new();
         let options = Options {
@@ -73,16 +74,19 @@ impl Explorer {
             return Ok(Vec::new());
         }
         let lease = self.instances.lease().await;
-        let (factory, cases) = (lease.factory(), Vec::from_iter(cases));
-        // Boxed, because callers nest deeply, and each would hold a copy on the stack.
-        Box::pin(judge_many(
-            &*factory,
-            &cases,
-            self.settings.jobs,
-            &options,
-            on_finished,
-        ))
-        .await
+        let (factory, cases, jobs) = (lease.factory(), cases.to_vec(), self.settings.jobs);
+        let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
+        // In the caller's task, comparing the items of one program would hold up all others. Dropping the set ends the task.
+        let mut task = JoinSet::new();
+        task.spawn(async move {
+            let cases = Vec::from_iter(&cases);
+            let report = |run: &CaseResult| drop(sender.send(run.clone()));
+            Box::pin(judge_many(&*factory, &cases, jobs, &options, report)).await
+        });
+        while let Some(run) = finished.recv().await {
+            on_finished(&run);
+        }
+        task.join_all().await.pop().unwrap_or(Ok(Vec::new()))
     }
 
     /// Runs programs concurrently. Those that have not ended by `until` are abandoned, and have no result.
