@@ -2,6 +2,7 @@
 //!
 //! Programs run on the change. Those that do not pass there run on the baseline too, and whatever the baseline gets right in
 //! them is a [suspect](suspect). Meanwhile suspects are repeated on both builds in turns, and those that are worse are shrunk.
+//! While a suspect recurs in every turn, no further recovery program starts, unless the run is to keep going.
 //!
 //! A suspect is repeated at most 60 times. The run is not judged if wrong data stays undecided, if only the change leaves a
 //! program without a verdict, or if nothing was compared.
@@ -23,7 +24,7 @@ use lookback_command::{CommandError, Shard};
 use lookback_gate::baseline::{Entry, Standing};
 use lookback_traffic::program::program;
 use lookback_traffic::program::tree::ValueTree as _;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use crate::campaign::{CampaignControl, CampaignResult, Plan};
 use crate::recovery::{Execution, Summary, model_failure};
@@ -43,6 +44,8 @@ pub struct Builds<'a> {
     /// Tells of a new suspect, and of the end of the search.
     news: Notify,
     has_searched: AtomicBool,
+    /// Whether a suspect is about to end the run, so that further programs would only take its processors.
+    is_search_paused: watch::Sender<bool>,
 }
 
 #[derive(Default)]
@@ -90,6 +93,7 @@ impl<'a> Builds<'a> {
             state: Mutex::default(),
             news: Notify::new(),
             has_searched: AtomicBool::new(false),
+            is_search_paused: watch::Sender::new(false),
         }
     }
 
@@ -101,6 +105,12 @@ impl<'a> Builds<'a> {
     pub(crate) fn has_enough(&self) -> bool {
         self.control.ended.load(Ordering::Relaxed)
             || (!self.plan.keeps_going && !self.state().worse.is_empty())
+    }
+
+    /// Waits while the search is paused, and returns whether a program may start.
+    pub(crate) async fn may_search(&self) -> bool {
+        let mut is_paused = self.is_search_paused.subscribe();
+        is_paused.wait_for(|it| !it).await.is_ok() && !self.has_enough()
     }
 
     /// Runs `search`, which calls the methods below, and decides about the suspects that it raises.

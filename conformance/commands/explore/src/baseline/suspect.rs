@@ -70,6 +70,13 @@ impl Suspect {
         }
     }
 
+    /// Whether it has had turns, and was wrong in each, on the change alone.
+    fn has_always_recurred(&self) -> bool {
+        self.attempts > 0
+            && self.same.wrong_on_change == self.attempts
+            && self.same.wrong_on_baseline == 0
+    }
+
     /// `None` while it needs more turns. `is_known_unsteady` says that the baseline has shown its cause at times.
     fn standing(&self, count: usize, is_known_unsteady: bool, is_late: bool) -> Option<Standing> {
         // Each suspect has two ways to be worse.
@@ -154,9 +161,12 @@ impl Builds<'_> {
             // The verdict stands, and a suspect that strikes by chance could take minutes more.
             if !state.worse.is_empty() && (!self.plan.keeps_going || self.is_late()) {
                 state.waiting.clear();
-                open.retain(|it| it.attempts > 0 && it.same.wrong_on_change == it.attempts);
+                open.retain(Suspect::has_always_recurred);
             }
+            let pauses = !self.plan.keeps_going && open.iter().any(Suspect::has_always_recurred);
+            self.is_search_paused.send_replace(pauses);
         }
+        self.is_search_paused.send_replace(false);
         Ok(())
     }
 

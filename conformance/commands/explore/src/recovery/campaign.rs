@@ -90,6 +90,11 @@ impl Explorer {
                 let position = started_count;
                 started_count += 1;
                 running.push(async move {
+                    if let Some(builds) = builds
+                        && !builds.may_search().await
+                    {
+                        return (position, None, Ok(Vec::new()));
+                    }
                     let executions =
                         self.run_batch(batch, settings.wait_s_max, until, builds, count_progress);
                     let confirmed = match executions.await {
