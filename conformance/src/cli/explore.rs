@@ -271,6 +271,12 @@ impl Session<'_> {
             monitor
                 .run("findings shrunk", &saver.done, saver.total(), saving)
                 .await?;
+            if let more @ 1.. = saver.unselected_count() {
+                let (causes, all) = (counted(more, "further cause"), more as u64 + saver.total());
+                print(&format!(
+                    "\nnot shrunk: {causes}; --shrink {all} saves a case for each\n"
+                ));
+            }
         }
         let first = target
             .started

@@ -125,6 +125,19 @@ impl<'a> Saver<'a> {
         (self.recovery.len() + self.items.len()) as u64
     }
 
+    /// The number of new causes that a larger `findings_max` would select too.
+    #[doc(hidden)]
+    pub fn unselected_count(&self) -> usize {
+        let findings = self.run.recovery.findings.iter();
+        let recovery = findings.filter(|it| it.is_new && it.program.is_some());
+        let items = self
+            .run
+            .items
+            .unjudged()
+            .filter(|_| self.options.keeps_going);
+        (recovery.count() + items.count()).saturating_sub(self.total() as usize)
+    }
+
     /// Shrinks and saves each finding, and reports it to `observe`. `pair` and `plan` rerun item programs; once `stop` is
     /// set, the current one is saved as it is, and no further one is shrunk.
     ///

@@ -63,7 +63,7 @@ impl Explorer {
             model_failure(&case).await.is_none().then_some(())?;
             Some((text, reproduce(case).await?))
         };
-        let plain = parse(&best.0).and_then(|it| plain_data::text(&it));
+        let plain = parse(&best.0).and_then(|it| plain_data::similar_text(&it));
         best = attempt(plain).await.unwrap_or(best);
         // On a real clock, each try would take all the waits of the case.
         let tries = TRIES_MAX.min(tries_max as usize) * usize::from(self.has_movable_clock);
