@@ -23,7 +23,8 @@ Exit status: 0 nothing is left, 1 something could not be deleted, 2 the service 
 #[command(mut_arg("endpoint", |option| option.help("The URL of the service")))]
 #[command(mut_arg("bucket", |option| option
     .requires(clap::builder::Resettable::Reset)
-    .help("The --bucket of the runs or drills, to search for their files")))]
+    .help("The --bucket of the runs or drills, to search for their files")
+    .long_help(clap::builder::Resettable::Reset)))]
 pub struct SweepArgs {
     /// Where the target listens
     #[command(flatten)]

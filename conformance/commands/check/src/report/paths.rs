@@ -369,7 +369,7 @@ impl Cell {
         match (self.answer, self.wrong_count) {
             (Answer::NotProved(missing), _) => format!("{}: no case has {missing}", self.word()),
             (Answer::RightForPaths, _) => {
-                format!("{}, as far as the cases of the paths use it", self.word())
+                format!("{} in what the recovery cases write and read", self.word())
             }
             _ if !self.unjudged.is_empty() => {
                 let names = Vec::from_iter(self.unjudged.iter().map(|it| it.words()));
