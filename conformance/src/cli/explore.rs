@@ -271,6 +271,11 @@ impl Session<'_> {
             monitor
                 .run("findings shrunk", &saver.done, saver.total(), saving)
                 .await?;
+            if saver.total() > 0 && settings.ends_at.is_some_and(|it| Instant::now() >= it) {
+                print(
+                    "\nthe time ran out while shrinking; more --minutes may give shorter cases\n",
+                );
+            }
             if let more @ 1.. = saver.unselected_count() {
                 let (causes, all) = (counted(more, "further cause"), more as u64 + saver.total());
                 print(&format!(

@@ -89,16 +89,16 @@ impl<'a> Saver<'a> {
     /// Selects the findings of `run` to save. `source` is the corpus, which determines the default folder.
     pub fn new(options: &'a Options, source: &Source, run: &'a Exploration) -> Self {
         let folder = options.folder_in(source);
-        // One defect often shows as missing, extra and changed items at once, so start with one finding for each kind of
-        // backup, restore or export. That kind is the part of `cause` before the colon.
+        // One defect often shows as missing, extra and changed items at once, and in each format, so start with one finding
+        // for each path. Other findings are told apart by the part of `cause` before the colon.
         let mut recovery_kinds = BTreeSet::new();
         let new_findings = run
             .recovery
             .findings
             .iter()
             .filter(|it| it.is_new && it.program.is_some());
-        let (mut recovery, same_kind_findings): (Vec<_>, Vec<_>) =
-            new_findings.partition(|it| recovery_kinds.insert(it.cause.split(':').next()));
+        let (mut recovery, same_kind_findings): (Vec<_>, Vec<_>) = new_findings
+            .partition(|it| recovery_kinds.insert(it.path.ok_or(it.cause.split(':').next())));
         recovery.extend(
             same_kind_findings
                 .into_iter()

@@ -258,8 +258,13 @@ impl Explorer {
         if let Some(reason) = model_failure {
             summary.not_compared.push(format!("a program that the reference model fails too, which is a defect of Lookback: {reason}"));
         } else {
+            // One step may differ in several places with the same cause.
+            let mut seen = BTreeSet::new();
             findings
                 .into_iter()
+                .filter(|it| {
+                    seen.insert((it.step, it.cause.clone(), it.former_cause.clone(), it.tier))
+                })
                 .for_each(|finding| summary.add(finding, &self.settings.gate));
         }
     }

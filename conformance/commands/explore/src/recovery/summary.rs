@@ -49,7 +49,7 @@ pub struct Finding {
     pub(super) title: Option<String>,
     /// The path that has returned wrong items, or none.
     #[serde(skip)]
-    pub(super) path: Option<Path>,
+    pub(crate) path: Option<Path>,
     /// Whether the service returned wrong items rather than an error.
     #[serde(skip)]
     pub(super) has_wrong_items: bool,
