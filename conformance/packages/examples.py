@@ -1,56 +1,77 @@
-"""Runs the examples of the manual that are files or calls of the server's routes, with the installed wheel."""
+"""Runs the examples of the users' pages, with the wheel that this Python has installed.
 
+manual/runs/ has the tests, and manual/shell.py says how a command is changed. `--claims` needs no wheel.
+"""
+
+import argparse
+import multiprocessing
 import os
-import re
-import subprocess
 import sys
 import tempfile
+import traceback
+from contextlib import ExitStack
 from pathlib import Path
 
-from lookback_dynamodb import Server
+from manual import guard
+from manual.claims import RUNS, claimed
+from manual.pages import PAGES, Wrong, require
+from manual.shell import Shell
 
-DOCS = Path(sys.argv[1])
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")} | {
-    "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
-    "AWS_ACCESS_KEY_ID": "dummy",
-    "AWS_SECRET_ACCESS_KEY": "dummy",
-    "AWS_EC2_METADATA_DISABLED": "true",
-    "NO_PROXY": "127.0.0.1",
-}
+# Many examples wait for a real clock.
+JOBS = 3
 
 
-def blocks(page: str, language: str, start: str = "") -> list[str]:
-    """Return the blocks of a page that are in this language and begin so. There has to be one."""
-    text = (DOCS / page).read_text(encoding="utf-8")
-    found = [it for it in re.findall(rf"^```{language}\n(.*?)^```", text, re.M | re.S) if it.startswith(start)]
-    if not found:
-        sys.exit(f"{page} has no such example: {language} {start}")
-    return found
+def run(index: int) -> tuple[bool, str]:
+    """Run one test in an empty folder, and return whether it passed, and its log."""
+    example, failure = RUNS[index], ""
+    with ExitStack() as stack:
+        shell = Shell(Path(stack.enter_context(tempfile.TemporaryDirectory())).resolve(), stack)
+        try:
+            example.test(shell, *example.parts)
+            unused = "\n".join(str(part) for part in example.parts if part not in shell.used)
+            require(not unused, f"{unused}\nthe test has not used this")
+            require(not shell.strays, f"requests have missed their server: {shell.strays}")
+        except Wrong as wrong:
+            failure = str(wrong)
+        except Exception:
+            failure = traceback.format_exc()
+    heading = f"{'FAIL' if failure else 'pass'}  {example.page}: {example.test.__name__}"
+    caveats = [f"left out: {example.caveat}"] if example.caveat else []
+    return not failure, "\n      ".join([heading, *shell.log, *caveats, *failure.splitlines()])
 
 
-def run(command: str, folder: Path, status: int = 0, shown: str = "") -> None:
-    """Exit with a message unless a command ends with this status, and prints the text that is shown."""
-    ended = subprocess.run(["sh", "-c", command], cwd=folder, env=ENVIRONMENT, input="", capture_output=True, text=True)
-    print(f"status {ended.returncode}: {command.strip()}", flush=True)
-    if ended.returncode != status or shown not in ended.stdout:
-        sys.exit(f"expected status {status} and {shown!r}, got:\n{ended.stdout}{ended.stderr}")
-
-
-def main(folder: Path) -> None:
-    """Run the examples in an empty folder."""
-    example = folder / "example.json"
-    for case in blocks("cases.md", "json") + blocks("generated-data.md", "json"):
-        example.write_text(case, encoding="utf-8")
-        run("lookback check --in-process --strict --case-file example.json", folder)
-    example.write_text(blocks("rehearse.md", "json")[0], encoding="utf-8")
-    run("lookback serve --port 0 --until-eof --replay example.json", folder)
-    violation = blocks("histories.md", "sh", "lookback history check corpus/")[0]
-    run(violation, DOCS.parent, 1, blocks("histories.md", "text")[0])
-    with Server() as server:
-        for call in blocks("server.md", "sh", "curl -s "):
-            run(call.replace("curl -s", "curl -sf").replace("http://127.0.0.1:8000", server.endpoint_url), folder)
+def main() -> int:
+    """Return 0 if every example has a test, and those that were run have passed."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("names", nargs="*", metavar="NAME", help="only this page, such as aws or README, or this test")
+    parser.add_argument("--claims", action="store_true", help="run nothing, and print what tests each example")
+    options = parser.parse_args()
+    guard.test()
+    claims = claimed()
+    if options.claims:
+        print(*(f"{part}\n    {test}" for part, test in claims.items()), sep="\n")
+        return 0
+    names = set(options.names or PAGES)
+    unknown = set(options.names) - {name for it in RUNS for name in (it.page, it.test.__name__)}
+    require(not unknown, f"nothing is run here for {', '.join(unknown)}; see --claims")
+    chosen = [index for index, it in enumerate(RUNS) if names & {it.page, it.test.__name__}]
+    # The tests' own clients get their keys and endpoints as arguments.
+    for name in [it for it in os.environ if it.startswith("AWS_")]:
+        del os.environ[name]
+    os.environ.update(AWS_ACCESS_KEY_ID="dummy", AWS_SECRET_ACCESS_KEY="dummy", AWS_EC2_METADATA_DISABLED="true")
+    passed = 0
+    with multiprocessing.get_context("fork").Pool(JOBS) as pool:
+        for has_passed, log in pool.imap_unordered(run, chosen):
+            passed += has_passed
+            print(log, flush=True)
+        pool.close()
+        pool.join()
+    print(f"{passed} of {len(chosen)} tests of examples have passed")
+    return 0 if passed == len(chosen) else 1
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as temporary:
-        main(Path(temporary))
+    try:
+        sys.exit(main())
+    except Wrong as wrong:
+        sys.exit(str(wrong))

@@ -4,54 +4,25 @@ A reference server stands in for the reader's service and bucket. Without --unab
 """
 
 import argparse
-import os
 import re
 import shlex
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
 from pathlib import Path
 
 from lookback_dynamodb import Server
+from manual import readers, tables
+from manual.shell import environment
 
 SHORTER = {"--minutes": "0.01", "--seconds": "2", "--seeds": "1", "--steps": "20"}
 UNDECIDED = 3
 
 
-def commands(readme: str) -> Iterator[list[str]]:
-    """Yield the commands of `lookback`. Any other one needs a checkout, and its line or paragraph must say so."""
-    for block in re.finditer(r"^```sh\n(.*?)^```", readme, re.M | re.S):
-        introduction = readme[: block.start()].rstrip().rpartition("\n\n")[2]
-        for line in block[1].replace("\\\n", " ").splitlines():
-            words = shlex.split(line, comments=True)
-            if words[:1] == ["lookback"] and "checkout" not in line:
-                yield words
-            elif words and "checkout" not in introduction + line:
-                sys.exit(f"the README does not say that this needs a checkout: {line}")
-
-
 def export(server: Server) -> str:
     """Export a table and return the export's address."""
-    db = server.client("dynamodb")
-    server.client("s3").create_bucket(Bucket="nightly")
-    table = db.create_table(
-        TableName="orders",
-        BillingMode="PAY_PER_REQUEST",
-        AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}],
-        KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
-    )
-    server.advance(hours=1)
-    recovery = {"PointInTimeRecoveryEnabled": True}
-    db.update_continuous_backups(TableName="orders", PointInTimeRecoverySpecification=recovery)
-    db.put_item(TableName="orders", Item={"id": {"S": "1"}})
-    server.advance(hours=1)
-    started = db.export_table_to_point_in_time(TableArn=table["TableDescription"]["TableArn"], S3Bucket="nightly")
-    arn = started["ExportDescription"]["ExportArn"]
-    while db.describe_export(ExportArn=arn)["ExportDescription"]["ExportStatus"] == "IN_PROGRESS":
-        server.advance(minutes=10)
-    return f"s3://nightly/AWSDynamoDB/{arn.rpartition('/')[2]}"
+    return tables.export(server, tables.orders(server, "nightly"), "nightly")
 
 
 def abridged(words: list[str]) -> list[str]:
@@ -69,15 +40,8 @@ def run(words: list[str], folder: str) -> bool:
         words = [server.endpoint_url if re.match("https?://", word) else word for word in words]
         words = ["lookback serve --port {port}" if "{port}" in word else word for word in words]
         words = [export(server) if word.startswith("s3://") else word for word in words]
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")} | {
-            "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
-            "AWS_ENDPOINT_URL": server.endpoint_url,
-            "AWS_ACCESS_KEY_ID": "111122223333",
-            "AWS_SECRET_ACCESS_KEY": "dummy",
-            "AWS_EC2_METADATA_DISABLED": "true",
-        }
         started_s = time.monotonic()
-        ended = subprocess.run(words, cwd=folder, env=environment, capture_output=True, text=True)
+        ended = subprocess.run(words, cwd=folder, env=environment(server.endpoint_url), capture_output=True, text=True)
     print(f"status {ended.returncode} after {time.monotonic() - started_s:.0f} s: {shlex.join(words)}", flush=True)
     # The search over a concurrent history is bounded.
     may_be_undecided = words[1:2] in (["soak"], ["history"]) and "--sql" not in words
@@ -90,16 +54,15 @@ def run(words: list[str], folder: str) -> bool:
 def main() -> int:
     """Return 0 if everything ran."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("readme", type=Path)
     parser.add_argument("--unabridged", action="store_true")
     options = parser.parse_args()
-    readme = options.readme.read_text(encoding="utf-8")
+    commands = [shlex.split(it.text) for it in readers.readme_commands()]
     with tempfile.TemporaryDirectory() as folder:
-        results = [run(words if options.unabridged else abridged(words), folder) for words in commands(readme)]
+        results = [run(words if options.unabridged else abridged(words), folder) for words in commands]
         if not results:
             sys.exit("the README has no commands")
-        for example in re.findall(r"^```python\n(.*?)^```", readme, re.M | re.S):
-            Path(folder, "test_readme.py").write_text(example, encoding="utf-8")
+        for example in readers.readme_tests():
+            Path(folder, "test_readme.py").write_text(example.text, encoding="utf-8")
             results.append(run([sys.executable, "-m", "pytest", "test_readme.py"], folder))
     return 0 if all(results) else 1
 

@@ -4,7 +4,6 @@ Usage: LOOKBACK=PROGRAM gate_guide.py
 """
 
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -12,8 +11,10 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-# The sentence of the page after which the fix is undone.
-UNDO = "Take your line out again"
+sys.path.insert(0, str(ROOT / "conformance/packages"))
+
+from manual import readers  # noqa: E402
+from manual.pages import shows  # noqa: E402
 
 
 def installed_ministack() -> Path:
@@ -23,13 +24,7 @@ def installed_ministack() -> Path:
     return Path(command.split()[-1]).parents[1]
 
 
-def shows(output: str, shown: str) -> bool:
-    """Return whether an output has the text of the page, in which an ellipsis stands for anything."""
-    parts = re.split("…\n?", shown)
-    return re.search(".*?".join(map(re.escape, parts)), output, re.S) is not None
-
-
-def follow(page: str, folder: Path) -> int:
+def follow(folder: Path) -> int:
     """Run each command that the page shows with its output, and return how many outputs differ."""
     peer = installed_ministack()
     shutil.copytree(next(peer.glob("lib/*/site-packages/ministack")), folder / "src/ministack")
@@ -48,8 +43,7 @@ def follow(page: str, folder: Path) -> int:
     original = service.read_text(encoding="utf-8")
     place = original.index("    public = ", original.index("def _delete_backup("))
     compared, wrong = 0, 0
-    steps = f"```python\n([^`]*)```|```sh\n([^`]*)```\n\n```text\n([^`]*)```|{UNDO}|(mkdir main.*)"
-    for step in re.finditer(steps, page):
+    for step in readers.ci_guide():
         fix, command, shown, copy = step.groups()
         if copy:
             subprocess.run(["sh", "-c", copy], cwd=folder, env=environment, check=True)
@@ -68,4 +62,4 @@ def follow(page: str, folder: Path) -> int:
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as temporary:
-        sys.exit(1 if follow((ROOT / "docs/ci.md").read_text(encoding="utf-8"), Path(temporary)) else 0)
+        sys.exit(1 if follow(Path(temporary)) else 0)

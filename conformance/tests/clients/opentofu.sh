@@ -34,8 +34,10 @@ mkdir -p "$WORK/plugins/registry.opentofu.org"
 cp -Rs "$TOFU"/plugins/*/hashicorp "$WORK/plugins/registry.opentofu.org/"
 tofu init -plugin-dir="$WORK/plugins"
 
-say "Tables and buckets"
-tofu apply -auto-approve
+say "Tables and buckets, by the command of docs/server.md"
+apply="$(grep -m 1 '^HTTP_PROXY=.* tofu apply' "$ROOT/docs/server.md" | sed "s#http://127.0.0.1:8000#$ENDPOINT#g")"
+[[ ${apply//$ENDPOINT/} =~ ^[[:alnum:]\ _=-]*$ ]] || die "not run, because it may reach another server: $apply"
+eval "$apply -auto-approve"
 tofu plan -detailed-exitcode || die "the first plan is not empty"
 # The latest restorable time is five minutes behind.
 curl -sS --fail "$ENDPOINT/_lookback/clock" -d '{"advance_s": 600}' >/dev/null

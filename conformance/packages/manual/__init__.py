@@ -1,0 +1,1 @@
+"""The examples of the users' pages, and what tests each of them."""

@@ -1,0 +1,72 @@
+"""What other tests take from the pages. Those in Python call these functions, so that their claims are what they do."""
+
+import re
+from collections.abc import Iterable, Iterator
+
+from .pages import PAGES, Block, Part, blocks, require, source
+
+# The sentence of docs/ci.md after which the fix is undone.
+UNDO = "Take your line out again"
+
+
+def readme_commands() -> Iterator[Part]:
+    """Yield the commands of `lookback`. Any other one needs a checkout, and its line or paragraph must say so."""
+    for block in blocks("README"):
+        for part in block.parts if block.language == "sh" else ():
+            if part.text.startswith("lookback ") and "checkout" not in part.comment:
+                yield part
+            else:
+                said = block.introduction + part.comment
+                require("checkout" in said, f"{part}\nthe README does not say that this needs a checkout")
+
+
+def readme_tests() -> list[Block]:
+    """Return the README's examples in Python."""
+    return [it for it in blocks("README") if it.language == "python"]
+
+
+def recovery_guide() -> Iterator[Block]:
+    """Yield the files, tests, rehearsals and outputs of docs/recovery.md. A rehearsal is run for an output."""
+    every = blocks("recovery")
+    for block, following in zip(every, [*(it.language for it in every[1:]), ""], strict=True):
+        is_rehearsal = block.text.startswith("lookback") and following == "text"
+        is_command = block.language == "sh" and len(block.parts) == 1
+        if block.language in ("python", "text") or (is_command and (is_rehearsal or block.text.startswith("pytest"))):
+            yield block
+
+
+def ci_guide() -> list[re.Match[str]]:
+    """Return the steps of docs/ci.md: a fix, a command with its output, the end of the fix, or the copy."""
+    steps = f"```python\n([^`]*)```|```sh\n([^`]*)```\n\n```text\n([^`]*)```|{UNDO}|(mkdir main.*)"
+    return list(re.finditer(steps, source(PAGES["ci"])))
+
+
+def _parts(chosen: Iterable[Block]) -> list[Part]:
+    return [part for block in chosen for part in block.parts]
+
+
+def claims() -> Iterator[tuple[Part, str]]:
+    """Yield each part that another test runs, with that test."""
+    followed = [it for it in blocks("ci") for step in ci_guide() if step.start() <= it.start < step.end()]
+    tried = [it for it in blocks("drill") if "Try it" in it.section and it.language in ("sh", "text")]
+    applied = [it for it in _parts(blocks("server")) if re.match("HTTP_PROXY=.* tofu apply", it.text)]
+    for test, reading, parts in [
+        ("conformance/packages/readme.py", "readers.readme_commands()", list(readme_commands())),
+        ("conformance/packages/readme.py", "readers.readme_tests()", _parts(readme_tests())),
+        ("conformance/packages/guide.py", "readers.recovery_guide()", _parts(recovery_guide())),
+        ("conformance/tests/clients/gate_guide.py", "readers.ci_guide()", _parts(followed)),
+        (
+            "conformance/tests/clients/drill.sh",
+            """{ here = /Try it/ } /^```/ { on = $0 == fence; next } here && on' "$ROOT/docs/drill.md\"""",
+            _parts(tried),
+        ),
+        (
+            "conformance/tests/clients/opentofu.sh",
+            """grep -m 1 '^HTTP_PROXY=.* tofu apply' "$ROOT/docs/server.md\"""",
+            applied[:1],
+        ),
+    ]:
+        require(reading in source(test), f"{test} no longer reads its page by: {reading}")
+        starters = source(".ci/run") + source("conformance/packages/test")
+        require(f"/{test.rpartition('/')[2]}" in starters, f"nothing starts {test}")
+        yield from ((part, f"run by {test}") for part in parts)

@@ -1,0 +1,147 @@
+"""Examples of `lookback check`, and of what reads its reports."""
+
+import json
+import select
+import socket
+import ssl
+import subprocess
+import time
+from contextlib import suppress
+
+from .. import tables
+from ..claims import example
+from ..pages import Part, require
+from ..shell import Shell
+
+FEW = "--filter 'backup-create/copies-*'"
+PASSED = "nothing unexpected"
+ONE_PASSED = "1 attempted of 1 specified"
+
+
+@example("README", "12:00:00  point-in-time recovery", caveat="it is prose, so its calls are written out in the test")
+def opening(shell: Shell, story: Part) -> None:
+    """moto restores the later item too, and the reference server does not."""
+    shell.peer("moto", "moto_server")
+    moto = shell.start(Part("README", 0, "moto_server -H 127.0.0.1 --port 5000"), 5000)
+    key = {"KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}]}
+    key["AttributeDefinitions"] = [{"AttributeName": "pk", "AttributeType": "S"}]
+    for url, said, restored in [
+        (shell.serve().endpoint_url, 'DynamoDB restores {"pk": "before"}.', ["before"]),
+        (moto, 'moto also restores {"pk": "after"}', ["after", "before"]),
+    ]:
+        db, waiting = tables.client(url), {"Delay": 1}
+        db.create_table(TableName="music", BillingMode="PAY_PER_REQUEST", **key)
+        db.get_waiter("table_exists").wait(TableName="music", WaiterConfig=waiting)
+        db.put_item(TableName="music", Item={"pk": {"S": "before"}})
+        time.sleep(2)
+        enabled = db.update_continuous_backups(TableName="music", **tables.RECOVERY)["ContinuousBackupsDescription"]
+        instant = enabled["PointInTimeRecoveryDescription"]["EarliestRestorableDateTime"]
+        time.sleep(6)
+        db.put_item(TableName="music", Item={"pk": {"S": "after"}})
+        db.restore_table_to_point_in_time(SourceTableName="music", TargetTableName="copy", RestoreDateTime=instant)
+        db.get_waiter("table_exists").wait(TableName="copy", WaiterConfig=waiting)
+        found = sorted(item["pk"]["S"] for item in db.scan(TableName="copy")["Items"])
+        require(found == restored and said in shell.text(story), f"{story}\n{url} restores {found}")
+
+
+@example("README", "unchanged moto", "what comes back")
+def first_result(shell: Shell, check: Part, sample: Part) -> None:
+    """On the measured version of moto."""
+    shell.peer("moto", "moto_server")
+    shell.compare(shell.run(check, 1, options="--jobs 1"), sample)
+
+
+@example("results", "peer command moto")
+def harmful_defect(shell: Shell, check: Part) -> None:
+    """The failure is expected of moto, and shown all the same."""
+    shell.link("conformance")
+    shell.link("corpus")
+    shell.run(check, 0, "pitr-restore/never-a-later-put…clause…expected…got…request")
+
+
+@example("ci", "--explain backup-delete", "cases --path")
+def specification(shell: Shell, explain: Part, path: Part) -> None:
+    """These only print."""
+    shell.run(explain, 0, "#!/usr/bin/env bash", "DeleteBackup")
+    shell.run(path, 0, "EXPORT-FORMAT-004", "manifest-summary.json")
+
+
+@example("cases", '"$schema"', "--case-file nightly", "> case.sh")
+def own_case(shell: Shell, case: Part, in_process: Part, on_service: Part, explain: Part, script: Part) -> None:
+    """The page's case passes, and a printed script makes its calls."""
+    shell.write("nightly.case.json", case)
+    shell.serve_as_aws()
+    for check in (in_process, on_service):
+        shell.run(check, 0, ONE_PASSED, PASSED, options="--strict")
+    shell.run(explain, 0, wrote=["case.sh"])
+    # It sends every request to $ENDPOINT.
+    shell.own.programs.add("case.sh")
+    shell.run(script, 0, "$ aws dynamodb restore-table-from-backup", '"TableStatus": "CREATING"')
+
+
+@example("generated-data", "--filter 'data-*'", '"datasets"')
+def generated_data(shell: Shell, check: Part, cases: Part, case: Part) -> None:
+    """The page's file stands for two cases."""
+    shell.serve()
+    shell.run(check, 0, "right data", PASSED, options="--filter 'data-backup/story-short'")
+    shell.run(cases, 0, "data-backup/situation-backups", "data-import/ion-text")
+    shell.write("own.json", case)
+    shell.run("lookback check --in-process --strict --case-file own.json", 0, "2 attempted of 2 specified", PASSED)
+
+
+@example("reports", "--html report.html", "--level rewinds", "--lacks pitr", "lookback triage")
+def reports(shell: Shell, check: Part, level: Part, lacks: Part, triage: Part) -> None:
+    """A case that expects something wrong gives `triage` a failure to accept."""
+    shell.serve()
+    shell.run(check, 0, PASSED, wrote=["report.html", "report.json"], options=FEW)
+    shell.run(level, 0, "rewinds", wrote=["badge.json"])
+    require("rewinds" in shell.read("badge.json"), f"{level}\nthe badge lacks the level")
+    shell.run(lacks, 0, "unsupported", options="--filter '*/answer-says-*'")
+    steps = [{"call": "ListTables", "in": {}, "expect": {"error": "ValidationException"}}]
+    shell.write("wrong.json", json.dumps({"title": "Wrong", "clauses": ["BACKUP-DELETE-001"], "steps": steps}))
+    shell.run(check, 1, "FAIL", wrote=["report.json"], options="--case-file wrong.json")
+    shell.run(triage, 0, "file/wrong", wrote=["lookback.json"], typed="our reason\n")
+    require("our reason" in shell.read("lookback.json"), f"{triage}\nthe file lacks the reason")
+
+
+@example("services", "--profile quick", "S3_PORT", "--persistent")
+def services(shell: Shell, endpoint: Part, instances: Part, restarts: Part) -> None:
+    """The reference server keeps nothing through a crash, which `--persistent` has to notice."""
+    shell.serve()
+    shell.run(endpoint, 0, PASSED, options=FEW)
+    shell.script(
+        "service",
+        '#!/bin/sh\nlookback serve --port "$S3_PORT" &\n'
+        'exec lookback serve --port "$2" --s3 "http://127.0.0.1:$S3_PORT"\n',
+    )
+    shell.run(instances, 0, ONE_PASSED, PASSED, options="--case export-full/every-item-once")
+    shell.emulator("service")
+    shell.run(restarts, 1, "FAIL", options="--filter data-backup/story-short")
+
+
+def serve_tls(shell: Shell, url: str) -> str:
+    """Put HTTPS with the certificate `ca.pem` in front of a server, and return its URL."""
+    request = "openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out ca.pem -subj /CN=127.0.0.1"
+    request += " -addext basicConstraints=critical,CA:FALSE -addext subjectAltName=IP:127.0.0.1"
+    subprocess.run(request.split(), cwd=shell.folder, check=True, capture_output=True)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(shell.folder / "ca.pem", shell.folder / "key.pem")
+
+    def relay(plain: socket.socket) -> None:
+        address = ("127.0.0.1", int(url.rpartition(":")[2]))
+        with suppress(OSError), context.wrap_socket(plain, True) as client, socket.create_connection(address) as server:
+            while True:
+                sender = select.select([client, server], [], [])[0][0]
+                if not (data := sender.recv(65536)):
+                    return
+                (server if sender is client else client).sendall(data)
+
+    return f"https://127.0.0.1:{shell.listen(relay)}"
+
+
+@example("services", "--ca-bundle")
+def keys_and_certificates(shell: Shell, check: Part) -> None:
+    """The server's certificate is its own authority."""
+    shell.hold(serve_tls(shell, shell.serve().endpoint_url), 8443)
+    shell.export(SECRET="dummy")
+    shell.run(check, 0, PASSED, options=FEW)

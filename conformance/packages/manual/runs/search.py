@@ -1,0 +1,89 @@
+"""Examples of `explore`, `soak` and `history`."""
+
+from ..claims import example
+from ..pages import Part
+from ..shell import FIGURES, Shell
+from .check import ONE_PASSED, PASSED
+
+ENDPOINT = "--endpoint http://127.0.0.1:8000"
+MINISTACK = "--start-cmd 'BIND_HOST=127.0.0.1 GATEWAY_PORT={port} ministack'"
+NOT_WORSE = "passed: the change gets nothing wrong"
+SHORT_EXPLORE = "--seed 7 --steps 100 --focus items --jobs 1"
+# With one client, the search for an order of the calls is never given up.
+SHORT_SOAK = "--seed 7 --seconds 200 --clients 1"
+
+
+@example("exploration", "--focus recovery", "what comes back")
+def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) -> None:
+    """The sample is of ministack on a moved clock. The reference server stands for the fixed service."""
+    shell.peer("ministack", "ministack")
+    shell.replace(ENDPOINT, MINISTACK)
+    found = ["found/point-in-time-extra-items.json"]
+    output = shell.run(explore, 1, wrote=found, options="--seed 7 --steps 300 --jobs 1 --small-data")
+    shell.compare(output, sample, rf"{FIGURES}|k\d+|(?<=-t)\d+")
+    shell.run(check, 1, "FAIL")
+    shell.replace(ENDPOINT, ENDPOINT)
+    shell.serve()
+    shell.run(check, 0, ONE_PASSED, PASSED)
+
+
+@example("exploration", "--focus items", "BEHAVIOUR:")
+def item_programs(shell: Shell, explore: Part, sample: Part) -> None:
+    """ministack has the difference that the sample shows."""
+    shell.peer("ministack", "ministack")
+    shell.replace(ENDPOINT, MINISTACK)
+    shell.compare(shell.run(explore, 1, options="--steps 300 --jobs 1 --keep-going"), sample, FIGURES)
+
+
+@example("exploration", "--baseline-cmd", "--update-expectations")
+def explore_in_ci(shell: Shell, gate: Part, once: Part, in_ci: Part) -> None:
+    """All services are correct."""
+    shell.emulator("main/emulator")
+    shell.emulator("emulator")
+    shell.run(gate, 0, NOT_WORSE, wrote=["explored.xml"], options=SHORT_EXPLORE)
+    shell.serve()
+    shell.run(once, 0, wrote=["explored.json"], options=SHORT_EXPLORE)
+    shell.run(in_ci, 0, "verdict", wrote=["explored.xml"], options=SHORT_EXPLORE)
+
+
+@example("soak", "--history run.jsonl", "decided ")
+def load(shell: Shell, soak: Part, faults: Part, sample: Part) -> None:
+    """The reference server keeps nothing through a crash, which `--persistent` has to notice."""
+    shell.serve()
+    shell.run(soak, 0, "verdict   pass", wrote=["run.jsonl", "run.html"], options=SHORT_SOAK)
+    shell.emulator("db")
+    shell.run(faults, 1, "\nlost ", options=SHORT_SOAK)
+    shell.compare(shell.run(f"lookback soak {SHORT_SOAK}", 0), sample, FIGURES)
+
+
+@example("soak", "--contract snapshot", "2 missing")
+def violation(shell: Shell, soak: Part, sample: Part) -> None:
+    """As it is written."""
+    shell.compare(shell.run(soak, 1), sample, rf"{FIGURES}|lb-\S+")
+
+
+@example("soak", "--baseline-cmd", "--update-expectations")
+def soak_in_ci(shell: Shell, gate: Part, once: Part, in_ci: Part) -> None:
+    """All services are correct."""
+    shell.emulator("main/db")
+    shell.emulator("db")
+    shell.run(gate, 0, NOT_WORSE, wrote=["soaked.xml", "soaked.html"], options=SHORT_SOAK)
+    shell.run(once, 0, wrote=["soaked.json"], options=SHORT_SOAK)
+    shell.run(in_ci, 0, "verdict   pass", wrote=["soaked.xml"], options=SHORT_SOAK)
+
+
+@example("histories", "history show", '{"history":', '"name": "ours"')
+def own_history(shell: Shell, check: Part, by_own: Part, show: Part, history: Part, contract: Part) -> None:
+    """The commands get the page's own history and contract."""
+    shell.write("run.jsonl", history)
+    shell.write("ours.contract.json", contract)
+    shell.run(check, 0, "dynamodb")
+    shell.run(by_own, 0, "ours")
+    shell.run(show, 0, "PutItem")
+
+
+@example("histories", "corpus/traces/", "violation 1 of 1")
+def lost_write(shell: Shell, check: Part, sample: Part) -> None:
+    """As it is written."""
+    shell.link("corpus")
+    shell.compare(shell.run(check, 1), sample)

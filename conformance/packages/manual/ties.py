@@ -1,0 +1,81 @@
+"""Examples that install or compile are not run. Each has to equal what another test installs or builds."""
+
+import re
+import shlex
+from collections.abc import Iterator
+
+from .pages import PAGES, ROOT, Part, block, blocks, require, source
+
+PACKAGES = "conformance/packages/test"
+WHEEL = "./conformance/packages/python"
+RUST_TEST = "conformance/rehearsal/tests/rehearsal/disaster.rs"
+OWN_STORE = "sim/examples/own_store/store.rs"
+# For a command: a file, and the text by which that file does the same.
+SAME = {
+    "cargo run --release": (".ci/run", "cargo run --locked --release -- check"),
+    "cargo test": (".ci/run", "cargo test --locked --no-fail-fast"),
+    "cargo run --release --example own_store": ("sim/Cargo.toml", '[[example]]\nname = "own_store"\ntest = true'),
+    "python3 -m venv .venv && . .venv/bin/activate": (PACKAGES, "-m venv"),
+}
+
+
+def _has(path: str, text: str, part: Part) -> str:
+    require(text in source(path), f"{part}\n{path} does not have: {text}")
+    return path
+
+
+def installation(requirements: list[str], part: Part) -> str:
+    """Require that tests install each of these packages, and return those tests."""
+    tests = set()
+    for name in requirements:
+        if name in (WHEEL, f"{WHEEL}[boto3]"):
+            _has(f"{WHEEL}/pyproject.toml", "\nboto3 = [", part)
+            tests.add(_has(PACKAGES, "s/^pip install ", part))
+        elif name == "pytest":
+            tests.add(_has(PACKAGES, " pytest ", part))
+        else:
+            pinned = f'package="{name}"' if "==" in name else f'package="{name}=='
+            tests.add(_has("conformance/peers/peer", pinned, part))
+    return " and ".join(sorted(tests))
+
+
+def _command(part: Part) -> str | None:
+    """Return the test that does what a command does."""
+    if part.text in SAME:
+        return _has(*SAME[part.text], part)
+    if folder := re.fullmatch(r"cargo install --locked --path (\S+)", part.text):
+        return _has(PACKAGES, f'cargo install --quiet --locked --path "$ROOT/{folder[1]}" ', part)
+    return installation(shlex.split(part.text)[2:], part) if part.text.startswith("pip install ") else None
+
+
+def _manifest(part: Part, user: str) -> str:
+    """Require that the dependencies are the crates of Lookback that a compiled file uses, at their real paths."""
+    names = set()
+    for line in part.text.splitlines()[1:]:
+        found = re.fullmatch(r'(\S+) = \{ path = "\.\./lookback/(\S+)" \}(?: +# .*)?', line)
+        name, folder = found.groups() if found else ("", "")
+        require(found and (ROOT / folder / "Cargo.toml").is_file(), f"{part}\nthis leads to no crate: {line}")
+        _has(f"{folder}/Cargo.toml", f'[package]\nname = "{name}"\n', part)
+        names.add(name.replace("-", "_"))
+    used = set(re.findall(r"^use (\w+)", source(user), re.M)) - {"std", "crate"}
+    require(names == used, f"{part}\n{user} uses the crates {sorted(used)}")
+    return user
+
+
+def _rust(part: Part) -> str:
+    """Require that a test has the same code, apart from comments and layout."""
+
+    def tokens(code: str) -> str:
+        return re.sub(r"//.*|\s", "", code).replace(",}", "}")
+
+    require(tokens(part.text) in tokens(source(RUST_TEST)), f"{part}\n{RUST_TEST} has other code")
+    return RUST_TEST
+
+
+def claims() -> Iterator[tuple[Part, str]]:
+    """Yield each part that is tied to another test, with that test."""
+    tied = [(part, _command(part)) for page in PAGES for it in blocks(page) for part in it.parts if part.builds]
+    (tests,), (store,) = block("recovery", "[dev-dependencies]").parts, block("simulation", "[dependencies]").parts
+    (code,) = block("recovery", "#[tokio::test]").parts
+    tied += [(tests, _manifest(tests, RUST_TEST)), (store, _manifest(store, OWN_STORE)), (code, _rust(code))]
+    yield from ((part, f"not run, but tied to {test}") for part, test in tied if test)
