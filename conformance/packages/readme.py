@@ -14,6 +14,7 @@ from pathlib import Path
 
 from lookback_dynamodb import Server
 from manual import readers, tables
+from manual.pages import shows
 from manual.shell import environment
 
 SHORTER = {"--minutes": "0.01", "--seconds": "2", "--seeds": "1", "--steps": "20"}
@@ -55,7 +56,10 @@ def main() -> int:
     """Return 0 if everything ran."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--unabridged", action="store_true")
+    parser.add_argument("--first-result", type=Path, help="only compare this output with that of the first command")
     options = parser.parse_args()
+    if options.first_result:
+        return 0 if shows(options.first_result.read_text(encoding="utf-8"), readers.readme_first_result().text) else 1
     commands = [shlex.split(it.text) for it in readers.readme_commands()]
     with tempfile.TemporaryDirectory() as folder:
         results = [run(words if options.unabridged else abridged(words), folder) for words in commands]

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterable, Iterator
 
-from .pages import PAGES, Block, Part, blocks, require, source
+from .pages import PAGES, Block, Part, block, blocks, require, source
 
 # The sentence of docs/ci.md after which the fix is undone.
 UNDO = "Take your line out again"
@@ -11,12 +11,12 @@ UNDO = "Take your line out again"
 
 def readme_commands() -> Iterator[Part]:
     """Yield the commands of `lookback`. Any other one needs a checkout, and its line or paragraph must say so."""
-    for block in blocks("README"):
-        for part in block.parts if block.language == "sh" else ():
+    for it in blocks("README"):
+        for part in it.parts if it.language == "sh" else ():
             if part.text.startswith("lookback ") and "checkout" not in part.comment:
                 yield part
             else:
-                said = block.introduction + part.comment
+                said = it.introduction + part.comment
                 require("checkout" in said, f"{part}\nthe README does not say that this needs a checkout")
 
 
@@ -25,14 +25,19 @@ def readme_tests() -> list[Block]:
     return [it for it in blocks("README") if it.language == "python"]
 
 
+def readme_first_result() -> Block:
+    """Return the output that the README shows for its first command."""
+    return block("README", "what comes back")
+
+
 def recovery_guide() -> Iterator[Block]:
     """Yield the files, tests, rehearsals and outputs of docs/recovery.md. A rehearsal is run for an output."""
     every = blocks("recovery")
-    for block, following in zip(every, [*(it.language for it in every[1:]), ""], strict=True):
-        is_rehearsal = block.text.startswith("lookback") and following == "text"
-        is_command = block.language == "sh" and len(block.parts) == 1
-        if block.language in ("python", "text") or (is_command and (is_rehearsal or block.text.startswith("pytest"))):
-            yield block
+    for it, following in zip(every, [*(it.language for it in every[1:]), ""], strict=True):
+        is_rehearsal = it.text.startswith("lookback") and following == "text"
+        is_command = it.language == "sh" and len(it.parts) == 1
+        if it.language in ("python", "text") or (is_command and (is_rehearsal or it.text.startswith("pytest"))):
+            yield it
 
 
 def ci_guide() -> list[re.Match[str]]:
@@ -42,17 +47,20 @@ def ci_guide() -> list[re.Match[str]]:
 
 
 def _parts(chosen: Iterable[Block]) -> list[Part]:
-    return [part for block in chosen for part in block.parts]
+    return [part for it in chosen for part in it.parts]
 
 
 def claims() -> Iterator[tuple[Part, str]]:
     """Yield each part that another test runs, with that test."""
     followed = [it for it in blocks("ci") for step in ci_guide() if step.start() <= it.start < step.end()]
     tried = [it for it in blocks("drill") if "Try it" in it.section and it.language in ("sh", "text")]
+    first_check = [it for it in _parts(blocks("README")) if it.text.startswith("lookback check")][:1]
     applied = [it for it in _parts(blocks("server")) if re.match("HTTP_PROXY=.* tofu apply", it.text)]
     for test, reading, parts in [
         ("conformance/packages/readme.py", "readers.readme_commands()", list(readme_commands())),
         ("conformance/packages/readme.py", "readers.readme_tests()", _parts(readme_tests())),
+        ("conformance/packages/readme.py", "readers.readme_first_result()", _parts([readme_first_result()])),
+        ("conformance/packages/test", """grep -m 1 '^lookback check' "$ROOT/README.md\"""", first_check),
         ("conformance/packages/guide.py", "readers.recovery_guide()", _parts(recovery_guide())),
         ("conformance/tests/clients/gate_guide.py", "readers.ci_guide()", _parts(followed)),
         (

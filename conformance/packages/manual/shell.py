@@ -75,8 +75,8 @@ class Shell:
         self._environment |= dict.fromkeys(["ENDPOINT", "HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"], trap)
         self._environment |= dict.fromkeys(["NO_PROXY", "no_proxy"], "127.0.0.1")
         self._environment |= {"HOME": str(folder), "PGHOST": str(folder), "AWS_DEFAULT_REGION": "us-east-1"}
-        # ministack would stop the containers of other instances.
-        self._environment["DOCKER_HOST"] = f"unix://{folder}/no-docker"
+        # ministack would listen on every interface, and stop the containers of other instances.
+        self._environment |= {"BIND_HOST": "127.0.0.1", "DOCKER_HOST": f"unix://{folder}/no-docker"}
         self._environment["PATH"] = f"{folder}/bin{os.pathsep}{self._environment['PATH']}"
 
     def listen(self, respond: Callable[[Any], object]) -> int:
@@ -201,21 +201,20 @@ class Shell:
                 process.wait(10)
             self.stop(process, signal.SIGKILL)
 
-    def begin(self, part: Part, options: str = "") -> subprocess.Popen[bytes]:
-        """Start a command in the background."""
+    def begin(self, part: Part | str, options: str = "") -> tuple[subprocess.Popen[bytes], str]:
+        """Start a command in the background, and return it with the name of the file that gets its output."""
         command = self.command(part, options)
         self.log.append(f"in the background: {command}")
-        return self._spawn(command, self.folder / f".output-{part.line}")
+        output = f".output-{len(self.log)}"
+        return self._spawn(command, self.folder / output), output
 
-    def start(self, part: Part, port: int = 8000) -> str:
-        """Start a page's server on a free port, in place of `port`, and return its URL."""
-        self.replace(f"--port {port}", "--port 0")
-        process = self.begin(part, "--port 0")
+    def start(self, part: Part | str, port: int = 8000) -> str:
+        """Start a server on a free port, in place of `port`, and return its URL."""
+        process, output = self.begin(part, "--port 0")
 
         def urls() -> list[str]:
-            output = self.read(f".output-{part.line}")
-            require(process.poll() is None, f"{part}\nit has ended:\n{output}")
-            return re.findall(r"http://127\.0\.0\.1:\d+(?=\D)", output)
+            require(process.poll() is None, f"{part}\nit has ended:\n{self.read(output)}")
+            return re.findall(r"http://127\.0\.0\.1:\d+(?=\D)", self.read(output))
 
         wait_until(urls, f"the URL of {part}")
         self.hold(urls()[0], port)

@@ -147,6 +147,7 @@ def killed_drill(shell: Shell, sweep: Part, killed: Part, resumed: Part) -> None
     tables.orders(server, "drills")
     left = sweep.text.partition("--prefix ")[2].split()[0]
     server.client().create_table(TableName=left, **tables.SCHEMA)
+    server.advance(minutes=1)
     shell.run(sweep, 0, f"deleting table {left}")
 
     def has_scanned() -> bool:
@@ -155,7 +156,7 @@ def killed_drill(shell: Shell, sweep: Part, killed: Part, resumed: Part) -> None
             return b"Scan" not in faults.read()
 
     server.add_faults({"operation": "Scan", "nth": 1, "kind": "delay", "delay_ms": 20_000})
-    process = shell.begin(killed, ACCEPT)
+    process, _ = shell.begin(killed, ACCEPT)
     wait_until(has_scanned, "the drill's Scan")
     shell.stop(process, signal.SIGKILL)
     (copy,) = set(table_names(server)) - {"orders"}

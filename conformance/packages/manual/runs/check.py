@@ -18,16 +18,20 @@ PASSED = "nothing unexpected"
 ONE_PASSED = "1 attempted of 1 specified"
 
 
+def start_moto(shell: Shell) -> str:
+    """Start moto, and return its URL."""
+    shell.peer("moto", "moto_server")
+    return shell.start("moto_server -H 127.0.0.1 --port 5000", 5000)
+
+
 @example("README", "12:00:00  point-in-time recovery", caveat="it is prose, so its calls are written out in the test")
 def opening(shell: Shell, story: Part) -> None:
     """moto restores the later item too, and the reference server does not."""
-    shell.peer("moto", "moto_server")
-    moto = shell.start(Part("README", 0, "moto_server -H 127.0.0.1 --port 5000"), 5000)
     key = {"KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}]}
     key["AttributeDefinitions"] = [{"AttributeName": "pk", "AttributeType": "S"}]
     for url, said, restored in [
         (shell.serve().endpoint_url, 'DynamoDB restores {"pk": "before"}.', ["before"]),
-        (moto, 'moto also restores {"pk": "after"}', ["after", "before"]),
+        (start_moto(shell), 'moto also restores {"pk": "after"}', ["after", "before"]),
     ]:
         db, waiting = tables.client(url), {"Delay": 1}
         db.create_table(TableName="music", BillingMode="PAY_PER_REQUEST", **key)
@@ -42,13 +46,6 @@ def opening(shell: Shell, story: Part) -> None:
         db.get_waiter("table_exists").wait(TableName="copy", WaiterConfig=waiting)
         found = sorted(item["pk"]["S"] for item in db.scan(TableName="copy")["Items"])
         require(found == restored and said in shell.text(story), f"{story}\n{url} restores {found}")
-
-
-@example("README", "unchanged moto", "what comes back")
-def first_result(shell: Shell, check: Part, sample: Part) -> None:
-    """On the measured version of moto."""
-    shell.peer("moto", "moto_server")
-    shell.compare(shell.run(check, 1, options="--jobs 1"), sample)
 
 
 @example("results", "peer command moto")
@@ -83,7 +80,7 @@ def own_case(shell: Shell, case: Part, in_process: Part, on_service: Part, expla
 def generated_data(shell: Shell, check: Part, cases: Part, case: Part) -> None:
     """The page's file stands for two cases."""
     shell.serve()
-    shell.run(check, 0, "right data", PASSED, options="--filter 'data-backup/story-short'")
+    shell.run(check, 0, ONE_PASSED, PASSED, options="--filter 'data-backup/story-short'")
     shell.run(cases, 0, "data-backup/situation-backups", "data-import/ion-text")
     shell.write("own.json", case)
     shell.run("lookback check --in-process --strict --case-file own.json", 0, "2 attempted of 2 specified", PASSED)
@@ -96,7 +93,7 @@ def reports(shell: Shell, check: Part, level: Part, lacks: Part, triage: Part) -
     shell.run(check, 0, PASSED, wrote=["report.html", "report.json"], options=FEW)
     shell.run(level, 0, "rewinds", wrote=["badge.json"])
     require("rewinds" in shell.read("badge.json"), f"{level}\nthe badge lacks the level")
-    shell.run(lacks, 0, "unsupported", options="--filter '*/answer-says-*'")
+    shell.run(lacks, 0, "unsupported", options=f"{FEW} --case pitr-restore/never-a-later-put")
     steps = [{"call": "ListTables", "in": {}, "expect": {"error": "ValidationException"}}]
     shell.write("wrong.json", json.dumps({"title": "Wrong", "clauses": ["BACKUP-DELETE-001"], "steps": steps}))
     shell.run(check, 1, "FAIL", wrote=["report.json"], options="--case-file wrong.json")

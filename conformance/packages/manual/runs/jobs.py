@@ -10,7 +10,7 @@ from .. import guard, ties
 from ..claims import example
 from ..pages import ROOT, Part, require, source
 from ..shell import Shell
-from .check import FEW, PASSED
+from .check import FEW, ONE_PASSED, PASSED
 from .search import NOT_WORSE, SHORT_EXPLORE, SHORT_SOAK
 from .speed import RESTORES, builds
 
@@ -38,7 +38,7 @@ def require_known(action: str, job: Part) -> None:
 @example("ci", "--html check.html")
 def any_job(shell: Shell, check: Part, explore: Part, soak: Part, bench: Part) -> None:
     """The change is as right as main, and faster."""
-    builds(shell, main_restore_ms=300, change_restore_ms=0)
+    builds(shell, main_restore_ms=500, change_restore_ms=50)
     shell.run(check, 0, NOT_WORSE, wrote=["check.html"], options=FEW)
     shell.run(explore, 0, NOT_WORSE, options=SHORT_EXPLORE)
     shell.run(soak, 0, NOT_WORSE, options=SHORT_SOAK)
@@ -65,11 +65,11 @@ def action(shell: Shell, job: Part) -> None:
 
     shell.write("backend.py", BACKEND)
     shell.write("pyproject.toml", '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]\n')
-    shell.emulator("emulator", "--restore-ms 300")
+    shell.emulator("emulator", "--restore-ms 500")
     for words in ("init --initial-branch main", "add backend.py pyproject.toml emulator", "commit --message main"):
         git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", "-c", "commit.gpgsign=false"]
         subprocess.run([*git, *words.split()], cwd=shell.folder, check=True, capture_output=True)
-    shell.emulator("emulator", "--restore-ms 0")
+    shell.emulator("emulator", "--restore-ms 50")
     shell.script("bin/action", f'#!/bin/sh\nexec "{ROOT}/{ACTION}/baseline"\n')
     reports = [f"lookback-{gate}.{kind}" for gate in ("check", "explore", "soak", "bench") for kind in ("html", "xml")]
     shell.run("action", 0, "…".join([NOT_WORSE] * 4), wrote=[*reports, "lookback-report.json"])
@@ -108,4 +108,4 @@ def container(shell: Shell, build: Part, serve: Part, check: Part, copy: Part, i
     shell.replace("'/emulator", "'./emulator")
     outside, within = (re.sub("^docker run .*? check ", "lookback check ", shell.text(it)) for it in (check, inside))
     shell.run(outside, 0, PASSED, wrote=["report.html"], options=FEW)
-    shell.run(within, 0, "right data", PASSED, options="--filter data-backup/story-short")
+    shell.run(within, 0, ONE_PASSED, PASSED, options="--filter data-backup/story-short")

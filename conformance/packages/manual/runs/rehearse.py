@@ -1,6 +1,7 @@
 """Examples of `rehearse`. The runbooks call only the server that it gives them."""
 
 import json
+import re
 
 from .. import guard, tables
 from ..claims import example
@@ -71,7 +72,7 @@ def failure(shell: Shell, search: Part, sample: Part, replay: Part, serve: Part,
 
 @example("rehearse", "faults()")
 def set_ups(shell: Shell, function: Part, loop: Part) -> None:
-    """The same seeds fail if the loop does not turn the faults off."""
+    """The same seeds fail without the calls of `faults`."""
     runbook(shell)
     for name in ("create_and_fill", "recover"):
         shell.script(f"bin/{name}", STEP.format(schema=tables.SCHEMA, recovery=tables.RECOVERY, items=tables.ORDERS))
@@ -79,7 +80,7 @@ def set_ups(shell: Shell, function: Part, loop: Part) -> None:
     rehearse = "lookback rehearse --seeds 8 --shrink-runs 0 -- bash loop.sh"
     shell.script("loop.sh", script)
     shell.run(rehearse, 0, "PASS  8 seeds")
-    shell.script("loop.sh", script.replace("faults stop", "faults start"))
+    shell.script("loop.sh", re.sub("faults (start|stop);", "", script))
     shell.run(rehearse, 1, "create_and_fill")
 
 

@@ -3,7 +3,7 @@
 from ..claims import example
 from ..pages import Part
 from ..shell import FIGURES, Shell
-from .check import ONE_PASSED, PASSED
+from .check import ONE_PASSED, PASSED, start_moto
 
 ENDPOINT = "--endpoint http://127.0.0.1:8000"
 MINISTACK = "--start-cmd 'BIND_HOST=127.0.0.1 GATEWAY_PORT={port} ministack'"
@@ -19,7 +19,9 @@ def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) ->
     shell.peer("ministack", "ministack")
     shell.replace(ENDPOINT, MINISTACK)
     found = ["found/point-in-time-extra-items.json"]
-    output = shell.run(explore, 1, wrote=found, options="--seed 7 --steps 300 --jobs 1 --small-data")
+    # Lookback would wait in real time for SYSTEM backups, which ministack never lists.
+    options = "--keep-going --seed 7 --steps 300 --jobs 1 --small-data --lacks system-backups"
+    output = shell.run(explore, 1, wrote=found, options=options)
     shell.compare(output, sample, rf"{FIGURES}|k\d+|(?<=-t)\d+")
     shell.run(check, 1, "FAIL")
     shell.replace(ENDPOINT, ENDPOINT)
@@ -29,10 +31,9 @@ def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) ->
 
 @example("exploration", "--focus items", "BEHAVIOUR:")
 def item_programs(shell: Shell, explore: Part, sample: Part) -> None:
-    """ministack has the difference that the sample shows."""
-    shell.peer("ministack", "ministack")
-    shell.replace(ENDPOINT, MINISTACK)
-    shell.compare(shell.run(explore, 1, options="--steps 300 --jobs 1 --keep-going"), sample, FIGURES)
+    """moto has the difference that the sample shows."""
+    shell.hold(start_moto(shell), 8000)
+    shell.compare(shell.run(explore, 1, options="--steps 100 --keep-going"), sample, FIGURES)
 
 
 @example("exploration", "--baseline-cmd", "--update-expectations")
