@@ -93,7 +93,7 @@ def reports(shell: Shell, check: Part, level: Part, lacks: Part, triage: Part) -
     shell.run(check, 0, PASSED, wrote=["report.html", "report.json"], options=FEW)
     shell.run(level, 0, "rewinds", wrote=["badge.json"])
     require("rewinds" in shell.read("badge.json"), f"{level}\nthe badge lacks the level")
-    shell.run(lacks, 0, "unsupported", options=f"{FEW} --case pitr-restore/never-a-later-put")
+    shell.run(lacks, 0, "unsupported", PASSED, options="--filter '*/minimal-call'")
     steps = [{"call": "ListTables", "in": {}, "expect": {"error": "ValidationException"}}]
     shell.write("wrong.json", json.dumps({"title": "Wrong", "clauses": ["BACKUP-DELETE-001"], "steps": steps}))
     shell.run(check, 1, "FAIL", wrote=["report.json"], options="--case-file wrong.json")

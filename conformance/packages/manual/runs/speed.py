@@ -22,7 +22,7 @@ def slow_restore(shell: Shell, gate: Part, sample: Part) -> None:
 
 
 @example("benchmarks", "--peers")
-def services(shell: Shell, endpoints: Part, peers: Part) -> None:
+def side_by_side(shell: Shell, endpoints: Part, peers: Part) -> None:
     """One emulator stands for all, of which one would have to be compiled."""
     shell.serve(8000)
     shell.serve(5001)

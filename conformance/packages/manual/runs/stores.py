@@ -12,12 +12,17 @@ from ..shell import Shell
 SHORT_LOAD = "--seed 1 --seconds 0.5 --clients 2"
 
 
-@example("simulation", "--bugs", "--meta")
-def seeds(shell: Shell, swarm: Part, bugs: Part, reference: Part, meta: Part, one: Part) -> None:
-    """The gate looks for every bug of the specimen, which takes minutes."""
+@example("simulation", "--bugs", caveat="the specimen's bugs, which the gate looks for; `--bugs` gets the model's")
+def seeds(shell: Shell, swarm: Part, bugs: Part, reference: Part) -> None:
+    """The model's bugs take a quarter of the time."""
     shell.run(swarm, 0, "2 seeds", options="--seeds 2")
     shell.run(bugs, 0, "caught", options="--system reference --shrink-runs 0")
     shell.run(reference, 0, "5 seeds", options="--seeds 5")
+
+
+@example("simulation", "--meta")
+def one_run(shell: Shell, meta: Part, one: Part) -> None:
+    """The log goes to its file."""
     shell.run(meta, 0, "equal", options="--seeds 1")
     shell.run(one, 0, wrote=["17.html", "17.log"])
 
