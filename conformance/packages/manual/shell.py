@@ -4,7 +4,7 @@ A command is changed only in these ways, and printed as it is run:
 
 - a URL with a fixed port becomes that of a server which the test has started, and such a server gets `--port 0`;
 - `lookback … --aws` and `verify-export` get `--endpoint`, and `aws` gets `--endpoint-url`;
-- the test replaces placeholders (`replace`), and sets options that shorten the work or fix a seed (`options`).
+- the test replaces placeholders (`replace`), and sets `options`, mostly to shorten the work or to fix a seed.
 """
 
 from __future__ import annotations
