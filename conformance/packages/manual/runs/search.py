@@ -20,7 +20,7 @@ def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) ->
     shell.replace(ENDPOINT, MINISTACK)
     found = ["found/point-in-time-extra-items.json"]
     # Lookback would wait in real time for SYSTEM backups, which ministack never lists.
-    options = "--keep-going --seed 7 --steps 300 --jobs 1 --small-data --lacks system-backups"
+    options = "--seed 7 --steps 300 --jobs 1 --small-data --lacks system-backups"
     output = shell.run(explore, 1, wrote=found, options=options)
     shell.compare(output, sample, rf"{FIGURES}|k\d+|(?<=-t)\d+")
     shell.run(check, 1, "FAIL")
@@ -33,7 +33,7 @@ def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) ->
 def item_programs(shell: Shell, explore: Part, sample: Part) -> None:
     """moto has the difference that the sample shows."""
     shell.hold(start_moto(shell), 8000)
-    shell.compare(shell.run(explore, 1, options="--steps 100 --keep-going"), sample, FIGURES)
+    shell.compare(shell.run(explore, 1, options="--steps 100"), sample, FIGURES)
 
 
 @example("exploration", "--baseline-cmd", "--update-expectations")
