@@ -160,7 +160,7 @@ pub struct ExploreArgs {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["known", "agree"], help_heading = KNOWN)]
     pub(crate) junit: Option<PathBuf>,
     /// With a baseline: write the comparison as one page of HTML
-    #[arg(long, value_name = "FILE", help_heading = KNOWN)]
+    #[arg(long, value_name = "FILE", conflicts_with = "report", help_heading = KNOWN)]
     pub(crate) html: Option<PathBuf>,
     /// Check only this tier and the more important ones: data, behaviour or wording
     #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN)]
