@@ -14,7 +14,7 @@ install_clients() {
   if ! cmp -s "$ROOT/conformance/tests/clients/requirements.txt" "$CLIENTS/installed"; then
     rm -rf "$CLIENTS"
     "${PYTHON:-python3}" -m venv "$CLIENTS"
-    "$CLIENTS/bin/python" -m pip install --quiet --disable-pip-version-check \
+    "$CLIENTS/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile \
       -r "$ROOT/conformance/tests/clients/requirements.txt"
     cp "$ROOT/conformance/tests/clients/requirements.txt" "$CLIENTS/installed"
   fi

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The page of `lookback check --html` in Chromium, as a reader uses it: with 10,000 cases, of which a third fail.
+# The page of `lookback check --html` in Chromium, as a reader uses it: with 10,000 cases, or PAGE_CASES, of which a third fail.
 #
 #   conformance/tests/clients/page.sh [FOLDER]     with a FOLDER, pictures of it: narrow and wide, light and dark
 #
@@ -44,7 +44,7 @@ status=0
   --json "$WORK/right.json" >/dev/null
 
 export NODE_PATH="$NPM_CLIENTS/node_modules"
-node "$ROOT/conformance/tests/clients/page-cases.cjs" "$ROOT/corpus" "$WORK" 10000
+node "$ROOT/conformance/tests/clients/page-cases.cjs" "$ROOT/corpus" "$WORK" "${PAGE_CASES:-10000}"
 status=0
 "$BINARY" compare "$WORK/before.json" "$WORK/now.json" --corpus "$WORK/corpus" --html "$WORK/page.html" >/dev/null || status=$?
 [ "$status" -eq 1 ] || die "compare ended with status $status though cases moved off a pass"

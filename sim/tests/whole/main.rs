@@ -7,7 +7,6 @@
     clippy::panic
 )]
 
-mod bugs;
 mod clocks;
 mod determinism;
 mod plans;
