@@ -81,15 +81,21 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("numbers-come-back-as-written", "ITEM-007")
             .does("Numbers are returned as written instead of normalized.")
             .handles(|model, call| {
+                let mut reply = model.forward(&call);
+                // A later table of the same name, such as a restored one, must not show these writes.
+                let table = call.table_name();
+                if call.is("DeleteTable") && reply.is_ok() {
+                    model.remember(table, model.recall(table).as_u64().unwrap_or(0) + 1);
+                }
+                let table = format!("{table} {}", model.recall(table));
                 if call.is("PutItem") {
                     let item = call.body["Item"].clone();
-                    model.remember(format!("{} {}", call.table_name(), item["pk"]), item);
+                    model.remember(format!("{table} {}", item["pk"]), item);
                 }
-                let mut reply = model.forward(&call);
                 reply.body.for_each_object(|object| {
                     let written = object
                         .get("pk")
-                        .map(|pk| model.recall(&format!("{} {pk}", call.table_name())));
+                        .map(|pk| model.recall(&format!("{table} {pk}")));
                     if let Some(written @ Value::Object(_)) = written {
                         *object = written;
                     }
