@@ -15,6 +15,7 @@ use lookback_conformance::expectations::{Policy, Standing};
 use lookback_conformance::run::{CaseRun, Verdict};
 use lookback_runner::check::SmokeProfile;
 
+use crate::live_tables::{LIVE_TABLES, beside};
 use crate::smoke::{self, Goal};
 use crate::{control, format_verdicts, runner, trial};
 use target::{Defect, damaged, damaged_model};
@@ -201,11 +202,11 @@ pub fn trials(
         .filter(|it| !matches!(it.defect, Defect::Write(_)));
     for (number, mutant) in of_paths.enumerate() {
         let mutant: &'static DataMutant = Box::leak(Box::new(mutant));
-        for (position, (live_name, defect)) in control::LIVE_TABLES.into_iter().enumerate() {
+        for (position, (live_name, defect)) in LIVE_TABLES.into_iter().enumerate() {
             let name = format!("control-{}-beside-{live_name}", mutant.name());
             let trial = trial(name, move || {
                 let case = case_by_id(cases, mutant.case_id(smoke));
-                let live = || runner::model(&control::beside(defect, &crate::model::unmodified()));
+                let live = || runner::model(&beside(defect, &crate::model::unmodified()));
                 let target = || {
                     Arc::new(damaged(
                         live(),
@@ -221,7 +222,7 @@ pub fn trials(
                     control::summary(&result)
                 );
             });
-            let stride = control::SAMPLE_STRIDE * control::LIVE_TABLES.len();
+            let stride = control::SAMPLE_STRIDE * LIVE_TABLES.len();
             trials.push(
                 trial.with_ignored_flag(number % stride != position * control::SAMPLE_STRIDE),
             );

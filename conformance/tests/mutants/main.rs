@@ -55,6 +55,7 @@ mod json;
 mod legacy;
 mod lifecycle;
 mod list_backups;
+mod live_tables;
 mod model;
 mod mutant;
 mod prelude;
