@@ -282,3 +282,16 @@ fn the_verdict_comes_first_and_is_in_every_report() {
     assert!(ran.out.contains(&format!("seed {}", report["seed"])));
     assert!(read("r.xml").contains("nothing got worse") && read("r.html").contains("passed"));
 }
+
+#[test]
+fn a_page_that_would_not_be_written_is_refused() {
+    for (source, reason) in [
+        (["--report", "r.json"], "cannot be used with '--html"),
+        (["--endpoint", "model"], "add --baseline-cmd"),
+    ] {
+        let options = ["--html", "r.html"];
+        let ran = run_to_end(program().arg("explore").args(source).args(options));
+        assert_eq!(ran.status, Some(2));
+        assert!(ran.err.contains(reason), "{}", ran.err);
+    }
+}
