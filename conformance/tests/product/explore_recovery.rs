@@ -126,6 +126,35 @@ async fn a_saved_finding_fails_until_the_service_is_fixed() {
 }
 
 #[tokio::test]
+async fn a_saved_finding_keeps_its_tier() {
+    let lists_no_backups: Defect = |_, operation, _| {
+        (operation == "ListBackups").then(|| (200, json!({ "BackupSummaries": [] })))
+    };
+    let deletes_no_backup: Defect = |_, operation, _| {
+        (operation == "DeleteBackup")
+            .then(|| (400, json!({ "__type": "x#BackupNotFoundException" })))
+    };
+    for (defect, tier) in [
+        (lists_no_backups, Tier::Data),
+        (deletes_no_backup, Tier::Behaviour),
+    ] {
+        let (mut search, mut data_only) = (settings(500), settings(0));
+        search.seed = 7;
+        data_only.gate = Expectations::default().gate(Tier::Data);
+        let run = explore(service(defect), search).await;
+        let explorer = Explorer::new(service(defect), data_only);
+        let finding = run.recovery.findings.iter().find(|it| it.tier == tier);
+        let finding = finding.unwrap_or_else(|| panic!("{}", run.recovery));
+        let shrunk = explorer.shrink(finding, 50, "test").await.unwrap();
+        let case = load::parse("a/b", "b.json", &shrunk.case_file).unwrap();
+        let mut summary = Summary::default();
+        explorer.replay(&[case], &mut summary).await;
+        assert_eq!(summary.findings[0].tier, tier, "{}", shrunk.case_file);
+        assert_eq!(summary.has_new_findings(), tier == Tier::Data);
+    }
+}
+
+#[tokio::test]
 async fn the_first_programs_of_a_guided_run_judge_every_path() {
     let mut settings = settings(50);
     settings.is_guided = true;

@@ -25,6 +25,8 @@ mod timeline;
 pub use generate::Programs;
 #[doc(hidden)]
 pub use generate::pairs_from;
+#[doc(hidden)]
+pub use script::RECOVERY_CLAUSES;
 pub use script::{Origin, Script};
 pub use shrink::RecoveryValueTree;
 #[doc(hidden)]

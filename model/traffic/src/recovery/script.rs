@@ -32,6 +32,23 @@ pub struct Script {
     thoroughly_read: Option<BTreeSet<Id>>,
 }
 
+/// The clauses that programs cite for the steps that are needed to recover items.
+#[doc(hidden)]
+pub const RECOVERY_CLAUSES: [&str; 12] = [
+    "BACKUP-CREATE-008",
+    "CONSISTENCY-001",
+    "SYSTEM-BACKUP-001",
+    "SYSTEM-BACKUP-007",
+    "PITR-RESTORE-011",
+    "EXPORT-FULL-010",
+    "EXPORT-FULL-023",
+    "EXPORT-INCR-011",
+    "IMPORT-028",
+    "IMPORT-030",
+    "IMPORT-031",
+    "IMPORT-033",
+];
+
 /// The program step that a case step was generated from, and what it checks.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]

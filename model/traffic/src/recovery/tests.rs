@@ -44,6 +44,19 @@ fn every_step_feature_and_rejection_occurs() {
     );
 }
 
+#[test]
+fn only_the_steps_that_recover_items_cite_the_recovery_clauses() {
+    let mut cited = BTreeSet::new();
+    for number in 0..100 {
+        for origin in Programs::default().draw(1, number).script().origins() {
+            let is_listed = RECOVERY_CLAUSES.contains(&origin.clause);
+            assert_eq!(is_listed, origin.is_needed_for_recovery, "{origin:?}");
+            cited.extend(is_listed.then_some(origin.clause));
+        }
+    }
+    assert_eq!(cited, RECOVERY_CLAUSES.into());
+}
+
 /// The pairs whose comparison a program's case completes.
 fn pairs_of(program: &Program) -> Vec<Pair> {
     assert_eq!(Program::new(program.steps().to_vec()), *program);

@@ -3,9 +3,13 @@
 use std::path::Path;
 
 use lookback_cases::case::{Case, load};
+use lookback_cases::finding::Findings;
+use lookback_cases::released::outline::by_step;
 use lookback_cases::run::Verdict;
+use lookback_cases::tier::Tier;
 use lookback_command::CommandError;
 use lookback_gate::folder::Contents;
+use lookback_traffic::recovery::RECOVERY_CLAUSES;
 
 use super::execute::explanation;
 use super::{Explorer, Finding, Summary};
@@ -37,6 +41,18 @@ pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, CommandError> {
     Ok(cases)
 }
 
+/// The tier of a saved case's failure. The case may end at a step that is needed to recover items, before any are compared. The
+/// runner then sees wrong behaviour where the program had lost data, and only the case's clause tells which it is.
+fn tier(case: &Case, failure: &Findings) -> Tier {
+    let is_about_items = by_step(failure).into_iter().any(|it| it.is_about_items);
+    match failure.tier() {
+        Tier::Behaviour if !is_about_items && RECOVERY_CLAUSES.contains(&case.clause()) => {
+            Tier::Data
+        }
+        tier => tier,
+    }
+}
+
 impl Explorer {
     /// Runs saved cases. A failure is reported under the case's title, which describes the original finding.
     pub async fn replay(&self, cases: &[Case], summary: &mut Summary) {
@@ -53,7 +69,7 @@ impl Explorer {
             let detail = format!("{}: {}", case.id, explanation(&run));
             match (&run.failure, run.verdict) {
                 (Some(failure), _) => {
-                    let finding = Finding::new(failure.tier(), case.title.clone(), detail);
+                    let finding = Finding::new(tier(case, failure), case.title.clone(), detail);
                     summary.add(
                         Finding {
                             clause: case.clause().to_owned(),

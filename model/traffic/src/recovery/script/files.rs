@@ -225,6 +225,6 @@ impl Writer<'_> {
             "always": status("IN_PROGRESS"),
             "within_s": JOB_S_MAX,
         }));
-        self.verify_new_table(table, self.origin.clause)
+        self.verify_new_table(table, "IMPORT-051")
     }
 }
