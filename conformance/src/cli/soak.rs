@@ -42,6 +42,12 @@ use target::SoakTarget;
 /// # Errors
 /// An option is invalid, or the run cannot start.
 pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
+    // clap waives `requires = "sql"` beside an option that excludes --sql, and the load would then really run.
+    if args.dry_run && args.sql.is_none() {
+        return Err(CommandError(
+            "--dry-run needs --sql; for AWS, leave out --i-accept-costs to see the plan".to_owned(),
+        ));
+    }
     let mut gate = SoakGate::open(args)?;
     if args.baseline.name().is_some() {
         // The comparison writes its own JUnit report, unless it cannot be made.

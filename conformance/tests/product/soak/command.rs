@@ -197,6 +197,7 @@ fn invalid_options_give_a_one_line_error() {
             "start the service or correct --endpoint",
         ),
         (&["--restart-cmd", "true"], "--endpoint"),
+        (&["--dry-run", "--faults"], "--dry-run needs --sql"),
     ] {
         let output = lookback(args).output().unwrap();
         let text = String::from_utf8_lossy(&output.stderr);
