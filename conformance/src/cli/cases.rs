@@ -36,7 +36,7 @@ pub(super) fn path_argument() -> Arg {
         .value_name("NAME")
         .value_parser(RecoveryPath::ALL.map(names))
         .conflicts_with("filters")
-        .help("Print the clauses of this path in the order of building, with their cases and samples of its files. The words of --lacks, such as pitr, do too")
+        .help("Print the clauses of this path in the order of building, with their cases and samples of its files. Its feature in --lacks, such as pitr, does too")
 }
 
 pub(super) fn print_path(options: &ArgMatches) -> Result<(), CommandError> {

@@ -20,7 +20,7 @@ pub(crate) const MOVABLE_CLOCK: &str = "movable-clock";
 /// A value of `--lacks` that names no known feature, operation or request member.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{0:?} is not a capability; give a feature such as backups, pitr, exports, ion or transactions, an operation \
+    "{0:?} is not a feature; give one such as backups, pitr, exports, ion or transactions, an operation \
          (CreateBackup) or a member of its request (PutItem.Expected); docs/soak.md lists the features"
 )]
 pub struct UnknownCapability(String);

@@ -103,7 +103,7 @@ pub struct DrillArgs {
     /// Carry the plan out; needed with --aws
     #[arg(long)]
     pub i_accept_costs: bool,
-    /// Print the plan, and leave the service as it is
+    /// Print the plan, and leave the service as it is. Earlier reports are still deleted, so that no job publishes them
     #[arg(long)]
     pub dry_run: bool,
     #[command(flatten)]

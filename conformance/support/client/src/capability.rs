@@ -130,8 +130,8 @@ pub fn validate(names: &[String], is_other: impl Fn(&str) -> bool) -> Result<(),
     };
     if let Some(name) = names.iter().find(|name| !is_known(name)) {
         return Err(format!(
-            "{name:?} is not a capability; give an operation (ImportTable), a member of its request \
-                 (CreateTable.TableClass), a group or id of `lookback cases`, or one of {}",
+            "{name:?} is not a feature; give one of {}, an operation (ImportTable), a member of its request \
+                 (CreateTable.TableClass), or, to `check`, a group or id of `lookback cases`",
             Vec::from_iter(features).join(", ")
         ));
     }
