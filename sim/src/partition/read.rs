@@ -91,14 +91,23 @@ impl Partition {
         } else {
             Box::new(range.rev())
         };
-        let mut page = Vec::new();
+        let mut page: Vec<(String, _)> = Vec::new();
         for (storage_key, slot) in range {
             if let Some(lock) = self.lock_of(storage_key).filter(|_| strong) {
                 return Outcome::Locked(lock);
             }
             let Some(item) = &slot.item else { continue };
             if page.len() == limit {
-                return Outcome::Page(Rc::new(page), true);
+                // The next page starts after this one, so it would not show an item that is being inserted into it.
+                let passed = page.last().and_then(|(last, _)| {
+                    let last = Bound::Included(last.as_str());
+                    let covered = if forward { (low, last) } else { (last, high) };
+                    self.lock_of(self.locks.range::<str, _>(covered).next()?.0)
+                });
+                return match passed.filter(|_| strong) {
+                    Some(lock) => Outcome::Locked(lock),
+                    None => Outcome::Page(Rc::new(page), true),
+                };
             }
             page.push((storage_key.clone(), item.clone()));
         }
@@ -114,5 +123,63 @@ impl Partition {
             return Outcome::Locked(lock);
         }
         Outcome::Page(Rc::new(page), false)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::PartitionMeta;
+    use super::super::transaction::Prepared;
+    use super::*;
+
+    /// A partition with the items 1, 3, 5 and 7, in which a transaction is inserting another one.
+    fn inserting(storage_key: &str) -> Partition {
+        let meta = PartitionMeta {
+            group: 1,
+            table: 1,
+            low: 0,
+            high: u32::MAX,
+            replicas: Vec::new(),
+            key_schema: Vec::new(),
+            definitions: Vec::new(),
+            ttl_attribute: None,
+        };
+        let slot = Slot {
+            item: Some(Default::default()),
+            version: 1,
+        };
+        let prepared = Prepared {
+            decider: 1,
+            replicas: Vec::new(),
+            storage_keys: vec![storage_key.to_owned()],
+            changes: Vec::new(),
+        };
+        Partition {
+            items: ["1", "3", "5", "7"]
+                .map(|it| (it.to_owned(), slot.clone()))
+                .into(),
+            locks: [(storage_key.to_owned(), "t".to_owned())].into(),
+            prepared: [("t".to_owned(), prepared)].into(),
+            ..Partition::new(meta, 0)
+        }
+    }
+
+    #[test]
+    fn a_full_page_waits_for_an_insertion_into_its_range() {
+        for (inserted, forward, strong, waits) in [
+            ("0", true, true, true),
+            ("2", true, true, true),
+            ("6", true, true, false),
+            ("6", false, true, true),
+            ("2", false, true, false),
+            ("2", true, false, false),
+        ] {
+            let outcome = inserting(inserted).range_page("", None, 2, forward, strong);
+            assert_eq!(
+                matches!(outcome, Outcome::Locked(_)),
+                waits,
+                "{inserted}: {outcome:?}"
+            );
+        }
     }
 }
