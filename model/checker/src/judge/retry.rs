@@ -7,7 +7,9 @@
 //! only restrict the search space, so a linearization that they find is valid. Their failure proves nothing: only the
 //! exhaustive search can report that none exists.
 
-use crate::register::search::{SearchStrategy, require_sole_providers, search_with_strategy};
+use crate::register::search::{
+    Features, SearchStrategy, require_sole_providers, search_with_strategy,
+};
 use crate::register::{Op, Order, Solver, ValueId};
 use crate::trace::{ItemChanges, ItemFeatures};
 
@@ -16,7 +18,7 @@ use crate::trace::{ItemChanges, ItemFeatures};
 const QUICK_STEPS_PER_OP: u64 = 20;
 
 /// The settings of the heuristic searches. Each considers older unanswered writes than the one before.
-pub(super) const GUIDED_STRATEGIES: [SearchStrategy; 3] = [
+const GUIDED_STRATEGIES: [SearchStrategy; 3] = [
     SearchStrategy {
         optional_write_age_max: 160,
         optional_write_penalty: 20,
@@ -55,26 +57,27 @@ fn try_each_search(
     changes: &mut ItemChanges<'_>,
 ) -> Order {
     let may_expire = changes.may_expire();
-    match solver.order(initial, ops, changes, may_expire) {
-        Order::Unknown if guided_search_succeeds(initial, ops, changes, solver.steps_max) => {
-            Order::Possible
-        }
-        order => order,
+    let order = solver.order(initial, ops, changes, may_expire);
+    if order != Order::Unknown {
+        return order;
+    }
+    let mut features = ItemFeatures::new(changes, ops);
+    match guided_search_succeeds(initial, ops, &mut features, solver.steps_max) {
+        true => Order::Possible,
+        false => Order::Unknown,
     }
 }
 
 /// Whether one of the guided searches, each of up to `steps_max` steps, finds a linearization.
-fn guided_search_succeeds(
+pub(super) fn guided_search_succeeds(
     initial: ValueId,
     ops: &[Op],
-    changes: &mut ItemChanges<'_>,
+    features: &mut dyn Features,
     steps_max: u64,
 ) -> bool {
-    let mut features = ItemFeatures::new(changes, ops);
     let mut ops = ops.to_vec();
-    require_sole_providers(initial, &mut ops, &mut features);
+    require_sole_providers(initial, &mut ops, features);
     GUIDED_STRATEGIES.into_iter().any(|strategy| {
-        search_with_strategy(initial, &ops, &mut features, steps_max, strategy).order
-            == Order::Possible
+        search_with_strategy(initial, &ops, features, steps_max, strategy).order == Order::Possible
     })
 }

@@ -111,3 +111,13 @@ fn transactions_among_many_unanswered_updates_are_decided() {
     let verdict = judge(&history, &Contract::dynamodb(), &Options::default());
     assert!(verdict.is_pass(), "{:#?}", verdict.unknowns);
 }
+
+/// A simulation of the reference model with many duplicated writes. Without a lookahead over the items that its transactions
+/// connect, the search exceeds the default step limit.
+#[test]
+fn a_wrong_choice_among_connected_items_is_noticed_early() {
+    let history = read(include_bytes!("late-contradiction.jsonl").as_slice()).unwrap();
+    let contract = Contract::builtin("dynamodb-exclusive").unwrap();
+    let verdict = judge(&history, &contract, &Options::default());
+    assert!(verdict.is_pass(), "{:#?}", verdict.unknowns);
+}

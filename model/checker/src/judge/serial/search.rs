@@ -1,13 +1,15 @@
 //! Decides a small component exactly: its items together are one register, whose value is the list of their values.
 
+use std::rc::Rc;
+
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
 use super::{Member, by_item, steps};
-use crate::judge::retry::GUIDED_STRATEGIES;
-use crate::register::search::{NoFeatures, SearchResult, search, search_with_strategy};
+use crate::judge::retry::guided_search_succeeds;
+use crate::register::search::{Feature, Features, SearchResult, search};
 use crate::register::{ABSENT, Changes, Effect, Op, Order, UNBOUNDED_US, ValueId};
-use crate::trace::{ItemChanges, Trace};
+use crate::trace::{ItemChanges, ItemFeatures, Trace};
 
 /// What a step does to one item.
 #[derive(Clone, Copy)]
@@ -19,10 +21,10 @@ enum Action {
     },
 }
 
-struct Product<'t> {
+struct Product<'a, 't> {
     /// For each step: whether it only reads, and its actions, each with the position of its item.
     steps: Vec<(bool, Vec<(usize, Action)>)>,
-    items: Vec<ItemChanges<'t>>,
+    items: Vec<ItemFeatures<'a, 't>>,
     states: IndexSet<Vec<ValueId>, FxBuildHasher>,
 }
 
@@ -76,31 +78,34 @@ pub(super) fn run(
     for (number, op) in (0..).zip(&mut ops) {
         op.effect = Effect::Changes(number);
     }
+    let items = items.iter_mut().zip(by_item(members));
+    let items = items.map(|(changes, members)| {
+        let ops: Vec<Op> = members.iter().map(|it| it.op).collect();
+        ItemFeatures::new(changes, &ops)
+    });
     let mut product = Product {
         steps,
-        items,
+        items: items.collect(),
         // No state has the id that stands for absence.
         states: [Vec::new(), initial].into_iter().collect(),
     };
-    let result = search(ABSENT + 1, &ops, &mut product, steps_max);
-    if result.order != Order::Unknown || !is_guided {
-        return result;
+    let mut result = search(ABSENT + 1, &ops, &mut product, steps_max);
+    if result.order == Order::Unknown
+        && is_guided
+        && guided_search_succeeds(ABSENT + 1, &ops, &mut product, steps_max)
+    {
+        result.order = Order::Possible;
     }
-    let mut features = NoFeatures(&mut product);
-    let mut guided = GUIDED_STRATEGIES
-        .into_iter()
-        .map(|strategy| search_with_strategy(ABSENT + 1, &ops, &mut features, steps_max, strategy));
-    guided
-        .find(|it| it.order == Order::Possible)
-        .unwrap_or(result)
+    result
 }
 
-impl Changes for Product<'_> {
+impl Changes for Product<'_, '_> {
     fn apply(&mut self, step: u32, state: ValueId) -> Option<ValueId> {
         let before = self.states.get_index(state as usize)?;
         let mut after = None;
         for (position, action) in &self.steps.get(step as usize)?.1 {
-            let (old, changes) = (*before.get(*position)?, self.items.get_mut(*position)?);
+            let old = *before.get(*position)?;
+            let changes = self.items.get_mut(*position)?.changes();
             let new = match *action {
                 Action::Apply(Effect::Sees(shown)) => (shown == old).then_some(old),
                 Action::Apply(Effect::Writes(value)) => Some(value),
@@ -125,5 +130,79 @@ impl Changes for Product<'_> {
 
     fn expires_us(&mut self, _: ValueId) -> Option<i64> {
         None
+    }
+}
+
+impl Product<'_, '_> {
+    /// The features that `of_item` finds for each item. Those of different items get different attributes.
+    fn of_items<T>(
+        &mut self,
+        inputs: Vec<(usize, T)>,
+        of_item: impl Fn(&mut dyn Features, T) -> Vec<Feature>,
+    ) -> Vec<Feature> {
+        let (item_count, mut features) = (self.items.len(), Vec::new());
+        for (position, input) in inputs {
+            let Some(item) = self.items.get_mut(position) else {
+                continue;
+            };
+            features.extend(of_item(item, input).into_iter().filter_map(|it| {
+                let attribute = (it.attribute as usize).checked_mul(item_count)? + position;
+                let attribute = u32::try_from(attribute).ok()?;
+                Some(Feature { attribute, ..it })
+            }));
+        }
+        features
+    }
+
+    /// The position and the value of each item in a state.
+    fn values(&self, state: ValueId) -> impl Iterator<Item = (usize, ValueId)> {
+        let values = self.states.get_index(state as usize);
+        values.into_iter().flatten().copied().enumerate()
+    }
+
+    /// The position of each item that a step concerns, and the effect on it. An expiry requires and provides nothing.
+    fn effects(&self, step: Effect) -> Vec<(usize, Effect)> {
+        let Effect::Changes(step) = step else {
+            return Vec::new();
+        };
+        let actions = self
+            .steps
+            .get(step as usize)
+            .into_iter()
+            .flat_map(|it| &it.1);
+        let effects = actions.filter_map(|(position, action)| match action {
+            Action::Apply(effect) => Some((*position, *effect)),
+            Action::Expire { .. } => None,
+        });
+        effects.collect()
+    }
+}
+
+impl Features for Product<'_, '_> {
+    fn changes(&mut self) -> &mut dyn Changes {
+        self
+    }
+
+    fn of_value(&mut self, state: ValueId) -> Rc<[Feature]> {
+        let values = self.values(state).collect();
+        let mut features = self.of_items(values, |item, value| item.of_value(value).to_vec());
+        features.sort_unstable();
+        features.into()
+    }
+
+    /// A step changes few of the items, so only those are compared.
+    fn removed(&mut self, before: ValueId, after: ValueId) -> Vec<Feature> {
+        let pairs = self.values(before).zip(self.values(after));
+        let changed = pairs.filter(|(old, new)| old != new);
+        let changed = changed.map(|((position, old), (_, new))| (position, (old, new)));
+        self.of_items(changed.collect(), |item, (old, new)| item.removed(old, new))
+    }
+
+    fn required_by(&mut self, step: Effect) -> Vec<Feature> {
+        self.of_items(self.effects(step), |item, effect| item.required_by(effect))
+    }
+
+    fn provided_by(&mut self, step: Effect) -> Vec<Feature> {
+        self.of_items(self.effects(step), |item, effect| item.provided_by(effect))
     }
 }

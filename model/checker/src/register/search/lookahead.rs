@@ -36,6 +36,13 @@ pub(crate) trait Features {
     /// The features of a value, sorted.
     fn of_value(&mut self, value: ValueId) -> Rc<[Feature]>;
 
+    /// The features that a change of the value takes away.
+    fn removed(&mut self, before: ValueId, after: ValueId) -> Vec<Feature> {
+        let (before, after) = (self.of_value(before), self.of_value(after));
+        let removed = before.iter().filter(|it| after.binary_search(it).is_err());
+        removed.copied().collect()
+    }
+
     /// The features that the item has just before the operation.
     fn required_by(&mut self, effect: Effect) -> Vec<Feature>;
 
@@ -224,9 +231,8 @@ impl Lookahead {
         if self.required.0.is_empty() {
             return false;
         }
-        let (before, after) = (features.of_value(before), features.of_value(after));
-        let mut removed = before.iter().filter(|it| after.binary_search(it).is_err());
-        removed.any(|feature| self.is_dead_end_after_removing(*feature, position, bits))
+        let mut removed = features.removed(before, after).into_iter();
+        removed.any(|feature| self.is_dead_end_after_removing(feature, position, bits))
     }
 
     /// Whether an outstanding operation requires the feature, and no outstanding write can restore it in time.
