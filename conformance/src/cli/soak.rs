@@ -42,12 +42,7 @@ use target::SoakTarget;
 /// # Errors
 /// An option is invalid, or the run cannot start.
 pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
-    // clap waives `requires = "sql"` beside an option that excludes --sql, and the load would then really run.
-    if args.dry_run && args.sql.is_none() {
-        return Err(CommandError(
-            "--dry-run needs --sql; for AWS, leave out --i-accept-costs to see the plan".to_owned(),
-        ));
-    }
+    refuse_sql_options_without_sql(args)?;
     let mut gate = SoakGate::open(args)?;
     if args.baseline.name().is_some() {
         // The comparison writes its own JUnit report, unless it cannot be made.
@@ -59,6 +54,21 @@ pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
         None => run_loads(args, &mut gate).await,
     };
     gate.close(ended)
+}
+
+/// clap waives `requires = "sql"` beside an option that excludes --sql. The load would then run on another service than the
+/// user means, or run although only a plan was asked for.
+fn refuse_sql_options_without_sql(args: &SoakArgs) -> Result<(), CommandError> {
+    let message = match (&args.sql, args.dry_run, args.url.is_empty()) {
+        (None, true, _) => {
+            "--dry-run needs --sql; for AWS, leave out --i-accept-costs to see the plan"
+        }
+        (None, _, false) => {
+            "--url needs --sql, such as --sql postgres; a service with DynamoDB's API is named by --endpoint"
+        }
+        _ => return Ok(()),
+    };
+    Err(CommandError(message.to_owned()))
 }
 
 /// Repeats the saved runs, and then makes the requested one.

@@ -195,6 +195,7 @@ fn invalid_options_give_a_one_line_error() {
         ),
         (&["--restart-cmd", "true"], "--endpoint"),
         (&["--dry-run", "--faults"], "--dry-run needs --sql"),
+        (&["--url", "postgres:///x", "--faults"], "--url needs --sql"),
     ] {
         let output = lookback(args).output().unwrap();
         let text = String::from_utf8_lossy(&output.stderr);
