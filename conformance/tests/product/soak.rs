@@ -271,6 +271,25 @@ async fn an_unimplemented_operation_is_noted_and_skipped() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn faults_are_recorded_and_cause_no_violation() {
+    let expected = [
+        "answer-delayed",
+        "answer-dropped",
+        "delayed",
+        "duplicated",
+        "reset",
+    ]
+    .map(str::to_owned);
+    // A fault is drawn for each call, and a busy machine makes fewer calls in the same time.
+    let (mut kinds, mut seconds) = (BTreeSet::new(), 30.0);
+    while kinds.len() < expected.len() && seconds < 4_000.0 {
+        kinds.extend(faults_of_a_sound_run(seconds).await);
+        seconds *= 2.0;
+    }
+    assert_eq!(kinds, expected.into());
+}
+
+/// Checks a run of this length under faults, and returns their kinds.
+async fn faults_of_a_sound_run(seconds: f64) -> Vec<String> {
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
     let url = running.url();
     // The proxy injects network faults; 8 is its random seed.
@@ -279,7 +298,7 @@ async fn faults_are_recorded_and_cause_no_violation() {
     let faulty_target = endpoint(&proxy.url(), Some(&clock)).await;
     let target = endpoint(&url, None).await;
     let never_stop = std::future::pending();
-    let (plan, progress) = (plan(8), Progress::default());
+    let (plan, progress) = (Plan { seconds, ..plan(8) }, Progress::default());
     let recorded = soak(
         &plan,
         target,
@@ -294,15 +313,6 @@ async fn faults_are_recorded_and_cause_no_violation() {
             faults_by_call.insert(fault.call.unwrap(), fault.kind.clone());
         }
     }
-    let kinds: BTreeSet<&str> = faults_by_call.values().map(String::as_str).collect();
-    let expected_kinds = [
-        "answer-delayed",
-        "answer-dropped",
-        "delayed",
-        "duplicated",
-        "reset",
-    ];
-    assert_eq!(kinds, expected_kinds.into());
     for entry in &recorded.history.entries {
         let Entry::Return(returned) = entry else {
             continue;
@@ -320,8 +330,8 @@ async fn faults_are_recorded_and_cause_no_violation() {
             "{returned:?}"
         );
     }
-    let verdict = verdict(&recorded);
-    assert_passes(&verdict);
+    assert_passes(&verdict(&recorded));
+    faults_by_call.into_values().collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
