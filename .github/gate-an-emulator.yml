@@ -1,7 +1,10 @@
 # A sample for authors of DynamoDB emulators: copy it to .github/workflows/lookback.yml in YOUR repository and
 # change the places marked with "yours". docs/ci.md explains it.
 name: lookback
-on: pull_request
+on:
+  pull_request:
+  push:
+    branches: [main] # yours: only a run there fills a cache that every pull request can read
 permissions:
   contents: read
 jobs:
@@ -12,7 +15,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: OWNER/REPOSITORY/.github/actions/check@COMMIT # yours: where you keep a copy of Lookback
         with:
-          baseline-ref: ${{ github.event.pull_request.base.sha }}
+          baseline-ref: HEAD^ # a pull request is checked out as its merge, whose first parent is main
           build-cmd: make # yours: it runs in both checkouts, and must write only there
           start-cmd: ./emulator --port {port} # yours: it starts the build of its folder, and stays in the foreground
       - uses: actions/upload-artifact@v4

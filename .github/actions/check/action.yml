@@ -1,7 +1,7 @@
 # Builds a DynamoDB-compatible service at two commits, and fails if the change is worse:
 #
 #   - uses: OWNER/REPOSITORY/.github/actions/check@COMMIT
-#     with: { baseline-ref: main, build-cmd: make, start-cmd: "./emulator --port {port}" }
+#     with: { baseline-ref: HEAD^, build-cmd: make, start-cmd: "./emulator --port {port}" }
 name: Lookback
 description: Checks that a DynamoDB-compatible service gives back the right data from backups, restores and exports
 inputs:
@@ -9,7 +9,7 @@ inputs:
     description: A shell command that starts the service on port {port} of 127.0.0.1. Lookback moves its clock, and stops it
     default: ""
   baseline-ref:
-    description: The commit or branch to compare with. It is checked out in another folder, where build-cmd and start-cmd run too
+    description: The commit or branch to compare with; HEAD^ is what a pull request is merged into. It is checked out in another folder, where build-cmd and start-cmd run too
     default: ""
   build-cmd:
     description: With baseline-ref, a shell command that builds the service inside its checkout

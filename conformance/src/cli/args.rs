@@ -197,6 +197,15 @@ pub struct CheckArgs {
     /// The build to compare with
     #[command(flatten)]
     pub against: BaselineArgs,
+    /// With a baseline: show this case if it gets worse, but let it pass; may be repeated
+    #[arg(
+        long,
+        value_name = "CASE",
+        value_delimiter = ',',
+        requires = "baseline_build"
+    )]
+    #[arg(conflicts_with = "without_baseline")]
+    pub accept: Vec<String>,
     /// Run this case; may be repeated
     #[arg(long = "case", value_name = "ID")]
     pub cases: Vec<String>,

@@ -1,10 +1,12 @@
 //! The options that name the baseline of a gate, which are the same for every command.
 
 use clap::Args;
+use lookback_runner::check::Examined;
 
 use super::CommandError;
 use super::args::{start_command, url};
 use super::connection::At;
+use crate::run::CaseResult;
 
 /// The build that a change is compared with.
 #[derive(Clone, Debug, Default, Args)]
@@ -76,4 +78,12 @@ impl BaselineArgs {
 pub fn of_baseline(error: CommandError) -> CommandError {
     let text = error.0.replacen("--start-cmd", "--baseline-cmd", 1);
     CommandError(format!("the baseline: {text}"))
+}
+
+/// The error for a baseline on which this run of the probe has created no table.
+pub fn creates_no_table(probe: CaseResult) -> CommandError {
+    CommandError(format!(
+        "the baseline cannot create a table ({}), so nothing can be compared; give a build that works",
+        Examined::new(probe).why_ended()
+    ))
 }

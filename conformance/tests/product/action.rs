@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
-use crate::program::run_to_end;
+use crate::program::{CommandOutput, run_to_end};
 
-#[test]
-fn every_gate_gets_both_builds_and_the_worst_status_counts() {
+/// Runs `last_line` in a shallow checkout of a change of two commits. `$0` is the action's script.
+fn job(last_line: &str) -> CommandOutput {
     let user = tempfile::tempdir().unwrap();
     let script = concat!(
         env!("CARGO_MANIFEST_DIR"),
@@ -14,31 +14,64 @@ fn every_gate_gets_both_builds_and_the_worst_status_counts() {
     // In place of Lookback, a script starts both builds. `explore` finds the change worse, and `soak` cannot judge it.
     let job = r#"
         mkdir bin "it's temporary" origin
-        printf '#!/bin/sh\necho $1 $(sh -c "$3") $(sh -c "$5")\ncase $1 in explore) exit 1;; soak) exit 3;; esac\n' >bin/lookback
+        cat >bin/lookback <<'END'
+#!/bin/sh
+echo $1 $(sh -c "$3") $(sh -c "$5") $(printf '%s\n' "$@" | grep -e --accept)
+case $1 in explore) exit 1;; soak) exit 3;; esac
+END
         chmod +x bin/lookback && export PATH="$PWD/bin:$PATH" RUNNER_TEMP="$PWD/it's temporary"
-        git -C origin init --quiet
-        for version in main change; do
-            echo "echo $version" >origin/source && git -C origin add source
-            git -C origin -c user.name=test -c user.email=test@example.invalid commit --quiet -m $version
-        done
+        git -C origin init --quiet --initial-branch main
+        commit() {
+            echo "echo $1" >origin/source && git -C origin add source
+            git -C origin -c user.name=test -c user.email=test@example.invalid commit --quiet -m "$1" -m "$2"
+        }
+        commit main 'Lookback-Accept: merged/long-ago'
+        commit half 'Lookback-Accept: a/b, $(false)'
+        commit change 'Lookback-Accept: c/d'
         git clone --quiet --depth 1 "file://$PWD/origin" checkout && cd checkout
-        BASELINE_REF=$(git -C ../origin rev-parse HEAD~) BUILD_CMD='cp source built' START_CMD='sh built {port}' \
-            GATES='check explore soak bench' "$0"
+        export BUILD_CMD='cp source built' START_CMD='sh built {port}'
     "#;
     let mut command = Command::new("bash");
     command
-        .args(["-ec", job, script])
+        .args(["-ec", &format!("{job}{last_line}"), script])
         .current_dir(&user)
         .env_clear();
-    let output = run_to_end(command.env("PATH", "/usr/bin:/bin"));
-    let gates = ["check", "explore", "soak", "bench"].map(|it| format!("{it} main change\n"));
+    run_to_end(command.env("PATH", "/usr/bin:/bin"))
+}
+
+#[test]
+fn every_gate_gets_both_builds_and_the_worst_status_counts() {
+    let output = job(
+        r#"BASELINE_REF=$(git -C ../origin rev-parse HEAD~2) GATES='check explore soak bench' "$0""#,
+    );
+    let others = ["explore", "soak", "bench"].map(|it| format!("{it} main change\n"));
+    let check = "check main change --accept=c/d --accept=a/b --accept=$(false)\n";
+    let expected = check.to_owned() + &others.concat();
     assert!(
-        output.out.ends_with(&gates.concat()),
+        output.out.ends_with(&expected),
         "{}{}",
         output.out,
         output.err
     );
     assert_eq!(output.status, Some(1));
+}
+
+#[test]
+fn the_change_is_never_compared_with_itself() {
+    for variables in [
+        "BASELINE_REF=main",
+        "BASELINE_REF=HEAD^",
+        "BASELINE_REF=HEAD^ START_CMD='true & sh built {port}'",
+    ] {
+        let output = job(&format!(r#"{variables} "$0""#));
+        let expected = "check half change --accept=c/d\n";
+        assert!(
+            output.out.ends_with(expected),
+            "{variables}: {}{}",
+            output.out,
+            output.err
+        );
+    }
 }
 
 #[test]

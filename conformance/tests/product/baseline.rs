@@ -12,6 +12,8 @@ use serde_json::{Value, json};
 use crate::hooks::proxy::{self, Incoming};
 use crate::program::{CommandOutput, program, run_to_end};
 
+mod repairs_and_wrecks;
+
 const RESTORE: &str = "--case backup-create/later-writes-do-not-change-it";
 
 /// Changes a response, and may return another error instead. It is given the request, and how often it has struck.
@@ -101,7 +103,7 @@ async fn one_more_lost_item_leads_every_report_and_is_all_that_runs_again() {
     let CommandOutput { status, out, err } =
         against(LOSES_ONE, LOSES_TWO, folder.path(), &options).await;
     assert_eq!(status, Some(1), "{out}{err}");
-    assert!(out.starts_with("WORSE: the change has 1 defect"), "{out}");
+    assert!(out.starts_with("WORSE: 1 worse, 0 better"), "{out}");
     assert!(
         out.contains(r#"{"S":"kept"}"#) && !out.contains(r#"{"S":"changed"}"#),
         "{out}"
@@ -113,6 +115,11 @@ async fn one_more_lost_item_leads_every_report_and_is_all_that_runs_again() {
     let again = against(LOSES_TWO, LOSES_ONE, folder.path(), "--failed r.json").await;
     assert_eq!(again.status, Some(0), "{}", again.out);
     assert!(again.out.contains(" 1 case in "), "{}", again.out);
+    assert!(
+        again.out.starts_with("passed: 0 worse, 1 better"),
+        "{}",
+        again.out
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -175,6 +182,11 @@ async fn options_that_a_comparison_cannot_honour_are_rejected() {
         ),
         (
             "--baseline-cmd a{port} --start-cmd a{port} --strict".to_owned(),
+            "cannot be used with",
+        ),
+        (format!("--endpoint {url} --accept a/b"), "--baseline-cmd"),
+        (
+            format!("--endpoint {url} --accept a/b --expectations a"),
             "cannot be used with",
         ),
         (

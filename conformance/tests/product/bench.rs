@@ -187,21 +187,13 @@ fn the_status_the_terminal_and_the_page_of_a_gate_follow_from_its_intervals() {
         serde_json::from_str(include_str!("../compatibility/08a0cc1c/bench.json")).unwrap();
     let comparison = |operation: &str, [low, ratio, high]: [f64; 3]| json!({ "operation": operation, "rounds": 20, "low": low, "ratio": ratio, "high": high, "is_left_out": false });
     for (interval, status, conclusion) in [
-        (
-            [0.9, 1.0, 1.1],
-            0,
-            "passed: the change gets nothing wrong that the baseline gets right",
-        ),
+        ([0.9, 1.0, 1.1], 0, "passed: 0 worse than the baseline"),
         (
             [1.05, 1.3, 1.5],
             3,
-            "NOT JUDGED: the change may be worse than the baseline",
+            "NOT JUDGED: 0 worse than the baseline; 1 not judged",
         ),
-        (
-            [1.11, 1.3, 1.5],
-            1,
-            "WORSE: the change has 1 defect that the baseline does not have",
-        ),
+        ([1.11, 1.3, 1.5], 1, "WORSE: 1 worse than the baseline"),
     ] {
         let comparisons = [
             comparison("GetItem", [0.5, 0.6, 0.7]),

@@ -7,9 +7,11 @@ mod parallel;
 mod recount;
 mod selection;
 mod smoke;
-mod trial;
+mod suspects;
 
 pub use expectation_file::{ExpectationFile, ExpectationFileError, ensure_writable};
+#[doc(hidden)]
+pub use lookback_cases::baseline::{Examined, table_probe};
 #[cfg(feature = "embedded")]
 #[doc(hidden)]
 pub use parallel::judge_on_two_servers;
@@ -24,4 +26,4 @@ pub use selection::{
 #[doc(hidden)]
 pub use smoke::SmokeProfile;
 #[doc(hidden)]
-pub use trial::{Sighting, Suspect, Trial, Turn};
+pub use suspects::{BuildRun, Pair, Sighting, Suspect, Suspects};

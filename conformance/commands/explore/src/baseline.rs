@@ -1,11 +1,10 @@
 //! The gate of a change against its baseline, which sends both builds the same random programs.
 //!
-//! Programs run on the change. Those that do not pass there run on the baseline too, and whatever the baseline gets right in
-//! them is a [suspect](suspect). Meanwhile suspects are repeated on both builds in turns, and those that are worse are shrunk.
-//! While a suspect recurs in every turn, no further recovery program starts, unless the run is to keep going.
+//! Every program runs on the change and then on the baseline, and each result that is worse is a [suspect](suspect). Meanwhile
+//! suspects are repeated on both builds, and those that are worse are shrunk. While a suspect recurs in every turn, no further
+//! recovery program starts, unless the run is to keep going.
 //!
-//! A suspect is repeated at most 60 times. The run is not judged if wrong data stays undecided, if only the change leaves a
-//! program without a verdict, or if nothing was compared.
+//! The run is not judged if only one build leaves a program without a verdict, or if nothing was compared.
 
 mod build;
 mod findings;
@@ -15,13 +14,15 @@ mod suspect;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures::StreamExt as _;
+use lookback_cases::baseline::{CheckId, table_probe};
 use lookback_cases::case::Case;
+use lookback_cases::run::CaseResult;
 use lookback_cases::tier::Tier;
 use lookback_command::{CommandError, Shard};
-use lookback_gate::baseline::{Entry, Standing};
+use lookback_gate::baseline::{Entry, Standing, Trial};
 use lookback_traffic::program::program;
 use lookback_traffic::program::tree::ValueTree as _;
 use tokio::sync::{Notify, watch};
@@ -31,7 +32,16 @@ use crate::recovery::{Execution, Summary, model_failure};
 pub use build::Build;
 use build::{Run, Sample};
 pub use shrink::Saved;
-use suspect::Suspect;
+use suspect::{Sent, Suspect};
+
+/// How often a program runs again in which a time-out or a throttle has left the baseline without a verdict.
+const RETRIES: usize = 2;
+
+/// Whether the change has wrong data where such a cause has kept the baseline from a result.
+fn is_unanswered(baseline: &Run, change: &Run) -> bool {
+    baseline.is_indeterminate()
+        && (change.losses(baseline, Tier::Data).iter()).any(|it| !it.is_compared)
+}
 
 /// Two builds, and what is known of the difference between them.
 pub struct Builds<'a> {
@@ -50,15 +60,21 @@ pub struct Builds<'a> {
 
 #[derive(Default)]
 struct State {
-    /// The suspects that have had no turn yet.
+    /// The samples of the present search, in the order of their results.
+    sent: Vec<Arc<Sent>>,
+    trial: Trial<usize>,
+    /// The suspects that the trial does not know yet.
     waiting: Vec<Suspect>,
+    /// Those that it has not decided, by their keys there.
+    open: BTreeMap<usize, Suspect>,
+    suspect_count: usize,
+    /// The results that are unsteady, each with the position of its sample in `sent`.
+    acquitted: BTreeSet<(usize, Option<CheckId>)>,
     /// What is decided, by standing, tier and title.
     entries: BTreeMap<(Standing, Tier, String), Entry>,
-    /// The causes that the baseline has shown in a turn.
-    shown_by_both: BTreeSet<String>,
-    /// The suspects that are worse.
-    worse: Vec<Suspect>,
-    /// How many recoveries or calls passed on the change, or were judged on both builds.
+    /// The suspects that are worse, each with whether only the whole run shows it.
+    worse: Vec<(Suspect, bool)>,
+    /// How many recoveries or calls were judged on both builds.
     compared_recoveries: u64,
     compared_calls: u64,
 }
@@ -122,6 +138,8 @@ impl<'a> Builds<'a> {
         search: impl Future<Output = Result<T, CommandError>>,
     ) -> Result<T, CommandError> {
         self.has_searched.store(false, Ordering::Relaxed);
+        self.state().sent.clear();
+        self.state().acquitted.clear();
         let search = async {
             let found = search.await;
             self.has_searched.store(true, Ordering::Relaxed);
@@ -202,43 +220,95 @@ impl<'a> Builds<'a> {
         Ok(result)
     }
 
-    /// Sends the baseline what has not passed on the change, and notes the suspects.
+    /// Sends the baseline what has run on the change, and notes the differences.
     async fn compare(
         &self,
         runs: Vec<(Sample, Run)>,
         wait_s_max: Option<u64>,
     ) -> Result<(), CommandError> {
-        let (passed, open): (Vec<_>, Vec<_>) =
-            runs.into_iter().partition(|(_, run)| run.passes(self.tier));
-        for (sample, run) in &passed {
-            self.count(sample, run, run);
-        }
-        let (samples, on_change): (Vec<_>, Vec<_>) = open.into_iter().unzip();
-        let on_baseline = self.baseline.run_within(&samples, wait_s_max).await?;
-        for ((sample, change), baseline) in samples.iter().zip(on_change).zip(on_baseline) {
-            self.count(sample, &change, &baseline);
-            for (tier, title) in change.newly_visible(&baseline, self.tier) {
-                self.state()
-                    .add(tier, Entry::new(Standing::NewlyVisible, title));
-            }
-            let suspects = Suspect::all_of(sample, &change, baseline, self.tier);
-            let why_invalid = match sample {
-                Sample::Case { case, program, .. } if program.is_some() && !suspects.is_empty() => {
-                    model_failure(case).await
+        let samples = Vec::from_iter(runs.iter().map(|(sample, _)| (sample, wait_s_max)));
+        let on_baseline = self.baseline.run_all(&samples).await?;
+        for ((sample, change), mut baseline) in runs.into_iter().zip(on_baseline) {
+            for _ in 0..RETRIES {
+                if is_unanswered(&baseline, &change) {
+                    let again = self.baseline.run_all(&[(&sample, wait_s_max)]).await?.pop();
+                    baseline = again.unwrap_or(baseline);
                 }
-                _ => None,
-            };
-            if let Some(why) = why_invalid {
-                let title =
-                    "a program that the reference model fails too, which is a defect of Lookback";
-                let entry = Entry::new(Standing::Undecided, title).with("why", why);
-                self.state().add(Tier::Data, entry);
-            } else if !suspects.is_empty() {
-                self.state().waiting.extend(suspects);
-                self.news.notify_one();
             }
+            self.count(&sample, &change, &baseline);
+            let runs = [baseline, change];
+            self.note(Arc::new(Sent {
+                sample,
+                wait_s_max,
+                runs,
+            }))
+            .await;
         }
         Ok(())
+    }
+
+    async fn note(&self, sent: Arc<Sent>) {
+        let (sample, [baseline, change]) = (&sent.sample, &sent.runs);
+        let losses = change.losses(baseline, self.tier).into_iter();
+        let (worse, others): (Vec<_>, Vec<_>) =
+            losses.partition(|it| it.standing == Standing::Worse);
+        let why_invalid = match sample {
+            Sample::Case { case, program, .. } if program.is_some() && !worse.is_empty() => {
+                model_failure(case).await
+            }
+            _ => None,
+        };
+        let mut state = self.state();
+        for loss in others {
+            state.add(loss.tier, loss.entry(loss.standing, sample));
+        }
+        for loss in baseline.losses(change, self.tier) {
+            if loss.standing == Standing::Worse && loss.check.is_some() {
+                state.add(loss.tier, loss.entry(Standing::Better, sample));
+            }
+        }
+        if is_unanswered(baseline, change) {
+            let title = "the baseline has no verdict where the change has wrong data";
+            let why = baseline.why_behind(change).unwrap_or_default();
+            state.add(
+                Tier::Data,
+                Entry::new(Standing::Undecided, title).with("why", why),
+            );
+        }
+        if let Some(why) = why_invalid {
+            let title =
+                "a program that the reference model fails too, which is a defect of Lookback";
+            return state.add(
+                Tier::Data,
+                Entry::new(Standing::Undecided, title).with("why", why),
+            );
+        }
+        let number = state.sent.len();
+        state.sent.push(sent.clone());
+        if !worse.is_empty() {
+            let suspects = worse
+                .into_iter()
+                .map(|it| Suspect::new(it, number, sent.clone()));
+            state.waiting.extend(suspects);
+            self.news.notify_one();
+        }
+    }
+
+    /// If nothing was compared because the baseline cannot create a table, the run that shows it.
+    ///
+    /// # Errors
+    /// The baseline cannot be reached.
+    pub async fn failed_table_probe(&self) -> Result<Option<CaseResult>, CommandError> {
+        let has_compared = {
+            let state = self.state();
+            state.compared_calls + state.compared_recoveries > 0
+        };
+        let is_needed = !has_compared && !self.control.ended.load(Ordering::Relaxed);
+        let samples = Vec::from_iter(table_probe().filter(|_| is_needed).map(Sample::saved));
+        Ok(match self.baseline.run(&samples).await?.pop() {
+            Some(Run::Case(it)) if !it.run.trail.has_created_table => Some(it.run),
+            _ => None,
+        })
     }
 
     fn count(&self, sample: &Sample, change: &Run, baseline: &Run) {
@@ -265,9 +335,10 @@ impl<'a> Builds<'a> {
             // A clock that stands makes right items look wrong.
             entries.retain(|it| it.standing != Standing::Worse);
         }
-        // One example that the baseline never reached says nothing once the cause is decided.
+        // Further examples say nothing once their cause is worse.
         entries.retain(|it| {
-            it.standing < Standing::Unsteady || !state.has(Standing::Worse, &it.title)
+            matches!(it.standing, Standing::Worse | Standing::Better)
+                || !state.has(Standing::Worse, &it.title)
         });
         let has_none = |count| count == 0 && state.worse.is_empty();
         if self.control.ended.load(Ordering::Relaxed) {

@@ -6,7 +6,7 @@
 //! passes only if both clocks can be moved. A program ends at the first difference after which the two services may hold
 //! different items.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use lookback_traffic::program::{Body, Program, ProgramStep, Reading};
 use serde_json::{Value, json};
@@ -16,6 +16,7 @@ use super::difference::{Cause, Kind, between};
 use super::message::EquivalentMessages;
 use super::side::{Outcome, Side};
 use crate::baseline::parts::{Part, wrong_parts};
+use lookback_cases::baseline::{CheckId, Results};
 use lookback_cases::target::Unreachable;
 
 // Former names, kept for compatibility.
@@ -60,12 +61,9 @@ pub struct ProgramResult {
     /// Why the rest of the program was not judged, if a wait ran out.
     #[doc(hidden)]
     pub timed_out: Option<String>,
-    /// The responses that were judged: each is the index of a step, and 0 for its call or the number of a read after it.
+    /// The responses that were judged. A position is the index of a step, and 0 for its call or the number of a read after it.
     #[doc(hidden)]
-    pub judged: BTreeSet<Vec<String>>,
-    /// What is wrong in them, by addresses that begin like that.
-    #[doc(hidden)]
-    pub wrong_parts: BTreeMap<Vec<String>, Difference>,
+    pub results: Results<Difference>,
 }
 
 /// Runs a program on both services, up to the first difference after which their states may differ.
@@ -196,7 +194,8 @@ fn implies_diverged_state(cause: &Cause) -> bool {
 impl ProgramResult {
     /// Notes a response to a step's call, if `read` is 0, or else to that read after it.
     fn note_judged(&mut self, (index, step): (usize, &ProgramStep), read: usize, parts: Vec<Part>) {
-        let response = vec![index.to_string(), read.to_string()];
+        let id = CheckId::of_step(format!("{index}/{read}"));
+        let checked = self.results.checks.entry(id).or_default();
         for part in parts {
             let difference = Difference {
                 step: index,
@@ -208,10 +207,8 @@ impl ProgramResult {
                 expected: part.expected,
                 found: part.found,
             };
-            let address = [response.clone(), part.address].concat();
-            self.wrong_parts.insert(address, difference);
+            checked.add(part.address, difference.cause.tier(), difference);
         }
-        self.judged.insert(response);
     }
 
     /// Whether the tables of both services are ready for the next step. If not, the rest of the program is not judged.

@@ -136,13 +136,18 @@ impl Instances {
     }
 
     /// A new process of the service, or else the service as it is.
-    pub async fn renewed(self: &Arc<Self>) -> Result<Arc<Self>, CommandError> {
+    pub async fn renewed(self: &Arc<Self>, is_single: bool) -> Result<Arc<Self>, CommandError> {
         let Some(launcher) = &self.launcher else {
             return Ok(self.clone());
         };
         let instance = Box::pin(launcher.start()).await?;
         instance.keep_running();
-        Ok(Arc::new(Self::started(launcher.clone(), instance, Some(1))))
+        let count_max = if is_single { Some(1) } else { self.count_max };
+        Ok(Arc::new(Self::started(
+            launcher.clone(),
+            instance,
+            count_max,
+        )))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

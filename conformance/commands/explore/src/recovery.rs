@@ -141,9 +141,9 @@ impl Explorer {
     }
 
     /// An explorer of a new process of the service, if Lookback starts it.
-    pub(crate) async fn renewed(&self) -> Result<Self, CommandError> {
+    pub(crate) async fn renewed(&self, is_single: bool) -> Result<Self, CommandError> {
         Ok(Self {
-            instances: self.instances.renewed().await?,
+            instances: self.instances.renewed(is_single).await?,
             settings: self.settings.clone(),
             has_movable_clock: self.has_movable_clock,
             batch_count: AtomicU64::new(0),

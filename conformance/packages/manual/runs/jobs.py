@@ -65,11 +65,11 @@ def action(shell: Shell, job: Part) -> None:
 
     shell.write("backend.py", BACKEND)
     shell.write("pyproject.toml", '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]\n')
-    shell.emulator("emulator", "--restore-ms 500")
-    for words in ("init --initial-branch main", "add backend.py pyproject.toml emulator", "commit --message main"):
-        git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", "-c", "commit.gpgsign=false"]
-        subprocess.run([*git, *words.split()], cwd=shell.folder, check=True, capture_output=True)
-    shell.emulator("emulator", "--restore-ms 50")
+    git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", "-c", "commit.gpgsign=false"]
+    for restore_ms in (500, 50):
+        shell.emulator("emulator", f"--restore-ms {restore_ms}")
+        for words in ("init --initial-branch main", "add backend.py pyproject.toml emulator", "commit --message speed"):
+            subprocess.run([*git, *words.split()], cwd=shell.folder, check=True, capture_output=True)
     shell.script("bin/action", f'#!/bin/sh\nexec "{ROOT}/{ACTION}/baseline"\n')
     reports = [f"lookback-{gate}.{kind}" for gate in ("check", "explore", "soak", "bench") for kind in ("html", "xml")]
     shell.run("action", 0, "…".join([NOT_WORSE] * 4), wrote=[*reports, "lookback-report.json"])

@@ -7,7 +7,7 @@ from .check import ONE_PASSED, PASSED, start_moto
 
 ENDPOINT = "--endpoint http://127.0.0.1:8000"
 MINISTACK = "--start-cmd 'BIND_HOST=127.0.0.1 GATEWAY_PORT={port} ministack'"
-NOT_WORSE = "passed: the change gets nothing wrong"
+NOT_WORSE = "passed: 0 worse"
 SHORT_EXPLORE = "--seed 7 --steps 100 --focus items --jobs 1"
 # With one client, the search for an order of the calls is never given up.
 SHORT_SOAK = "--seed 7 --seconds 200 --clients 1"

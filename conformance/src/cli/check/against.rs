@@ -1,115 +1,168 @@
-//! `check` beside a baseline: runs what does not pass on the baseline too, and repeats the suspects on both builds.
+//! `check` beside a baseline: runs the selection on both builds, and then the turns that their trial asks for.
 
-use std::sync::Arc;
+mod build;
+
+use std::collections::BTreeMap;
 use std::time::Instant;
 
-use lookback_command::{counted, print_diagnostic};
-use lookback_gate::baseline::Comparison;
-use lookback_runner::check::Trial;
+use futures::FutureExt as _;
+use futures::future::join_all;
+use lookback_command::{Signals, counted, print_diagnostic};
+use lookback_gate::baseline::{Comparison, Scope, Standing};
+use lookback_runner::check::{BuildRun, Suspects, table_probe};
 use lookback_runner::report::against::conclude;
-
 use tokio::sync::oneshot;
 
 use super::Check;
-use super::execute::{self, Watch};
 use crate::case::Case;
 use crate::cli::args::CheckArgs;
-use crate::cli::baseline::of_baseline;
-use crate::cli::owned::Completion;
-use crate::cli::progress::{Bar, Progress};
-use crate::cli::setup::TargetSetup;
+use crate::cli::baseline::{creates_no_table, of_baseline};
+use crate::cli::progress::Bar;
 use crate::cli::{CommandError, INTERRUPTED, listen};
-use crate::corpus::Corpus;
-use crate::run::{CaseResult, Summons};
+use build::Build;
 
-/// The change or the baseline.
-struct Build<'a> {
-    args: CheckArgs,
-    corpus: &'a Corpus,
-    setup: TargetSetup,
-    completion: Completion,
+/// How often a case runs again in which a time-out or a throttle has left the baseline without a verdict.
+const RETRIES: usize = 2;
+/// Up to this many seconds, the cases of a turn run on one process.
+const SHORT_TURN_S: f64 = 10.0;
+
+struct Builds<'a> {
+    baseline: Build<'a>,
+    change: Build<'a>,
+    cases: Vec<&'a Case>,
+    /// What each case has taken in the first run of the change.
+    took_s: BTreeMap<String, f64>,
+    signals: Signals,
+    started: Instant,
 }
 
-impl<'a> Build<'a> {
-    async fn connect(args: CheckArgs, check: &Check<'a>) -> Result<Self, CommandError> {
-        let setup = args
-            .set_up_target(check.declared_unsupported.needs())
-            .await?;
-        setup.check_shared_clock(&args.at).await?;
-        Ok(Self {
-            args,
-            corpus: check.corpus,
-            setup,
-            completion: Completion::default(),
-        })
+/// Runs both builds side by side, so that they have the same load. Neither is abandoned, so that both clean up.
+async fn both<T>(
+    baseline: impl Future<Output = Result<T, CommandError>>,
+    change: impl Future<Output = Result<T, CommandError>>,
+) -> Result<[T; 2], CommandError> {
+    let (baseline, change) = tokio::join!(baseline, change);
+    Ok([baseline.map_err(of_baseline)?, change?])
+}
+
+impl Builds<'_> {
+    fn is_interrupted(&mut self) -> bool {
+        let has_signal = self.signals.next().now_or_never().is_some();
+        self.change.is_interrupted.update(|it| it || has_signal);
+        self.change.is_interrupted.get() || self.baseline.is_interrupted.get()
     }
 
-    /// Runs the cases, or those of them that `summons` asks for, and cleans up. `on_result` comes with a display of the progress.
-    async fn run(
-        &mut self,
-        cases: &[&Case],
-        summons: Option<Arc<Summons>>,
-        on_result: Option<&dyn Fn(&CaseResult)>,
-    ) -> Result<Vec<CaseResult>, CommandError> {
-        let (args, setup, signals) = (&self.args, &self.setup, (listen()?, listen()?));
-        let options = args.options_without_reruns(self.corpus, setup, summons)?;
-        let mut watch = Watch::of(Progress::of(
-            on_result.map(|_| "cases"),
-            cases.len(),
-            &options,
-        ));
-        watch.on_result = on_result.unwrap_or(watch.on_result);
-        let (runs, completion) =
-            execute::run_cases(args, setup, cases, &options, watch, signals).await?;
-        self.completion.interrupted |= completion.interrupted;
-        if let Some((_, instance)) = &self.setup.started {
-            instance.stop().await;
-        }
+    async fn first_runs(&mut self) -> Result<[BuildRun; 2], CommandError> {
+        let (has_ended, end) = oneshot::channel::<()>();
+        let baseline = self
+            .baseline
+            .first_run(&self.cases, false)
+            .inspect(|_| drop(has_ended));
+        let change = async {
+            let run = self.change.first_run(&self.cases, true).await;
+            let bar = Bar::new(1, "runs", "waiting for the baseline");
+            let _ = end.await;
+            bar.finish();
+            run
+        };
+        let runs = both(baseline, change).await?;
+        self.took_s = runs[1]
+            .results
+            .iter()
+            .map(|it| (it.id.clone(), it.took_s))
+            .collect();
         Ok(runs)
     }
 
-    /// Runs the cases of a turn. A started build gets a new process, because some defects last as long as one, such as those
-    /// that depend on the seed of a hash. It gets only one, so that each build has seen the same before each case.
-    async fn take_turn(&mut self, cases: &[&Case]) -> Result<Vec<CaseResult>, CommandError> {
-        if let Some((launcher, instance)) = &mut self.setup.started {
-            *instance = launcher.start().await?;
-            if self.setup.description.movable_clock {
-                self.args.jobs = Some(1);
+    /// Rejects a baseline that cannot create a table, beside which every change would pass.
+    async fn require_tables(&self, of_baseline: &BuildRun) -> Result<(), CommandError> {
+        let has_table = |run: &BuildRun| run.results.iter().any(|it| it.trail.has_created_table);
+        let Some(probe) = table_probe().filter(|_| !has_table(of_baseline)) else {
+            return Ok(());
+        };
+        // The change gets the probe too, so that both have had the same work.
+        let cases = [&probe];
+        let [run, _] = both(
+            self.baseline.turn(&cases, true),
+            self.change.turn(&cases, true),
+        )
+        .await?;
+        let failed = run
+            .results
+            .into_iter()
+            .find(|it| !it.trail.has_created_table);
+        failed.map_or(Ok(()), |it| Err(creates_no_table(it)))
+    }
+
+    async fn turn(&self, ids: &[impl AsRef<str>]) -> Result<[BuildRun; 2], CommandError> {
+        let case = |id: &str| self.cases.iter().copied().find(|it| it.id == id);
+        let cases = Vec::from_iter(ids.iter().filter_map(|id| case(id.as_ref())));
+        let took_s: f64 = cases.iter().filter_map(|it| self.took_s.get(&it.id)).sum();
+        let is_short = took_s <= SHORT_TURN_S;
+        both(
+            self.baseline.turn(&cases, is_short),
+            self.change.turn(&cases, is_short),
+        )
+        .await
+    }
+
+    fn tell(&self, work: &str) {
+        print_diagnostic(&format!(
+            "progress: {work}, {} s",
+            self.started.elapsed().as_secs()
+        ));
+    }
+
+    /// Repeats cases until every suspect has its standing.
+    async fn decide(&mut self, suspects: &mut Suspects) -> Result<(), CommandError> {
+        for _ in 0..RETRIES {
+            let ids = suspects.unanswered_ids();
+            if !ids.is_empty() && !self.is_interrupted() {
+                self.tell(&format!(
+                    "again {} without a verdict on the baseline",
+                    counted(ids.len(), "case")
+                ));
+                let runs = self.turn(&ids).await?;
+                suspects.note_answers(runs);
             }
         }
-        self.run(cases, None, None).await
-    }
-}
-
-/// Runs all cases on the change, and beside it each on the baseline as soon as its result is doubtful.
-async fn first_runs(
-    baseline: &mut Build<'_>,
-    change: &mut Build<'_>,
-    cases: &[&Case],
-    is_doubtful: &dyn Fn(&CaseResult) -> bool,
-) -> Result<(Vec<CaseResult>, Vec<CaseResult>), CommandError> {
-    let (summons, (has_ended, end)) = (Arc::new(Summons::default()), oneshot::channel());
-    let on_result = |run: &CaseResult| {
-        if is_doubtful(run) {
-            summons.ask_for(&run.id);
+        if suspects.trial.next_turns(1, true).is_empty() || self.is_interrupted() {
+            return Ok(());
         }
-    };
-    let of_baseline_build = async {
-        let runs = baseline.run(cases, Some(summons.clone()), None).await;
-        let _ = has_ended.send(());
-        runs
-    };
-    let of_change = async {
-        let runs = change.run(cases, None, Some(&on_result)).await;
-        summons.close();
-        let bar = Bar::new(1, "runs", "waiting for the baseline");
-        let _ = end.await;
-        bar.finish();
-        runs
-    };
-    // Neither is abandoned, so that both clean up.
-    let (first, runs) = tokio::join!(of_baseline_build, of_change);
-    Ok((first.map_err(of_baseline)?, runs?))
+        let [one, other] = both(self.baseline.turns_max(), self.change.turns_max()).await?;
+        while let turns @ [first, ..] = &suspects.trial.next_turns(one.min(other), true)[..]
+            && !self.is_interrupted()
+        {
+            let count = counted(first.suspects.len(), "difference");
+            let runs = match first.scope {
+                Scope::Alone => {
+                    self.tell(&format!(
+                        "{} of {count} on each build",
+                        counted(turns.len(), "repetition")
+                    ));
+                    let ids = Vec::from_iter(turns.iter().map(|it| suspects.ids_of(it)));
+                    join_all(ids.iter().map(|it| self.turn(it))).await
+                }
+                Scope::WholeRun => {
+                    self.tell(&format!(
+                        "the whole run again, for {count} that did not recur alone"
+                    ));
+                    let cases = &self.cases;
+                    vec![
+                        both(
+                            self.baseline.whole_run(cases, false),
+                            self.change.whole_run(cases, true),
+                        )
+                        .await,
+                    ]
+                }
+            };
+            for (turn, runs) in turns.iter().zip(runs) {
+                suspects.note_turn(turn, runs?);
+            }
+        }
+        Ok(())
+    }
 }
 
 impl Check<'_> {
@@ -132,7 +185,7 @@ impl Check<'_> {
             let baseline = async { Build::connect(of_main, self).await.map_err(of_baseline) };
             tokio::try_join!(baseline, Build::connect(args.clone(), self))
         };
-        let (mut baseline, mut change) = tokio::select! {
+        let (baseline, change) = tokio::select! {
             builds = connected => builds?,
             () = signals.next() => return Ok(INTERRUPTED),
         };
@@ -143,63 +196,71 @@ impl Check<'_> {
         let mut cases = self.cases.clone();
         self.selection
             .drop_slow_cases(&mut cases, |case| args.has_time_for(case, has_clock))?;
-        let case_of = |id: &String| cases.iter().copied().find(|it| it.id == *id);
-
-        let is_doubtful =
-            |run: &CaseResult| case_of(&run.id).is_some_and(|it| Trial::is_doubtful(it, run));
-        let (mut first, runs) =
-            first_runs(&mut baseline, &mut change, &cases, &is_doubtful).await?;
-        let doubtful = Vec::from_iter(runs.iter().filter(|it| is_doubtful(it)).cloned());
-        // A case that was throttled has its verdict only at the end.
-        let late = doubtful
-            .iter()
-            .filter(|run| first.iter().all(|it| it.id != run.id));
-        let late = Vec::from_iter(late.filter_map(|it| case_of(&it.id)));
-        if !late.is_empty() && !change.completion.interrupted {
-            first.extend(baseline.take_turn(&late).await.map_err(of_baseline)?);
+        let mut builds = Builds {
+            baseline,
+            change,
+            cases,
+            took_s: BTreeMap::new(),
+            signals,
+            started,
+        };
+        let runs = builds.first_runs().await?;
+        if !builds.is_interrupted() {
+            builds.require_tables(&runs[0]).await?;
         }
-        let mut trial = Trial::new(args.tier(), first, doubtful);
-        while !(baseline.completion.interrupted || change.completion.interrupted)
-            && let Some(turn) = trial.next_turn()
-        {
-            let repeated = Vec::from_iter(turn.ids.iter().filter_map(case_of));
-            print_diagnostic(&format!(
-                "progress: repetition {}, {} on each build, {} s",
-                trial.turn_count() + 1,
-                counted(repeated.len(), "run"),
-                started.elapsed().as_secs()
-            ));
-            // Side by side, both have the same load.
-            let mut signals = listen()?;
-            let both = tokio::join!(baseline.take_turn(&repeated), change.take_turn(&repeated));
-            change.completion.interrupted |=
-                futures::FutureExt::now_or_never(signals.next()).is_some();
-            trial.note(turn, both.0.map_err(of_baseline)?, both.1?);
-        }
-        if baseline.completion.interrupted || change.completion.interrupted {
+        let results = runs.each_ref().map(|it| it.results.clone());
+        let mut suspects = Suspects::new(args.tier(), &args.accept, runs);
+        Box::pin(builds.decide(&mut suspects)).await?;
+        if builds.is_interrupted() {
             print_diagnostic("interrupted: the builds are not compared");
             return Ok(INTERRUPTED);
         }
 
         let took_s = started.elapsed().as_secs_f64();
+        let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
         let mut comparison = Comparison {
             baseline: args.against.name().unwrap_or_default().to_owned(),
-            change: args
-                .start_cmd
-                .clone()
-                .or(args.at.endpoint.clone())
-                .unwrap_or_default(),
-            extent: format!(
-                "{} in {took_s:.0} s, {} of them on the baseline too",
-                counted(runs.len(), "case"),
-                trial.case_count()
-            ),
-            entries: Vec::new(),
+            change: change.cloned().unwrap_or_default(),
+            extent: format!("{} in {took_s:.0} s", counted(builds.cases.len(), "case")),
+            ..Comparison::default()
         };
-        let report = self.report_of(&runs, Some(&change.setup), took_s);
-        let (report, outcome) = conclude(&trial, report, &mut comparison);
+        let reports = results.map(|it| self.report_of(&it, Some(&builds.change.setup), took_s));
+        let command = super::rerun::whole_command(args);
+        let (report, outcome) =
+            conclude(&suspects, self.corpus, reports, &command, &mut comparison);
+        self.warn_of_needless_accepts(&suspects);
         self.output
             .publish(&comparison, &report, &outcome, self.corpus)?;
+        if comparison
+            .entries
+            .iter()
+            .any(|it| it.standing == Standing::Worse)
+        {
+            print_diagnostic(
+                "hint: --accept CASE lets a case pass that may get worse (docs/ci.md)",
+            );
+        }
         Ok(outcome.status)
+    }
+
+    /// A name may come from a commit that cannot be changed any more, so it is no error.
+    fn warn_of_needless_accepts(&self, suspects: &Suspects) {
+        let sightings = suspects.sightings();
+        for id in &self.args.accept {
+            let is_worse = sightings
+                .iter()
+                .any(|it| it.standing == Standing::Accepted && it.case_id() == id);
+            let mut firsts = suspects.cases().filter_map(<[_]>::first);
+            let why = match firsts.find(|[_, change]| change.run.id == *id) {
+                Some([baseline, change])
+                    if is_worse || change.is_behind(baseline) || baseline.is_indeterminate() =>
+                {
+                    continue;
+                }
+                Some(_) => "that case has not got worse",
+                None => "no such case has run; give an id as the report prints it",
+            };
+            print_diagnostic(&format!("warning: --accept {id}: {why}"));
+        }
     }
 }

@@ -26,7 +26,6 @@ pub struct Watch<'a> {
     pub progress: Progress,
     /// Spares the cases that cannot change its answer.
     pub question: Option<&'a dyn PathQuestion>,
-    pub on_result: &'a dyn Fn(&CaseResult),
 }
 
 impl Watch<'_> {
@@ -34,7 +33,6 @@ impl Watch<'_> {
         Self {
             progress,
             question: None,
-            on_result: &|_| {},
         }
     }
 }
@@ -94,7 +92,6 @@ async fn run_until_signal(
     Watch {
         mut progress,
         question,
-        on_result,
     }: Watch<'_>,
     mut signals: Signals,
 ) -> (Vec<CaseResult>, RunEnd) {
@@ -105,10 +102,7 @@ async fn run_until_signal(
     } else {
         args.job_count(setup.description.movable_clock)
     };
-    let on_case_done = |run: &CaseResult| {
-        progress.record_finished_case(run);
-        on_result(run);
-    };
+    let on_case_done = |run: &CaseResult| progress.record_finished_case(run);
     if let Some(aws) = &setup.aws {
         let (runs, run_end) = run_through(
             target(),

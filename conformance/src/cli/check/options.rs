@@ -24,7 +24,7 @@ use crate::expectations::{Policy, Standing};
 use crate::report::file::ReportFile;
 use crate::report::{RunInfo, TargetReport};
 use crate::resume::{ResumeStore, TargetIdentity};
-use crate::run::{Options, RerunPolicy, Shared, Summons, UnsupportedCapabilities, Verdict};
+use crate::run::{Options, RerunPolicy, Shared, UnsupportedCapabilities, Verdict};
 use crate::serve::ChoiceMode;
 
 /// The default number of concurrent cases on a real clock.
@@ -284,12 +284,11 @@ impl CheckArgs {
         &self,
         corpus: &Corpus,
         setup: &TargetSetup,
-        summons: Option<Arc<Summons>>,
     ) -> Result<Options, CommandError> {
         let lacks = UnsupportedCapabilities::declare(&self.lacks, &corpus.cases);
         let shared = Shared::with_unsupported(lacks.map_err(CommandError)?)
             .with_started_service(setup.started.is_some())
-            .with_summons(summons);
+            .beside_baseline(self.against.name().is_some());
         Ok(Options {
             wait_s_max: self.wait_s_max(),
             poll_s_max: self.poll_s_max(),

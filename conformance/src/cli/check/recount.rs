@@ -43,7 +43,7 @@ impl Check<'_> {
                     case.id
                 ));
                 let (options, signals) = (
-                    args.options_without_reruns(self.corpus, setup, None)?,
+                    args.options_without_reruns(self.corpus, setup)?,
                     (listen()?, listen()?),
                 );
                 let watch = Watch::of(Progress::of(None, 1, &options));

@@ -76,6 +76,29 @@ pub fn command(args: &CheckArgs) -> String {
     arguments.join(" ") + &args.aws.rerun_options()
 }
 
+/// The command line that repeats a whole run beside a baseline.
+pub fn whole_command(args: &CheckArgs) -> String {
+    let path = |path: &PathBuf| relative(path).display().to_string();
+    let options = [
+        ("profile", vec![args.profile_name().to_owned()]),
+        (
+            "level",
+            Vec::from_iter(args.level.map(|it| it.name.to_owned())),
+        ),
+        ("case", args.cases.clone()),
+        ("filter", args.filters.clone()),
+        ("case-file", args.case_files.iter().map(path).collect()),
+        ("failed", args.failed.iter().map(path).collect()),
+        ("jobs", args.jobs.iter().map(ToString::to_string).collect()),
+    ];
+    let options = options.iter().flat_map(|(name, values)| {
+        values
+            .iter()
+            .map(move |it| format!(" --{name} {}", quote(it)))
+    });
+    command(args) + &String::from_iter(options)
+}
+
 /// For cases loaded from the user's files, makes the rerun command pass `--case-file`, which also
 /// selects the case.
 pub fn add_case_file_options(command: &str, case_files: &[CaseFile], report: &mut Report) {

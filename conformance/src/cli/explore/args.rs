@@ -355,7 +355,8 @@ impl ExploreArgs {
         });
         settings.programs.has_small_data = self.small_data;
         // The state that all programs of the run share.
-        let shared = Shared::with_unsupported(unsupported);
+        let shared =
+            Shared::with_unsupported(unsupported).beside_baseline(self.baseline.name().is_some());
         settings.shared = Arc::new(match prefix {
             Some(prefix) => shared.with_prefix(prefix),
             None => shared,

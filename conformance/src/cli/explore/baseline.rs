@@ -12,7 +12,7 @@ use super::args::Focus;
 use super::monitor::Monitor;
 use super::services::Service;
 use crate::case::Case;
-use crate::cli::baseline::of_baseline;
+use crate::cli::baseline::{creates_no_table, of_baseline};
 use crate::cli::check::output::columns;
 use crate::cli::owned::supervise;
 use crate::cli::{CommandError, INTERRUPTED, listen};
@@ -121,6 +121,9 @@ impl Session<'_> {
                 .run("item steps", &control.steps, total, search)
                 .await?;
         }
+        if let Some(probe) = builds.failed_table_probe().await? {
+            return Err(creates_no_table(probe));
+        }
         let (command, took_s) = (args.repeat_command(seed), started.elapsed().as_secs_f64());
         let options = args.save_options();
         let folder = options.folder_in(&self.corpus_source);
@@ -131,7 +134,7 @@ impl Session<'_> {
         let mut entries = builds
             .entries(summary.programs > 0, focus != Focus::Recovery)
             .await;
-        // No step is blamed for a crash in a clean-up, and the baseline has not got every program.
+        // No step is blamed for a crash in a clean-up.
         let crashes =
             |service: &Service| service.started.as_ref().map_or(0, |it| it.1.crash_count());
         if crashes(change) > 0 && crashes(baseline) == 0 {
@@ -160,6 +163,7 @@ impl Session<'_> {
             entries: (entries.into_iter())
                 .map(|it| self.with_command(it, &saved, &command))
                 .collect(),
+            ..Comparison::default()
         };
         let files = Files {
             junit: args.junit.as_ref(),

@@ -4,10 +4,10 @@ use std::time::Instant;
 
 use lookback_checker::Contract;
 use lookback_command::print_diagnostic;
-use lookback_gate::baseline::{Comparison, Entry, Files, Standing};
+use lookback_gate::baseline::{Comparison, Entry, Files, Scope, Standing};
 use lookback_gate::files::write_report;
 use lookback_launch::started::Launcher;
-use lookback_soak::baseline::{Shown, Trial};
+use lookback_soak::baseline::{Shown, Subject, Suspects};
 use serde_json::json;
 
 use super::args::SoakArgs;
@@ -106,36 +106,39 @@ pub async fn run(args: &SoakArgs, seed: u64) -> Result<u8, CommandError> {
     };
     let mut load = LoadSettings::requested(args, seed)?;
     let first = builds.run(&mut load, true).await?;
-    let (mut trial, mut is_interrupted) = (Trial::new(first.shown), first.is_interrupted);
-    for args in &mut builds.args {
-        args.history = None;
-        args.lacks.extend(trial.needless_features());
-    }
+    let (mut suspects, mut is_interrupted) = (Suspects::new(first.shown), first.is_interrupted);
+    builds.args.iter_mut().for_each(|it| it.history = None);
     // A turn keeps the tables and the mix of operations, on which a suspect may depend.
-    let mut turn = load.clone();
+    let mut short = load.clone();
     if builds.moves_clocks {
-        turn.seconds = load.seconds.min(SHORT_TURN_S);
+        short.seconds = load.seconds.min(SHORT_TURN_S);
     }
     for number in 1.. {
-        let open = trial.open_titles();
-        if open.is_empty() || is_interrupted {
+        let Some(turn) = suspects.next_turn().filter(|_| !is_interrupted) else {
             break;
+        };
+        if suspects.needs_longer(&turn) {
+            short.seconds = load.seconds.min(2.0 * short.seconds);
         }
-        if trial.needs_longer_turns() {
-            turn.seconds = load.seconds.min(2.0 * turn.seconds);
+        short.seed = seed.wrapping_add(number);
+        let (mut of_turn, needless, work) = match turn.scope {
+            Scope::Alone => (short.clone(), suspects.needless_features(), "the load"),
+            Scope::WholeRun => (load.clone(), Vec::new(), "the whole run"),
+        };
+        for of_build in &mut builds.args {
+            of_build.lacks = [&args.lacks[..], &needless].concat();
         }
-        turn.seed = seed.wrapping_add(number);
+        let titles = Vec::from_iter(turn.suspects.iter().map(Subject::title)).join("; ");
         print_diagnostic(&format!(
-            "progress: repetition {number} for {}",
-            open.join("; ")
+            "progress: repetition {number}, of {work}, for {titles}"
         ));
-        let pair = builds.run(&mut turn, false).await?;
+        let pair = builds.run(&mut of_turn, false).await?;
         is_interrupted = pair.is_interrupted;
         if !is_interrupted {
-            trial.note_turn(&pair.shown);
+            suspects.note_turn(&turn, &pair.shown);
         }
     }
-    let mut entries = trial.entries();
+    let mut entries = suspects.entries();
     let repeat = command::repeat_command(args, &load, &builds.contract);
     for entry in entries.iter_mut().filter(|it| it.sides.is_some()) {
         entry.repeat = Some(repeat.clone());
@@ -151,8 +154,9 @@ pub async fn run(args: &SoakArgs, seed: u64) -> Result<u8, CommandError> {
     let comparison = Comparison {
         baseline: args.baseline.name().unwrap_or_default().to_owned(),
         change: change.cloned().unwrap_or_default(),
-        extent: format!("{}; seed {seed}, {took_s:.0} s", trial.extent()),
+        extent: format!("{}; seed {seed}, {took_s:.0} s", suspects.extent()),
         entries,
+        ..Comparison::default()
     };
     let status = publish(args, &comparison, (first.of_change, &load), took_s)?;
     Ok(if is_interrupted { INTERRUPTED } else { status })

@@ -1,25 +1,29 @@
-//! Compares the runs of one case on two builds of a service, down to single attributes and members.
+//! Compares the runs of one case on two builds of a service.
 //!
-//! Everything that a run gets wrong has an *address*: the step, the check within the step, and then the key and the attribute, or
-//! the member of the response. What is wrong covers all addresses below it: a build that lacks an item is not right about its
-//! attributes. Another run is right at an address if it has made that check, and nothing that it gets wrong covers the address.
+//! [`Examined`] turns the [trail](crate::verdict::Trail) and the findings of a run into [`Results`], which say what is worse.
+//! Who is blamed for a wrong item plays no part: a repair of the live table changes that, and makes no item worse.
+
+mod results;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::finding::{
-    Finding, Got, Kind, Place, Read, StepKind, Tier, Wanted, WrongPart, mask_volatile,
-};
-use crate::verdict::reason::ReasonKind;
+use crate::case::Case;
+use crate::finding::{Finding, Got, Kind, Place, StepKind, Tier, Wanted, WrongPart};
+pub use crate::verdict::trail::CheckId;
+use crate::verdict::trail::{Ending, Subject};
 use crate::verdict::{CaseResult, Verdict};
+pub use results::{Address, Checked, Difference, Results};
 
-/// The check that a step makes first if it compares items. Its other checks depend on the result.
 const ITEMS: &str = "items";
 const RESPONSE: &str = "response";
-/// How much of a pattern identifies it. The names of a run vary in length, which shifts the end of a truncated one.
-const PATTERN_CHARS_MAX: usize = 150;
-
-pub type Address = Vec<String>;
+/// Stands for any element of a list, whose order may be another on each build.
+const ELEMENT: &str = "*";
+/// Where the description of a job counts its items.
+const ITEM_COUNTS: [&str; 2] = [
+    "/ImportTableDescription/ImportedItemCount",
+    "/ExportDescription/ItemCount",
+];
 
 /// One thing that a run gets wrong.
 #[derive(Clone, Debug)]
@@ -39,10 +43,6 @@ impl Defect {
         self.part()?.key.as_ref()
     }
 
-    fn got(&self) -> &Got {
-        self.part().map_or(&self.finding.got, |it| &it.got)
-    }
-
     /// The finding, with this defect as its example.
     pub fn example(&self) -> Finding {
         let mut finding = Finding::clone(&self.finding);
@@ -51,166 +51,189 @@ impl Defect {
         }
         finding
     }
-
-    /// Whether the baseline's path has only passed on what its live table had wrong, and this path returns something else.
-    fn departs_from(&self, passed_on: &Self) -> bool {
-        let is_other = || {
-            let [own, other] =
-                [self, passed_on].map(|it| mask_volatile(&format!("{:?}", it.got())));
-            own != other
-        };
-        passed_on.finding.blamed.is_live_table()
-            && self.finding.recovery_path().is_some()
-            && self.part().is_some_and(|it| !it.within.is_empty())
-            && is_other()
-    }
 }
 
-/// What one run shows at the address of another run's defect.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Seen {
-    Right,
-    Wrong,
-    /// The run lacks the feature, has stopped earlier, or gets a larger whole wrong.
-    Unreached,
-}
-
-/// One run of a case, with all that it gets wrong.
+/// One run of a case, with the result of each of its checks.
 #[derive(Clone, Debug)]
 pub struct Examined {
     pub run: CaseResult,
-    pub defects: BTreeMap<Address, Defect>,
+    pub results: Results<Defect>,
 }
 
 impl Examined {
     pub fn new(run: CaseResult) -> Self {
+        let (trail, mut checks) = (&run.trail, BTreeMap::<_, Checked<_>>::new());
         let reported = run.failure.iter().flat_map(|it| it.counted());
-        let mut defects = BTreeMap::new();
-        for finding in reported.chain(&run.trail.refusals) {
-            if finding.tier().is_none() {
-                continue;
-            }
-            let (shared, base) = (Arc::new(finding.clone()), address(finding));
-            let mut add = |address, part| {
-                let finding = shared.clone();
-                defects.entry(address).or_insert(Defect { finding, part });
-            };
-            for (position, part) in finding.parts.iter().enumerate() {
-                let below = part.key.iter().chain(&part.within).cloned();
-                add(base.iter().cloned().chain(below).collect(), Some(position));
-            }
-            if finding.parts.is_empty() {
-                add(base, None);
+        // That a job has not returned its items is the defect of the step that has failed.
+        let findings = reported.chain(&trail.further_findings);
+        for finding in findings.filter(|it| it.kind != Kind::NotReturned) {
+            let Some(tier) = finding.tier() else { continue };
+            let id = CheckId::of(finding);
+            let is_of_step = id.subject == Subject::Step;
+            let is_blocking = is_of_step && trail.blocking_steps.contains(&id.position);
+            let is_last = trail.ending == Some(Ending::At(id.position.clone()));
+            let counts_nothing = trail.jobs.iter().any(|it| it.steps.contains(&id.position))
+                && finding
+                    .pointer()
+                    .is_some_and(|it| ITEM_COUNTS.contains(&it))
+                && finding.got == Got::of(Some(&0.into()));
+            let is_incidental = id.is_incidental();
+            let checked = checks.entry(id).or_default();
+            checked.is_fatal = is_blocking || (is_of_step && is_last);
+            let finding = Arc::new(finding.clone());
+            if checked.is_fatal || counts_nothing {
+                let tier = match is_blocking || counts_nothing {
+                    true => Tier::Data,
+                    false => tier.min(Tier::Behaviour),
+                };
+                checked.add(
+                    Vec::new(),
+                    tier,
+                    Defect {
+                        finding,
+                        part: None,
+                    },
+                );
+            } else {
+                add_places(checked, &finding, tier, is_incidental);
             }
         }
-        Self { run, defects }
-    }
-
-    /// What this run gets wrong at an address, or above it.
-    pub fn covering(&self, address: &[String]) -> Option<&Defect> {
-        (1..=address.len()).find_map(|length| self.defects.get(address.get(..length)?))
-    }
-
-    /// What this run gets wrong below an address.
-    pub fn below<'a>(&'a self, address: &'a Address) -> impl Iterator<Item = &'a Defect> {
-        let later = self.defects.range(address.clone()..);
-        let below = later.take_while(|(it, _)| it.starts_with(address));
-        below.map(|(_, defect)| defect)
-    }
-
-    /// What this run shows where `other` has a defect.
-    pub fn shows(&self, other: &Self, address: &Address, defect: &Defect) -> Seen {
-        match self.defects.get(address) {
-            Some(own) if !defect.departs_from(own) => Seen::Wrong,
-            Some(_) => Seen::Right,
-            None if self.covering(address).is_none()
-                && self.has_checked(other, address, defect) =>
+        // A run that has come to its end and has no verdict, such as by a clock that stood, has withdrawn all its results.
+        let is_withdrawn = run.verdict == Verdict::Indeterminate && trail.ending.is_none();
+        if is_withdrawn {
+            checks.clear();
+        }
+        for (id, check) in trail.checks.iter().filter(|_| !is_withdrawn) {
+            if !check.has_findings || checks.contains_key(id) {
+                let keys = check.unchecked_keys.iter();
+                let keys = keys.map(|it| vec![ITEMS.to_owned(), it.clone()]);
+                checks.entry(id.clone()).or_default().unchecked = keys.collect();
+            }
+        }
+        for job in &trail.jobs {
+            let steps = Vec::from_iter(job.steps.iter().map(CheckId::of_step));
+            let returns_nothing = |id| checks.get(id).is_some_and(Checked::returns_nothing);
+            for id in steps
+                .iter()
+                .take(steps.iter().rposition(returns_nothing).unwrap_or(0))
             {
-                Seen::Right
-            }
-            None => Seen::Unreached,
-        }
-    }
-
-    fn has_checked(&self, other: &Self, address: &[String], defect: &Defect) -> bool {
-        let (trail, step) = (&self.run.trail, &defect.finding.step);
-        // The two runs have not expected the same of such an item.
-        if defect
-            .key()
-            .is_some_and(|it| trail.diverged_keys.contains(it))
-        {
-            return false;
-        }
-        // Any step may have led to it.
-        if step.index.is_none() && !step.position.is_empty() {
-            return !trail.steps.is_empty() && !other.went_further_than(self);
-        }
-        match (trail.steps.get(&step.position), address.get(..2)) {
-            (None, _) => false,
-            (Some(true), _) | (_, None) => true,
-            (Some(false), Some(check)) => {
-                check.ends_with(&[ITEMS.to_owned()]) || self.below(&check.to_vec()).next().is_some()
+                checks
+                    .entry(id.clone())
+                    .and_modify(|it| it.is_hollow = true);
             }
         }
+        let omitted = trail.omitted_indexes.clone();
+        Self {
+            results: Results { checks, omitted },
+            run,
+        }
     }
 
-    fn went_further_than(&self, other: &Self) -> bool {
-        let mut steps = self.run.trail.steps.keys();
-        steps.any(|it| !other.run.trail.steps.contains_key(it))
-    }
-
-    /// The defects of this tier or a more severe one.
-    pub fn defects_up_to(&self, tier: Tier) -> impl Iterator<Item = (&Address, &Defect)> {
-        let defects = self.defects.iter();
-        defects.filter(move |(_, it)| it.finding.tier() <= Some(tier))
-    }
-
-    /// What this run gets wrong, and the baseline right.
-    pub fn worse_than<'a>(
-        &'a self,
-        baseline: &'a Self,
-        tier: Tier,
-    ) -> impl Iterator<Item = (&'a Address, &'a Defect)> {
-        self.defects_up_to(tier)
-            .filter(|(address, it)| baseline.shows(self, address, it) == Seen::Right)
-    }
-
-    /// Why this run has no verdict on steps that the baseline has one on, unless a defect or mere latency is the reason.
-    pub fn unjudged_beside(&self, baseline: &Self) -> Option<&str> {
-        let ending = self.run.failure.as_ref().and_then(|it| it.ending());
-        let why = match (self.run.verdict, ending) {
-            (_, Some((_, why))) => why,
-            (Verdict::Pass | Verdict::Fail, None) => return None,
-            _ => self.run.reason.as_deref()?,
+    /// Whether the run has ended for no defect that it has shown, and not by mere latency.
+    pub fn is_unfinished(&self) -> bool {
+        let is_wrong = |position: &String| {
+            let checked = self.results.checks.get(&CheckId::of_step(position));
+            checked.is_some_and(Checked::is_wrong)
         };
-        let is_latency = ReasonKind::parse(why) == ReasonKind::TransientStatusMissed;
-        (!is_latency && baseline.went_further_than(self)).then_some(why)
+        match &self.run.trail.ending {
+            _ if self.is_indeterminate() => true,
+            Some(Ending::At(position)) => !is_wrong(position),
+            Some(_) => false,
+            None => self.results.checks.is_empty(),
+        }
+    }
+
+    /// Whether the run has ended for a reason that says nothing about the service, such as a time-out.
+    pub fn is_indeterminate(&self) -> bool {
+        self.run.verdict == Verdict::Indeterminate
+            || self.run.trail.ending == Some(Ending::Indeterminate)
+    }
+
+    /// Whether the run is unfinished, and lacks results that the other has.
+    pub fn is_behind(&self, other: &Self) -> bool {
+        self.is_unfinished() && !self.results.has_come_as_far_as(&other.results)
+    }
+
+    /// Why the run has ended early, for people.
+    pub fn why_ended(&self) -> String {
+        let failure = self.run.failure.as_ref();
+        let ending = failure.and_then(|it| it.ending()).map(|it| it.1.to_owned());
+        let mut checks = self.results.checks.values();
+        let fatal = checks.find(|it| it.is_fatal).and_then(|it| it.at(&[]));
+        let finding = fatal
+            .map(|it| &*it.finding)
+            .or(failure.and_then(|it| it.first()));
+        let why = ending.or(self.run.reason.clone());
+        crate::words::plain_names(&why.or(finding.map(crate::words::cause)).unwrap_or_default())
     }
 }
 
-/// The address of a finding, below which its parts are.
+/// A case that only creates the plainest table.
+pub fn table_probe() -> Option<Case> {
+    let text = r#"{
+        "title": "A table is created", "clauses": ["TABLE-001"], "tables": { "t": { "settle": false } },
+        "steps": [{ "table": "${t}", "becomes": "ACTIVE" }]
+    }"#;
+    crate::case::load::parse("own/table-probe", "", text).ok()
+}
+
+/// Adds each place at which a finding is wrong.
+fn add_places(
+    checked: &mut Checked<Defect>,
+    finding: &Arc<Finding>,
+    tier: Tier,
+    is_incidental: bool,
+) {
+    let defect = |part| Defect {
+        finding: finding.clone(),
+        part,
+    };
+    for (position, part) in finding.parts.iter().enumerate() {
+        let below = Vec::from_iter(part.key.iter().chain(&part.within).cloned());
+        let whole = (!below.is_empty()).then(|| ITEMS.to_owned());
+        checked.add(
+            whole.into_iter().chain(below).collect(),
+            tier,
+            defect(Some(position)),
+        );
+    }
+    if finding.parts.is_empty() {
+        // Each wrong element is a place of its own, unless timing decides how often it is seen.
+        let address = address(finding);
+        let is_element = !is_incidental && address.iter().any(|it| it == ELEMENT);
+        let numbered = (0..).map(|number| {
+            let name = |it: &String| match it == ELEMENT {
+                true => format!("{it}{number}"),
+                false => it.clone(),
+            };
+            Vec::from_iter(address.iter().map(name))
+        });
+        let mut free = numbered.filter(|it| !is_element || checked.at(it).is_none());
+        let address = free.next().unwrap_or_default();
+        checked.add(address, tier, defect(None));
+    }
+}
+
+/// Where in its response a finding is.
 fn address(finding: &Finding) -> Address {
-    let step = &finding.step;
-    let mut address = vec![match step.index {
-        None if !step.position.is_empty() => format!("{} {}", step.position, step.operation()),
-        _ => step.position.clone(),
-    }];
     let pointer = finding.wildcard_pointer().unwrap_or_default();
     let members = pointer.split('/').skip(1);
+    let lacks_element = matches!(finding.wanted, Wanted::Element(_));
     let is_other_error =
         finding.got.reply().is_some_and(|it| it.error.is_some()) && !finding.is_wrong_rejection();
-    let below: Vec<&str> = match &finding.place {
+    let address: Vec<&str> = match &finding.place {
         _ if finding.got == Got::OtherFormat => vec!["format"],
-        Place::Read(read) if *read != Read::default() => {
-            return [address, vec![format!("{read:?}")]].concat();
-        }
-        _ if step.kind == StepKind::GeneratedWrites && !finding.parts.is_empty() => vec!["writes"],
-        _ if !finding.parts.is_empty() => vec![ITEMS],
+        _ if finding.step.kind == StepKind::Preparation => vec![ELEMENT],
         // Which of several allowed responses comes closest may differ between builds.
         _ if !finding.variants.is_empty() && !finding.is_wrong_status_or_error() => vec![RESPONSE],
-        _ if finding.kind == Kind::NotReturned || finding.wanted == Wanted::ReadableFiles => vec![],
-        Place::Member(_) if !pointer.is_empty() => {
-            [RESPONSE, "body"].into_iter().chain(members).collect()
+        _ if finding.wanted == Wanted::ReadableFiles => vec![],
+        Place::Member(_) if !pointer.is_empty() || lacks_element => {
+            let element = lacks_element.then_some(ELEMENT);
+            [RESPONSE, "body"]
+                .into_iter()
+                .chain(members)
+                .chain(element)
+                .collect()
         }
         Place::Error | Place::Status if is_other_error => vec![RESPONSE],
         Place::Message => vec![RESPONSE, "message"],
@@ -218,13 +241,7 @@ fn address(finding: &Finding) -> Address {
         Place::Rate => vec!["rate"],
         _ => vec![],
     };
-    address.extend(below.into_iter().map(str::to_owned));
-    // Each item that a response lacks is a defect of its own.
-    if let (Wanted::Element(pattern), Some(Tier::Data)) = (&finding.wanted, finding.tier()) {
-        let pattern = mask_volatile(&pattern.json);
-        address.push(pattern.chars().take(PATTERN_CHARS_MAX).collect());
-    }
-    address
+    address.into_iter().map(str::to_owned).collect()
 }
 
 #[cfg(test)]

@@ -59,6 +59,23 @@ pub struct Finding {
     /// All that is wrong with those items, for the comparison with another build. Reports leave it out.
     #[serde(skip)]
     pub parts: Arc<[WrongPart]>,
+    /// Reports leave it out.
+    #[serde(skip)]
+    pub aspect: Aspect,
+}
+
+/// What tells apart the reads of one step that have the same [`Read`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Aspect {
+    #[default]
+    Plain,
+    /// A Query of the lower sort keys, in descending order.
+    Backwards,
+    /// A Query of a local index that asks for all attributes, forwards and backwards.
+    AllAttributes,
+    AllAttributesBackwards,
+    /// A Scan of the table that the step has given to a path.
+    Source,
 }
 
 /// The smallest thing about items that can be wrong by itself: an attribute, an image, an item, or an order.
@@ -104,14 +121,18 @@ pub enum Place {
 }
 
 /// One way of reading a table or one of its indexes. The files of an export count as a Scan.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub struct Read {
     pub by: ReadBy,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index: Option<String>,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub enum ReadBy {
     #[default]
     Scan,
@@ -276,6 +297,7 @@ impl Finding {
             printed: Vec::new(),
             items: Vec::new(),
             parts: Arc::default(),
+            aspect: Aspect::default(),
         }
     }
 

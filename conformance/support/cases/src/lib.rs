@@ -8,7 +8,7 @@
 //!
 //! | stage | modules |
 //! | --- | --- |
-//! | finding | `finding`: what a case has found, as data; `words`: the same for people; `verdict`: the result of a case |
+//! | finding | `finding`: what a case has found, as data; `words`: the same for people; `verdict`: the result of a case, and the checks that it rests on |
 //! | case | [`case`]: the file format; [`bind`]: `${...}` and computed values; [`pattern`]: what a response must match; [`corpus`]: clauses, records and cases |
 //! | judge | `judge`: compares responses and items with a case; `released`: findings in the form of the released API |
 //! | blame | `transcript`: what a case has done to its tables, and what they showed; `blame`: whose fault a wrong item is |

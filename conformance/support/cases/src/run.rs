@@ -37,8 +37,6 @@ pub use schedule::instances::{PathQuestion, run_on_instances};
 pub use schedule::many::judge_many;
 pub use schedule::many::{TargetLost, run_many};
 #[doc(hidden)]
-pub use schedule::summons::Summons;
-#[doc(hidden)]
 pub use steps::call::CALL_WITHIN_S;
 #[doc(hidden)]
 pub use steps::export::EXPORT_WITHIN_S;
@@ -120,8 +118,10 @@ pub struct Shared {
     /// The capabilities that the target is declared not to offer.
     lacks: UnsupportedCapabilities,
     recorder: Option<Arc<Recorder>>,
-    /// If set, only the cases that it asks for run.
-    summons: Option<Arc<Summons>>,
+    /// See [`Self::beside_baseline`].
+    is_beside_baseline: bool,
+    /// How many processes of a started service have ended by themselves.
+    crashes: AtomicUsize,
     /// The cases that may be left out, each with those that replace it together.
     replacements: BTreeMap<String, Vec<String>>,
     /// Whether Lookback has started the service, and will stop it.
@@ -165,10 +165,20 @@ impl Shared {
         }
     }
 
+    /// Says whether the run is compared with that of another build. No request then depends on an earlier verdict, so that both
+    /// get the same work. Any other run leaves out what could only repeat a finding, and files of expectations rely on that.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_summons(self, summons: Option<Arc<Summons>>) -> Self {
-        Self { summons, ..self }
+    pub fn beside_baseline(self, is_beside_baseline: bool) -> Self {
+        Self {
+            is_beside_baseline,
+            ..self
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn crash_count(&self) -> usize {
+        self.crashes.load(Ordering::Relaxed)
     }
 
     /// Names the resources of all cases with this prefix and a shared counter, instead of [`Options::prefix`], so that one

@@ -1,8 +1,7 @@
 //! The result of a case.
 
 pub mod reason;
-
-use std::collections::{BTreeMap, BTreeSet};
+pub mod trail;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -11,6 +10,7 @@ use crate::finding::{Finding, Findings, Kind, Tier};
 use crate::words;
 use reason::ReasonKind;
 pub use reason::{CONTINUED_LATE, CUT_SHORT, NOT_SHOWN};
+pub use trail::Trail;
 
 /// The verdict of a case. A case that passes or fails counts as *attempted*.
 #[derive(
@@ -80,19 +80,6 @@ pub struct CaseResult {
     /// Real time that the case took, in seconds.
     pub took_s: f64,
     pub trail: Trail,
-}
-
-/// How far a case got, so that a step without findings can be told from one that was never judged. No file keeps it.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Trail {
-    /// The positions of the steps after which the case went on as written, each with whether all its checks were made.
-    pub steps: BTreeMap<String, bool>,
-    /// The status and the body of each short response to a call, by the position of its step.
-    pub responses: BTreeMap<String, (u16, serde_json::Value)>,
-    /// What has ended the case, or caused a detour or a retry, without failing it, such as an operation that is not offered.
-    pub refusals: Vec<Finding>,
-    /// The canonical keys of generated items whose history is not the planned one, because a write got the wrong response.
-    pub diverged_keys: BTreeSet<String>,
 }
 
 impl CaseResult {

@@ -1,22 +1,24 @@
-//! The gate of a change against its baseline: the change is worse if it gets something wrong that the baseline gets right.
+//! The gate of a change against its baseline, which gets the same work.
 //!
-//! A command finds *suspects*, which were wrong on the change and right on the baseline. It repeats them on both builds until
-//! [`Turns`] decides, and lists the results in a [`Comparison`], from which the exit status and every report follow.
+//! A command finds *suspects*, which were worse on the change. It repeats them on both builds as the [`Trial`] asks, and lists
+//! the results in a [`Comparison`], from which the exit status and every report follow.
 
 mod page;
 mod text;
+mod trial;
 mod turns;
 
 use std::path::PathBuf;
 
-use lookback_command::{CommandError, counted, print_verbatim};
+use lookback_command::{CommandError, print_verbatim};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::junit::{self, Status, Test};
 use crate::outcome::{FAILED, NOT_JUDGED};
 use crate::{actions, files};
-pub use turns::Turns;
+pub use trial::{Charge, Scope, Trial, Turn};
+pub use turns::Badness;
 
 /// What a difference between the builds means, the most important first.
 #[derive(
@@ -25,10 +27,16 @@ pub use turns::Turns;
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "BaselineStanding")]
 pub enum Standing {
-    /// The change gets it wrong, and the baseline right.
+    /// The change gets it wrong and the baseline right, or the change gets it wrong in more places.
     Worse,
     /// It may be worse, or the change could not be judged where the baseline could.
     Undecided,
+    /// It is worse, and `--accept` lets it pass.
+    Accepted,
+    /// The baseline would be worse than the change.
+    Better,
+    /// Both builds get it wrong. The change does so in other places, but in no more.
+    Different,
     /// It goes wrong at times, and not more surely on the change.
     Unsteady,
     /// The change gets it wrong, and the baseline never got that far.
@@ -42,6 +50,9 @@ impl Standing {
         match self {
             Self::Worse => "got worse",
             Self::Undecided => "not judged",
+            Self::Accepted => "accepted",
+            Self::Better => "got better",
+            Self::Different => "wrong in both",
             Self::Unsteady => "unsteady",
             Self::NewlyVisible => "newly visible",
             Self::LeftOut => "left out",
@@ -64,6 +75,9 @@ pub struct Entry {
     pub standing: Standing,
     /// The cause in one line, without names or times.
     pub title: String,
+    /// The ids of the cases that show it, the plainest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cases: Vec<String>,
     /// Labels and texts that say where the example is, and what the evidence is.
     pub facts: Vec<(String, String)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -78,6 +92,7 @@ impl Entry {
         Self {
             standing,
             title: title.into(),
+            cases: Vec::new(),
             facts: Vec::new(),
             sides: None,
             repeat: None,
@@ -91,6 +106,14 @@ impl Entry {
     }
 }
 
+/// A row of the table of paths that differs between the builds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ChangedRow {
+    pub path: String,
+    pub baseline: String,
+    pub change: String,
+}
+
 /// How a change compares with its baseline. A command that has compared nothing adds an entry that is undecided.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "BaselineComparison")]
@@ -102,6 +125,11 @@ pub struct Comparison {
     pub extent: String,
     /// Within one standing, the most important first.
     pub entries: Vec<Entry>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changed_rows: Vec<ChangedRow>,
+    /// Whether the command does not look for what got better.
+    #[serde(skip)]
+    pub is_one_sided: bool,
 }
 
 /// The files that a user has asked for.
@@ -122,9 +150,16 @@ impl Comparison {
         [self.with(Standing::Worse), self.with(Standing::Undecided)].concat()
     }
 
+    /// The entries that are shown with all their facts.
+    fn in_full(&self) -> Vec<&Entry> {
+        [self.failing(), self.with(Standing::Accepted)].concat()
+    }
+
     /// The other entries, by standing.
     fn passing(&self) -> impl Iterator<Item = (Standing, Vec<&Entry>)> {
         [
+            Standing::Better,
+            Standing::Different,
             Standing::Unsteady,
             Standing::NewlyVisible,
             Standing::LeftOut,
@@ -142,28 +177,38 @@ impl Comparison {
         }
     }
 
-    /// The verdict in one line.
+    /// The verdict and the balance in one line.
     pub fn conclusion(&self) -> String {
-        match self.exit_status() {
-            0 => "passed: the change gets nothing wrong that the baseline gets right".to_owned(),
-            FAILED => format!(
-                "WORSE: the change has {} that the baseline does not have",
-                counted(self.with(Standing::Worse).len(), "defect")
-            ),
-            _ => "NOT JUDGED: the change may be worse than the baseline".to_owned(),
+        let verdict = match self.exit_status() {
+            0 => "passed",
+            FAILED => "WORSE",
+            _ => "NOT JUDGED",
+        };
+        let count = |standing| self.with(standing).len();
+        let mut text = format!("{verdict}: {} worse", count(Standing::Worse));
+        if !self.is_one_sided {
+            text += &format!(", {} better", count(Standing::Better));
         }
+        text += " than the baseline";
+        for standing in [Standing::Undecided, Standing::Accepted] {
+            if count(standing) > 0 {
+                text += &format!("; {} {}", count(standing), standing.label());
+            }
+        }
+        text
     }
 
     /// A test for each entry. What passes although it is wrong appears as skipped.
     pub fn tests(&self, command: &str) -> Vec<Test> {
         let passing = self.passing().flat_map(|(_, entries)| entries);
-        let tests = self.failing().into_iter().chain(passing).map(|entry| Test {
+        let tests = self.in_full().into_iter().chain(passing).map(|entry| Test {
             suite: "against the baseline".to_owned(),
             class: format!("{command}/baseline"),
             name: format!("{}: {}", entry.standing.label(), entry.title),
             status: match entry.standing {
                 Standing::Worse => Status::Unexpected,
                 Standing::Undecided => Status::NotJudged,
+                Standing::Better => Status::Passed,
                 _ => Status::Expected,
             },
             kind: entry.standing.label().to_owned(),

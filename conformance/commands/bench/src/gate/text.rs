@@ -157,6 +157,8 @@ impl GateReport {
                 self.gate.slowdown_pct_max
             ),
             entries,
+            changed_rows: Vec::new(),
+            is_one_sided: true,
         }
     }
 

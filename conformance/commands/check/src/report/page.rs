@@ -20,6 +20,7 @@ use super::paths::Row;
 pub use super::released::page::{text, with_outcome};
 use super::{Judged, Outcome, causes};
 use crate::corpus::Corpus;
+use crate::expectations::Standing;
 
 /// What has decided the outcome of a run, besides its cases.
 #[doc(hidden)]
@@ -39,7 +40,12 @@ pub fn render(
     outcome: &Outcome,
     gate: Gate<'_>,
 ) -> String {
-    let causes = causes::of(&report.cases);
+    // A gate's page is about the change, and the known failures would be nearly all of its weight.
+    let of_change = matches!(gate, Gate::Baseline(_)).then(|| {
+        let is_red = |it: &super::CaseReport| it.standing != Standing::Expected;
+        report.clone().edited(|it| it.cases.retain(is_red))
+    });
+    let causes = causes::of(&of_change.as_ref().unwrap_or(report).cases);
     let changes = before.map(|before| between(before, report));
     let body = html! {
         a.skip href="#cases" { "Skip to the cases" }
@@ -53,9 +59,13 @@ pub fn render(
             (head::levels(&report.levels))
             @if let Some(changes) = &changes { (head::baseline_changes(changes, report)) }
             (head::causes(&causes))
-            div.split {
-                (matrix::render(report))
-                (cases::render(report, corpus, &causes))
+            @if let Some(report) = &of_change {
+                div hidden[report.cases.is_empty()] { (cases::render(report, corpus, &causes)) }
+            } @else {
+                div.split {
+                    (matrix::render(report))
+                    (cases::render(report, corpus, &causes))
+                }
             }
         }
         p.sr-only role="status" {}

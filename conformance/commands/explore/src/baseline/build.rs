@@ -2,10 +2,12 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use futures::{StreamExt as _, TryStreamExt as _};
 use lookback_cases::baseline::Examined;
 use lookback_cases::case::Case;
 use lookback_cases::run::CaseResult;
 use lookback_command::CommandError;
+use lookback_gate::baseline::Scope;
 use lookback_traffic::recovery::Script;
 use lookback_traffic::{program, recovery};
 
@@ -100,10 +102,14 @@ impl Build {
     }
 
     /// The build in a new process, if Lookback starts it. What varies from one process to the next is then chance too.
-    pub(super) async fn renewed(&self) -> Result<Self, CommandError> {
+    pub(super) async fn renewed(&self, scope: Scope) -> Result<Self, CommandError> {
         Ok(Self {
             name: self.name,
-            explorer: self.explorer.renewed().await.map_err(|it| self.error(it))?,
+            explorer: self
+                .explorer
+                .renewed(scope == Scope::Alone)
+                .await
+                .map_err(|it| self.error(it))?,
             pair: self.pair.clone(),
         })
     }
@@ -117,17 +123,17 @@ impl Build {
     }
 
     pub(super) async fn run(&self, samples: &[Sample]) -> Result<Vec<Run>, CommandError> {
-        self.run_within(samples, None).await
+        self.run_all(&Vec::from_iter(samples.iter().map(|it| (it, None))))
+            .await
     }
 
-    /// The results, in the order of the samples. `wait_s_max` replaces `--max-wait` for cases.
-    pub(super) async fn run_within(
+    /// The results, in the order of the samples. The limit beside a sample replaces `--max-wait` for a case.
+    pub(super) async fn run_all(
         &self,
-        samples: &[Sample],
-        wait_s_max: Option<u64>,
+        samples: &[(&Sample, Option<u64>)],
     ) -> Result<Vec<Run>, CommandError> {
-        let wait_s_max = wait_s_max.unwrap_or(self.explorer.settings().wait_s_max);
-        let runs = samples.iter().map(|sample| async move {
+        let runs = samples.iter().map(|(sample, wait_s_max)| async move {
+            let wait_s_max = wait_s_max.unwrap_or(self.explorer.settings().wait_s_max);
             match sample {
                 Sample::Case { case, .. } => {
                     let cases = std::slice::from_ref(&**case);
@@ -141,7 +147,11 @@ impl Build {
                 }
             }
         });
-        futures::future::try_join_all(runs).await
+        let jobs = (self.explorer.instances.count_max).unwrap_or(self.explorer.settings().jobs);
+        futures::stream::iter(runs)
+            .buffered(jobs.max(1))
+            .try_collect()
+            .await
     }
 
     pub(super) async fn run_items(

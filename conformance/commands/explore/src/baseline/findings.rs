@@ -1,24 +1,21 @@
 //! Compares two runs of one sample.
 
-use lookback_cases::baseline::{Address, Examined, Seen};
-use lookback_cases::run::Verdict;
+use lookback_cases::baseline::{CheckId, Defect, Results};
 use lookback_cases::tier::Tier;
 use lookback_cases::words;
-use lookback_gate::baseline::Sides;
+use lookback_gate::baseline::{Badness, Sides, Standing};
 
 use super::build::{Run, Sample};
 use crate::difference::Kind;
 use crate::execute::{Difference, ProgramResult};
 use crate::report::truncate;
 
-/// What the baseline's side says if it has what was expected.
-const RIGHT: &str = "as expected";
-
-/// One thing that a run gets wrong, and another right.
+/// One result that a run gets wrong in places where another does not.
 #[derive(Clone)]
 pub(super) struct Loss {
-    /// It is empty if the run was not judged as far as the other.
-    pub address: Address,
+    pub standing: Standing,
+    /// `None` if the run was not judged as far as the other.
+    pub check: Option<CheckId>,
     /// The index of the step in its case or item program.
     pub step: Option<usize>,
     pub tier: Tier,
@@ -27,157 +24,153 @@ pub(super) struct Loss {
     pub place: String,
     pub clause: Option<String>,
     pub sides: Sides,
+    /// Whether the other run has a result of the check.
+    pub is_compared: bool,
+    /// For an item program, the first wrong place.
+    pub difference: Option<Difference>,
 }
 
-fn title(difference: &Difference) -> String {
-    let cause = &difference.cause;
-    match cause.kind {
-        Kind::Body => format!("{} differs at {}", cause.operation, cause.at),
-        _ => cause.to_string(),
-    }
-}
-
-impl ProgramResult {
-    fn shows(&self, address: &[String]) -> Seen {
-        let mut wholes = (1..address.len()).filter_map(|length| address.get(..length));
-        if self.wrong_parts.contains_key(address) {
-            Seen::Wrong
-        } else if wholes.any(|it| self.wrong_parts.contains_key(it))
-            || !address.get(..2).is_some_and(|it| self.judged.contains(it))
-        {
-            Seen::Unreached
-        } else {
-            Seen::Right
+impl Loss {
+    fn new(title: String, place: &str, [expected, found]: [&str; 2]) -> Self {
+        Self {
+            standing: Standing::Worse,
+            check: None,
+            step: None,
+            tier: Tier::Behaviour,
+            title,
+            place: truncate(place),
+            clause: None,
+            sides: Sides {
+                expected: truncate(expected),
+                baseline: "it gets further".to_owned(),
+                change: truncate(found),
+            },
+            is_compared: true,
+            difference: None,
         }
     }
 
+    fn of_case(defect: &Defect) -> Self {
+        let finding = defect.example();
+        let path = finding.recovery_path();
+        let sides = [&words::wanted_at_place(&finding), &words::got(&finding)];
+        Self {
+            step: finding.step.index,
+            clause: (finding.clause.clone()).or(path.map(|it| it.guarantee_clause().to_owned())),
+            ..Self::new(
+                words::cause(&finding),
+                &words::step(&finding),
+                sides.map(String::as_str),
+            )
+        }
+    }
+
+    fn of_items(difference: &Difference) -> Self {
+        let cause = &difference.cause;
+        let title = match cause.kind {
+            Kind::Body => format!("{} differs at {}", cause.operation, cause.at),
+            _ => cause.to_string(),
+        };
+        let place = format!("{} {}", cause.operation, difference.request);
+        Self {
+            step: Some(difference.step),
+            difference: Some(difference.clone()),
+            ..Self::new(title, &place, [&difference.expected, &difference.found])
+        }
+    }
+}
+
+fn losses_of<D>([run, other]: [&Results<D>; 2], tier: Tier, loss_of: fn(&D) -> Loss) -> Vec<Loss> {
+    let losses = run.differences(other, tier).into_iter().filter_map(|it| {
+        let mut loss = loss_of(it.defects.first()?);
+        let of_other = it
+            .other
+            .and_then(|it| it.defects().first().map(|it| loss_of(it).title));
+        loss.sides.baseline = match (it.other, of_other) {
+            (None, _) => "not reached".to_owned(),
+            (_, None) => "as expected".to_owned(),
+            (_, Some(title)) => format!("wrong in other places: {title}"),
+        };
+        Some(Loss {
+            standing: it.standing,
+            check: Some(it.id.clone()),
+            tier: it.tier,
+            is_compared: it.other.is_some(),
+            ..loss
+        })
+    });
+    losses.collect()
+}
+
+impl ProgramResult {
     fn why_unjudged(&self) -> Option<&str> {
         let throttled =
             (self.indeterminate > 0).then_some("a call was throttled, or the service was gone");
         self.timed_out.as_deref().or(throttled)
     }
-
-    fn parts_seen_as<'a>(
-        &'a self,
-        seen: Seen,
-        other: &'a Self,
-        tier: Tier,
-    ) -> impl Iterator<Item = (&'a Address, &'a Difference)> {
-        let parts = self.wrong_parts.iter();
-        parts.filter(move |(address, it)| it.cause.tier() <= tier && other.shows(address) == seen)
-    }
-}
-
-fn losses_of_case(run: &Examined, other: &Examined, tier: Tier) -> Vec<Loss> {
-    let losses = run.worse_than(other, tier).map(|(address, defect)| {
-        let finding = defect.example();
-        let lesser = other.below(address).next().map(|it| it.example());
-        let path = finding.recovery_path();
-        Loss {
-            address: address.clone(),
-            step: finding.step.index,
-            tier: finding.tier().unwrap_or(tier),
-            title: words::cause(&finding),
-            place: truncate(&words::step(&finding)),
-            clause: (finding.clause.clone()).or(path.map(|it| it.guarantee_clause().to_owned())),
-            sides: Sides {
-                expected: truncate(&words::wanted_at_place(&finding)),
-                baseline: lesser.map_or(RIGHT.to_owned(), |it| {
-                    truncate(&format!("a lesser defect: {}", words::difference(&it)))
-                }),
-                change: truncate(&words::got(&finding)),
-            },
-        }
-    });
-    losses.collect()
-}
-
-fn losses_of_items(run: &ProgramResult, other: &ProgramResult, tier: Tier) -> Vec<Loss> {
-    let losses = run.parts_seen_as(Seen::Right, other, tier);
-    let losses = losses.map(|(address, difference)| {
-        let mut below = other.wrong_parts.iter();
-        let lesser = below.find(|(it, _)| it.starts_with(address));
-        Loss {
-            address: address.clone(),
-            step: Some(difference.step),
-            tier: difference.cause.tier(),
-            title: title(difference),
-            place: truncate(&format!(
-                "{} {}",
-                difference.cause.operation, difference.request
-            )),
-            clause: None,
-            sides: Sides {
-                expected: truncate(&difference.expected),
-                baseline: lesser.map_or(RIGHT.to_owned(), |(_, it)| {
-                    truncate(&format!("a lesser defect: {}", title(it)))
-                }),
-                change: truncate(&difference.found),
-            },
-        }
-    });
-    losses.collect()
 }
 
 impl Run {
-    /// Whether it was judged to its end, and has no defect of this tier or a more severe one.
-    pub fn passes(&self, tier: Tier) -> bool {
+    /// Whether it has a defect of this tier or a more severe one.
+    pub fn has_defect(&self, tier: Tier) -> bool {
         match self {
-            Self::Case(it) => {
-                it.run.verdict == Verdict::Pass && it.defects_up_to(tier).count() == 0
-            }
-            Self::Items(it) => {
-                let mut parts = it.wrong_parts.values();
-                it.why_unjudged().is_none() && parts.all(|it| it.cause.tier() > tier)
-            }
+            Self::Case(it) => !it.results.differences(&Results::default(), tier).is_empty(),
+            Self::Items(it) => !it.results.differences(&Results::default(), tier).is_empty(),
         }
     }
 
-    /// What this run gets wrong and the other right, the most severe and then the earliest first.
+    /// Whether a time-out, a throttle or the like has ended it.
+    pub fn is_indeterminate(&self) -> bool {
+        match self {
+            Self::Case(it) => it.is_indeterminate(),
+            Self::Items(it) => it.why_unjudged().is_some(),
+        }
+    }
+
+    /// Why it lacks results that the other run has, unless a defect is the reason.
+    pub fn why_behind(&self, other: &Self) -> Option<String> {
+        match (self, other) {
+            (Self::Case(run), Self::Case(other)) => run.is_behind(other).then(|| run.why_ended()),
+            (Self::Items(run), Self::Items(other)) => {
+                let is_behind = !run.results.has_come_as_far_as(&other.results);
+                run.why_unjudged().filter(|_| is_behind).map(str::to_owned)
+            }
+            _ => None,
+        }
+    }
+
+    /// What this run gets wrong and the other does not, the most severe and then the earliest first.
     pub fn losses(&self, other: &Self, tier: Tier) -> Vec<Loss> {
-        let (mut losses, why_unjudged) = match (self, other) {
+        let mut losses = match (self, other) {
             (Self::Case(run), Self::Case(other)) => {
-                (losses_of_case(run, other, tier), run.unjudged_beside(other))
+                losses_of([&run.results, &other.results], tier, Loss::of_case)
             }
             (Self::Items(run), Self::Items(other)) => {
-                let is_behind = !other.judged.is_subset(&run.judged);
-                let why = run.why_unjudged().filter(|_| is_behind);
-                (losses_of_items(run, other, tier), why)
+                losses_of([&run.results, &other.results], tier, Loss::of_items)
             }
-            _ => (Vec::new(), None),
+            _ => Vec::new(),
         };
         losses.sort_by_key(|it| (it.tier, it.step));
         // A defect that ends the run says more than that it has ended.
-        let why_unjudged = why_unjudged.filter(|_| losses.is_empty());
-        losses.extend(why_unjudged.map(|why| Loss {
-            address: Vec::new(),
-            step: None,
-            tier: Tier::Behaviour,
-            title: "a program ends without a verdict, and only on the change".to_owned(),
-            place: String::new(),
-            clause: None,
-            sides: Sides {
-                expected: "a verdict on every step".to_owned(),
-                baseline: "it gets further".to_owned(),
-                change: truncate(why),
-            },
+        let is_worse = losses.iter().any(|it| it.standing == Standing::Worse);
+        losses.extend(self.why_behind(other).filter(|_| !is_worse).map(|why| {
+            let title = "a program ends without a verdict, and only on the change";
+            Loss::new(title.to_owned(), "", ["a verdict on every step", &why])
         }));
         losses
     }
 
-    /// The tiers and titles of the defects at places that the baseline has never reached.
-    pub fn newly_visible(&self, baseline: &Self, tier: Tier) -> Vec<(Tier, String)> {
-        match (self, baseline) {
-            (Self::Case(run), Self::Case(baseline)) => run
-                .defects_up_to(tier)
-                .filter(|(address, it)| baseline.shows(run, address, it) == Seen::Unreached)
-                .filter_map(|(_, it)| Some((it.finding.tier()?, words::cause(&it.finding))))
-                .collect(),
-            (Self::Items(run), Self::Items(baseline)) => run
-                .parts_seen_as(Seen::Unreached, baseline, tier)
-                .map(|(_, it)| (it.cause.tier(), title(it)))
-                .collect(),
-            _ => Vec::new(),
+    /// How bad this repetition is in what `loss` is about. `first` has the runs that have shown it, the baseline's first.
+    pub fn badness(&self, loss: &Loss, first: &[Self; 2], tier: Tier) -> Option<Badness> {
+        match (&loss.check, self, first) {
+            (None, ..) => Some(Badness::of(self.why_behind(&first[0]).is_some())),
+            (Some(id), Self::Case(run), [Self::Case(baseline), Self::Case(change)]) => {
+                (run.results).badness_beyond(id, [&baseline.results, &change.results], tier)
+            }
+            (Some(id), Self::Items(run), [Self::Items(baseline), Self::Items(change)]) => {
+                (run.results).badness_beyond(id, [&baseline.results, &change.results], tier)
+            }
+            _ => None,
         }
     }
 
@@ -187,18 +180,16 @@ impl Run {
             (Self::Case(run), Self::Case(other), Sample::Case { program, .. }) => {
                 let origins = program.iter().flat_map(|it| it.1.origins()).enumerate();
                 let recoveries = origins.filter(|(_, it)| it.compares_items && !it.may_be_empty);
-                let positions = recoveries.map(|(index, _)| format!("steps/{index}"));
-                positions
-                    .filter(|at| {
-                        [run, other]
-                            .iter()
-                            .all(|it| it.run.trail.steps.contains_key(at))
-                    })
+                let checks =
+                    recoveries.map(|(index, _)| CheckId::of_step(format!("steps/{index}")));
+                checks
+                    .filter(|it| run.results.is_comparable(it, &other.results))
                     .count()
             }
             (Self::Items(run), Self::Items(other), Sample::Items { program, .. }) => {
-                let common = run.judged.intersection(&other.judged).count();
-                common.saturating_sub(program.tables.len())
+                let checks = run.results.checks.keys();
+                let common = checks.filter(|it| other.results.checks.contains_key(it));
+                common.count().saturating_sub(program.tables.len())
             }
             _ => 0,
         };

@@ -33,9 +33,10 @@ impl Builds<'_> {
         command: &str,
     ) -> Result<Vec<Saved>, CommandError> {
         let mut worse = std::mem::take(&mut self.state().worse);
-        worse.sort_by_key(|it| it.loss.tier);
-        let shrinks = worse
-            .iter_mut()
+        worse.sort_by_key(|(it, _)| it.loss.tier);
+        // No single program shows what needs the whole run.
+        let shrinks = (worse.iter_mut())
+            .filter_map(|(suspect, needs_whole_run)| (!*needs_whole_run).then_some(suspect))
             .take(options.findings_max)
             .map(|suspect| async {
                 let (name, text) = match suspect.sample {
@@ -61,11 +62,11 @@ impl Builds<'_> {
 
     /// The loss of this cause that a sample shows, given its run on the change.
     async fn loss_like(&self, like: &Loss, sample: &Sample, change: &Run) -> Option<Loss> {
-        (!change.passes(like.tier)).then_some(())?;
+        change.has_defect(like.tier).then_some(())?;
         let samples = std::slice::from_ref(sample);
         let baseline = self.baseline.run(samples).await.ok()?.pop()?;
         let mut losses = change.losses(&baseline, like.tier).into_iter();
-        losses.find(|it| it.title == like.title)
+        losses.find(|it| it.standing == Standing::Worse && it.title == like.title)
     }
 
     /// The name and the text of the case file. The suspect gets the loss of that case.
@@ -119,10 +120,10 @@ impl Builds<'_> {
             let result = self.change.run_items(&program).await.ok()?;
             let (sample, run) = (
                 Sample::Items { program, number },
-                Run::Items(Box::new(result.clone())),
+                Run::Items(Box::new(result)),
             );
             let loss = self.loss_like(like, &sample, &run).await?;
-            Some((result.wrong_parts.get(&loss.address)?.clone(), loss))
+            Some((loss.difference.clone()?, loss))
         };
         let stops = || {
             self.is_late()

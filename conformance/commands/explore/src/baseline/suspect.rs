@@ -1,213 +1,253 @@
-//! Repeats on both builds what was wrong on the change and right on the baseline, until it is clear whether chance is the reason.
+//! Repeats on both builds what the [trial](lookback_gate::baseline::Trial) asks for.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_cases::tier::Tier;
 use lookback_command::CommandError;
-use lookback_gate::baseline::{Entry, Standing, Turns};
+use lookback_gate::baseline::{Badness, Charge, Entry, Scope, Standing, Turn};
 
-use super::Builds;
 use super::build::{Run, Sample};
 use super::findings::Loss;
+use super::{Build, Builds, State};
 
-/// Enough for a defect that strikes in one call of three.
-const TURNS_MAX: usize = 60;
-/// What has not come back in so many turns is given up, unless it is wrong data. Once the time is up, everything is.
-const TURNS_MIN: usize = 12;
+/// How often one turn runs the sample of a suspect that has stayed away from a turn. The worst run counts.
+const RARE_RUNS: usize = 3;
 
+/// A sample of the search, with its runs on the baseline and on the change.
+pub(super) struct Sent {
+    pub sample: Sample,
+    /// The limit of its waits, if that is not `--max-wait`.
+    pub wait_s_max: Option<u64>,
+    pub runs: [Run; 2],
+}
+
+#[derive(Clone)]
 pub(super) struct Suspect {
+    /// Its sample, up to its step.
     pub sample: Sample,
     pub loss: Loss,
-    /// The baseline's run that raised the suspicion. The turns of both builds are measured against it alike, so that a known
-    /// defect of the same step counts for neither.
-    first: Arc<Run>,
-    /// The turns with the very same loss, which a known defect that strikes by chance cannot hide.
-    same: Turns,
-    /// The turns with any loss in that step, because a defect may strike another item each time.
-    alike: Turns,
-    /// Including those in which a build was not judged.
-    attempts: usize,
+    /// The position of its sample in [`State::sent`].
+    number: usize,
+    first: Arc<Sent>,
+    pub evidence: String,
 }
 
 impl Suspect {
-    /// One suspect for each cause.
-    pub fn all_of(sample: &Sample, change: &Run, baseline: Run, tier: Tier) -> Vec<Self> {
-        let (mut losses, mut titles) = (change.losses(&baseline, tier), BTreeSet::new());
-        losses.retain(|it| titles.insert(it.title.clone()));
-        let first = Arc::new(baseline);
-        let suspects = losses.into_iter().map(|loss| Self {
-            sample: sample.up_to(loss.step),
+    pub fn new(loss: Loss, number: usize, first: Arc<Sent>) -> Self {
+        let is_at_step = loss.check.as_ref().is_some_and(|it| !it.is_incidental());
+        Self {
+            sample: first.sample.up_to(loss.step.filter(|_| is_at_step)),
             loss,
-            first: first.clone(),
-            same: Turns::default(),
-            alike: Turns::default(),
-            attempts: 0,
-        });
-        suspects.collect()
-    }
-
-    /// Whether a run has the same loss, and one in the same step. `None` if it has not got that far.
-    fn seen_in(&self, run: &Run, tier: Tier) -> Option<(bool, bool)> {
-        let (losses, address) = (run.losses(&self.first, tier), &self.loss.address);
-        let is_alike =
-            |it: &Loss| it.address.first() == address.first() && it.tier <= self.loss.tier;
-        let is_same = |it: &Loss| is_alike(it) && address.starts_with(&it.address);
-        let has_ended = |it: &Loss| it.address.is_empty();
-        match losses.iter().any(is_alike) {
-            false if losses.iter().any(has_ended) => None,
-            is_wrong => Some((losses.iter().any(is_same), is_wrong)),
+            number,
+            first,
+            evidence: String::new(),
         }
     }
 
-    fn note(&mut self, baseline: &Run, change: &Run, tier: Tier) {
-        self.attempts += 1;
-        let seen = self.seen_in(baseline, tier).zip(self.seen_in(change, tier));
-        if let Some((baseline, change)) = seen {
-            self.same.note(baseline.0, change.0);
-            self.alike.note(baseline.1, change.1);
-        }
-    }
-
-    /// Whether it has had turns, and was wrong in each, on the change alone.
-    fn has_always_recurred(&self) -> bool {
-        self.attempts > 0
-            && self.same.wrong_on_change == self.attempts
-            && self.same.wrong_on_baseline == 0
-    }
-
-    /// `None` while it needs more turns. `is_known_unsteady` says that the baseline has shown its cause at times.
-    fn standing(&self, count: usize, is_known_unsteady: bool, is_late: bool) -> Option<Standing> {
-        // Each suspect has two ways to be worse.
-        let [same, alike] = [self.same, self.alike].map(|it| it.standing(2 * count));
-        let is_steady = same.is_none() && self.same.wrong_on_change == self.same.count;
-        let has_recurred = self.alike.wrong_on_change > 0;
-        let is_data = self.loss.tier == Tier::Data;
-        let turns_max = match !is_late && (is_data || has_recurred) {
-            true => TURNS_MAX,
-            false => TURNS_MIN,
-        };
-        if [same, alike].contains(&Some(Standing::Worse)) {
-            // Slow is not wrong.
-            Some(match self.loss.address.is_empty() {
-                true => Standing::Undecided,
-                false => Standing::Worse,
-            })
-        } else if !is_steady && (alike.is_some() || is_known_unsteady) {
-            Some(Standing::Unsteady)
-        } else {
-            (self.attempts >= turns_max).then_some(match is_data || is_steady {
-                true => Standing::Undecided,
-                false => Standing::Unsteady,
-            })
+    fn charge(&self) -> Charge {
+        match (&self.loss.check, self.loss.tier) {
+            (None, _) => Charge::NoVerdict,
+            (_, Tier::Data) => Charge::Grave,
+            _ => Charge::Defect,
         }
     }
 
     pub fn entry(&self, standing: Standing) -> Entry {
-        let turns = match self.alike.wrong_on_baseline {
-            1.. if standing != Standing::Unsteady => self.same,
-            _ => self.alike,
-        };
-        let mut entry = Entry::new(standing, &self.loss.title);
-        entry.sides = Some(self.loss.sides.clone());
-        let saved = match &self.sample {
+        let entry = self.loss.entry(standing, &self.sample);
+        entry.with("evidence", &self.evidence)
+    }
+}
+
+impl Loss {
+    pub(super) fn entry(&self, standing: Standing, sample: &Sample) -> Entry {
+        let mut entry = Entry::new(standing, &self.title);
+        let mut sides = self.sides.clone();
+        if standing == Standing::Better {
+            std::mem::swap(&mut sides.baseline, &mut sides.change);
+        }
+        entry.sides = Some(sides);
+        let saved = match sample {
             Sample::Case { case, program } if program.is_none() => case.id.as_str(),
             _ => "",
         };
-        let clause = self.loss.clause.as_deref().unwrap_or_default();
-        let facts = [
-            ("case", saved),
-            ("step", &self.loss.place),
-            ("clause", clause),
-            ("evidence", &turns.words()),
-        ];
-        let facts = facts.into_iter().filter(|(_, text)| !text.is_empty());
+        let clause = self.clause.as_deref().unwrap_or_default();
+        let facts = [("case", saved), ("step", &self.place), ("clause", clause)].into_iter();
+        let facts = facts.filter(|(_, text)| !text.is_empty());
         facts.fold(entry, |entry, (label, text)| entry.with(label, text))
+    }
+}
+
+impl State {
+    /// Passes the waiting suspects to the trial. While one with the same cause recurs, another would only cost time.
+    fn admit(&mut self, keeps_going: bool) {
+        for suspect in std::mem::take(&mut self.waiting) {
+            let title = &suspect.loss.title;
+            let is_needless = match suspect.charge() {
+                _ if self.trial.is_red() && !keeps_going => true,
+                Charge::NoVerdict => self.has(Standing::Undecided, title),
+                _ => self.has(Standing::Worse, title),
+            };
+            let is_promising = |key| !self.trial.is_rare(key) && !self.trial.needs_whole_run(key);
+            let mut open = self.open.iter();
+            if open.any(|(key, it)| it.loss.title == *title && is_promising(key)) {
+                self.waiting.push(suspect);
+            } else if !is_needless {
+                self.suspect_count += 1;
+                self.trial
+                    .raise(self.suspect_count, suspect.charge(), Scope::Alone);
+                self.open.insert(self.suspect_count, suspect);
+            }
+        }
+    }
+
+    /// Makes entries of the suspects that have their standing.
+    fn close(&mut self) {
+        for (key, mut suspect) in std::mem::take(&mut self.open) {
+            let Some(standing) = self.trial.standing(&key) else {
+                self.open.insert(key, suspect);
+                continue;
+            };
+            suspect.evidence = self.trial.evidence(&key);
+            let is_new = !self.has(standing, &suspect.loss.title);
+            self.add(suspect.loss.tier, suspect.entry(standing));
+            self.acquitted.extend(
+                (standing == Standing::Unsteady)
+                    .then(|| (suspect.number, suspect.loss.check.clone())),
+            );
+            if standing == Standing::Worse && is_new {
+                let needs_whole_run = self.trial.needs_whole_run(&key);
+                self.worse.push((suspect, needs_whole_run));
+            }
+        }
     }
 }
 
 impl Builds<'_> {
     /// Decides about every suspect, until the search has ended.
     pub(super) async fn take_turns(&self) -> Result<(), CommandError> {
-        let (mut open, mut count) = (Vec::new(), 0);
         while !self.control.ended.load(Ordering::Relaxed) {
             let has_searched = self.has_searched.load(Ordering::Relaxed);
-            count += self.admit(&mut open);
-            if open.is_empty() && has_searched {
-                break;
-            } else if open.is_empty() {
-                self.news.notified().await;
-                continue;
+            let turn = {
+                let mut state = self.state();
+                state.close();
+                state.admit(self.plan.keeps_going);
+                let recurs = state
+                    .open
+                    .keys()
+                    .any(|it| state.trial.has_always_recurred(it));
+                self.is_search_paused
+                    .send_replace(recurs && !self.plan.keeps_going && !state.trial.is_red());
+                state.trial.next_turns(1, has_searched).pop()
+            };
+            match turn {
+                Some(turn) => self.take_turn(&turn).await?,
+                None if has_searched => break,
+                None => self.news.notified().await,
             }
-            self.take_turn(&mut open).await?;
-            let mut state = self.state();
-            for suspect in std::mem::take(&mut open) {
-                let is_known_unsteady = state.shown_by_both.contains(&suspect.loss.title);
-                let Some(standing) = suspect.standing(count, is_known_unsteady, self.is_late())
-                else {
-                    open.push(suspect);
-                    continue;
-                };
-                if suspect.alike.wrong_on_baseline > 0 {
-                    state.shown_by_both.insert(suspect.loss.title.clone());
-                }
-                let is_new = !state.has(standing, &suspect.loss.title);
-                state.add(suspect.loss.tier, suspect.entry(standing));
-                if standing == Standing::Worse && is_new {
-                    state.worse.push(suspect);
-                }
-            }
-            // The verdict stands, and a suspect that strikes by chance could take minutes more.
-            if !state.worse.is_empty() && (!self.plan.keeps_going || self.is_late()) {
-                state.waiting.clear();
-                open.retain(Suspect::has_always_recurred);
-            }
-            let pauses = !self.plan.keeps_going && open.iter().any(Suspect::has_always_recurred);
-            self.is_search_paused.send_replace(pauses);
         }
         self.is_search_paused.send_replace(false);
         Ok(())
     }
 
-    /// Moves waiting suspects to the open ones, and returns their number. One suspect stands for its cause, unless that is unsteady.
-    fn admit(&self, open: &mut Vec<Suspect>) -> usize {
-        let (mut state, before) = (self.state(), open.len());
-        if !self.plan.keeps_going && !state.worse.is_empty() {
-            return 0;
+    async fn take_turn(&self, turn: &Turn<usize>) -> Result<(), CommandError> {
+        let suspects = {
+            let state = self.state();
+            let suspects = turn.suspects.iter().filter_map(|key| {
+                let run_count = if state.trial.is_rare(key) {
+                    RARE_RUNS
+                } else {
+                    1
+                };
+                Some((*key, state.open.get(key)?.clone(), run_count))
+            });
+            Vec::from_iter(suspects)
+        };
+        let pairs = match turn.scope {
+            Scope::Alone => self.repeat_alone(&suspects).await?,
+            Scope::WholeRun => self.repeat_all(&suspects).await?,
+        };
+        let (mut state, mut pairs) = (self.state(), pairs.into_iter());
+        for (key, ..) in &suspects {
+            state.trial.note(key, turn.scope, pairs.next().flatten());
         }
-        for suspect in std::mem::take(&mut state.waiting) {
-            let title = &suspect.loss.title;
-            if state.has(Standing::Worse, title) || state.has(Standing::Undecided, title) {
-                continue;
-            }
-            let is_taken = open.iter().any(|it| it.loss.title == *title);
-            match is_taken && !state.shown_by_both.contains(title) {
-                true => state.waiting.push(suspect),
-                false => open.push(suspect),
-            }
-        }
-        open.len() - before
+        Ok(())
     }
 
-    async fn take_turn(&self, open: &mut [Suspect]) -> Result<(), CommandError> {
-        let samples = Vec::from_iter(open.iter().map(|it| it.sample.clone()));
-        let run = async |build: &super::Build| {
-            let build = build.renewed().await?;
-            let runs = build.run(&samples).await?;
+    /// Runs samples on new processes of both builds. `None` if a clock has stood.
+    async fn on_both(
+        &self,
+        scope: Scope,
+        samples: &[(&Sample, Option<u64>)],
+    ) -> Result<Option<[Vec<Run>; 2]>, CommandError> {
+        let run = async |build: &Build| {
+            let build = build.renewed(scope).await?;
+            let runs = build.run_all(samples).await?;
             let has_followed = build.explorer.clock_error().await.is_none();
             Ok::<_, CommandError>(has_followed.then_some(runs))
         };
         let (on_baseline, on_change) = futures::try_join!(run(self.baseline), run(self.change))?;
-        match on_baseline.zip(on_change) {
-            Some((on_baseline, on_change)) => {
-                for ((suspect, baseline), change) in open.iter_mut().zip(on_baseline).zip(on_change)
-                {
-                    suspect.note(&baseline, &change, self.tier);
-                }
-            }
-            None => open.iter_mut().for_each(|it| it.attempts += 1),
-        }
-        Ok(())
+        Ok(on_baseline.zip(on_change).map(Into::into))
+    }
+
+    async fn repeat_alone(
+        &self,
+        suspects: &[(usize, Suspect, usize)],
+    ) -> Result<Vec<Option<[Badness; 2]>>, CommandError> {
+        let samples = suspects
+            .iter()
+            .flat_map(|(_, it, count)| vec![(&it.sample, None); *count]);
+        let Some(runs) = self.on_both(Scope::Alone, &Vec::from_iter(samples)).await? else {
+            return Ok(Vec::new());
+        };
+        let mut runs = runs.map(Vec::into_iter);
+        let pairs = suspects.iter().map(|(_, suspect, count)| {
+            let badness = |run: Run| run.badness(&suspect.loss, &suspect.first.runs, self.tier);
+            let [baseline, change] = runs
+                .each_mut()
+                .map(|it| it.take(*count).filter_map(badness).max());
+            Some([baseline?, change?])
+        });
+        Ok(pairs.collect())
+    }
+
+    /// Repeats the search up to the last of these suspects. What wears out strikes other programs in each run, so any loss counts
+    /// that is as severe as the suspect's, and has not been acquitted.
+    async fn repeat_all(
+        &self,
+        suspects: &[(usize, Suspect, usize)],
+    ) -> Result<Vec<Option<[Badness; 2]>>, CommandError> {
+        let count = suspects.iter().map(|it| it.1.number + 1).max().unwrap_or(0);
+        let sent = Vec::from_iter(self.state().sent.iter().take(count).cloned());
+        let samples = Vec::from_iter(sent.iter().map(|it| (&it.sample, it.wait_s_max)));
+        let Some(runs) = self.on_both(Scope::WholeRun, &samples).await? else {
+            return Ok(Vec::new());
+        };
+        let state = self.state();
+        let losses = runs.map(|runs| {
+            let losses = runs
+                .iter()
+                .zip(&sent)
+                .enumerate()
+                .flat_map(|(number, (run, first))| {
+                    let mut losses = run.losses(&first.runs[0], self.tier);
+                    losses.retain(|it| {
+                        it.standing == Standing::Worse
+                            && !state.acquitted.contains(&(number, it.check.clone()))
+                    });
+                    losses
+                });
+            Vec::from_iter(losses)
+        });
+        let pairs = suspects.iter().map(|(_, Suspect { loss, .. }, _)| {
+            let is_alike =
+                |it: &&Loss| it.check.is_some() == loss.check.is_some() && it.tier <= loss.tier;
+            Some(
+                losses
+                    .each_ref()
+                    .map(|it| Badness([it.iter().filter(is_alike).count(), 0, 0])),
+            )
+        });
+        Ok(pairs.collect())
     }
 }

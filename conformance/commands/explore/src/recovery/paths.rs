@@ -38,7 +38,7 @@ enum Shown {
 
 impl Execution {
     fn has_reached(&self, step: usize) -> bool {
-        self.run.trail.steps.contains_key(&format!("steps/{step}"))
+        self.run.trail.has_passed(&format!("steps/{step}"))
     }
 
     /// What was judged, as far as the `gate` takes the program's findings. A recovery that may be empty proves nothing by passing.

@@ -1,15 +1,15 @@
-//! The result of a trial, as the entries of a comparison.
+//! What has become of the suspects, as the entries of a comparison.
 
 use std::cmp::Reverse;
 
 use lookback_command::counted;
 use lookback_gate::baseline::{Entry, Sides, Standing};
 
-use super::{Defect, Shown, Subject, Suspect, Trial};
+use super::{Defect, Shown, Subject, Suspect, Suspects};
 use crate::report::shown::{NAMED_TIME, PATHS};
 
 impl Subject {
-    pub(super) fn title(&self) -> String {
+    pub fn title(&self) -> String {
         match self {
             Self::Cause(cause) => cause.clone(),
             Self::Path(path) => format!("{path}: the change brings back no item"),
@@ -33,17 +33,9 @@ pub(super) fn what_went_right(baseline: &Shown, defect: &Defect) -> String {
 }
 
 impl Suspect {
-    fn entry(&self, subject: &Subject, standing: Standing) -> Entry {
+    fn entry(&self, subject: &Subject, standing: Standing, evidence: String) -> Entry {
         let (rule, facts) = self.defect.witness.clone().unzip();
-        let turns = match subject {
-            Subject::Path(_) => format!(
-                "the baseline showed it in {} of {}",
-                self.turns.wrong_on_change,
-                counted(self.turns.count, "repetition")
-            ),
-            _ => self.turns.words(),
-        };
-        let mut entry = Entry::new(standing, subject.title()).with("evidence", turns);
+        let mut entry = Entry::new(standing, subject.title()).with("evidence", evidence);
         entry.facts.extend(
             facts
                 .into_iter()
@@ -61,7 +53,7 @@ impl Suspect {
     }
 }
 
-impl Trial {
+impl Suspects {
     /// How much was compared.
     pub fn extent(&self) -> String {
         let paths = self.common_paths();
@@ -78,33 +70,42 @@ impl Trial {
     }
 
     /// `None` for a suspect that is not worth a line.
-    fn standing(&self, subject: &Subject, suspect: &Suspect) -> Option<Standing> {
-        Some(match (subject, suspect.standing) {
-            (Subject::Cause(_), Some(standing)) => standing,
-            (Subject::Cause(_), None) if suspect.defect.is_wrong_data => Standing::Undecided,
-            (Subject::Cause(_), None) => Standing::Unsteady,
+    fn standing(&self, subject: &Subject) -> Option<Standing> {
+        let standing = self.trial.standing(subject).unwrap_or(Standing::Undecided);
+        match (subject, standing) {
+            (Subject::Cause(_), _) => Some(standing),
             // What is missing or incomplete beside a sure defect is as a rule its consequence.
-            _ if self.is_worse() => return None,
-            (_, Some(Standing::Worse)) => Standing::Undecided,
-            (Subject::Path(_), Some(_)) => return None,
-            // The baseline has not shown it again either, so its first run was lucky.
-            (Subject::Path(_), None) if suspect.turns.wrong_on_change == 0 => Standing::LeftOut,
-            (Subject::Path(_), None) => Standing::Undecided,
-            (Subject::Unjudged, _) => Standing::Unsteady,
-        })
+            _ if self.trial.is_red() => None,
+            // A run takes each path by chance.
+            (Subject::Path(_), Standing::Unsteady) => None,
+            _ => Some(standing),
+        }
+    }
+
+    /// The causes of the baseline's first run that the change has reached, and has never shown.
+    fn repairs(&self) -> impl Iterator<Item = Entry> {
+        let [baseline, change] = &self.first;
+        let defects = baseline.defects.iter();
+        let repaired =
+            defects.filter(|(cause, it)| !self.causes[1].contains(*cause) && change.reaches(it));
+        repaired
+            .map(|(cause, it)| Entry::new(Standing::Better, cause).with("baseline", &it.example))
     }
 
     /// Every difference between the builds, and what could not be compared.
     pub fn entries(&self) -> Vec<Entry> {
         let [baseline, change] = &self.first;
         let mut suspects = Vec::from_iter(&self.suspects);
-        suspects.sort_by_key(|(_, it)| Reverse(it.defect.is_wrong_data));
-        let mut entries = Vec::from_iter(
-            suspects
-                .into_iter()
-                .filter_map(|(subject, it)| Some(it.entry(subject, self.standing(subject, it)?))),
-        );
-        if self.common_paths().is_empty() && !self.is_worse() {
+        suspects.sort_by_key(|(_, it)| Reverse(it.defect.is_grave));
+        let mut entries = Vec::from_iter(suspects.into_iter().filter_map(|(subject, it)| {
+            Some(it.entry(
+                subject,
+                self.standing(subject)?,
+                self.trial.evidence(subject),
+            ))
+        }));
+        entries.extend(self.repairs());
+        if self.common_paths().is_empty() && !self.trial.is_red() {
             let title = "no path brought back an item on both builds";
             entries.push(self.with_reasons(Entry::new(Standing::Undecided, title)));
         }
@@ -128,9 +129,12 @@ impl Trial {
             if self.suspects.contains_key(&Subject::Cause(cause.clone())) {
                 continue;
             }
-            if self.on_baseline.contains(cause) {
+            if self.causes[0].contains(cause) {
                 shared.push(cause.as_str());
                 examples.push(format!("{cause}: {}", defect.example.replace('\n', " ")));
+            } else if defect.is_grave && baseline.has_no_verdict_on(defect) {
+                let title = format!("{cause}, where the baseline has no verdict");
+                entries.push(self.with_reasons(Entry::new(Standing::Undecided, title)));
             } else {
                 let entry = Entry::new(Standing::NewlyVisible, cause);
                 entries.push(entry.with("change", &defect.example));

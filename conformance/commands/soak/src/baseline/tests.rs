@@ -1,4 +1,4 @@
-use lookback_gate::baseline::Comparison;
+use lookback_gate::baseline::{Comparison, Standing};
 
 use super::*;
 
@@ -12,7 +12,7 @@ fn run(paths: &[(&str, bool)]) -> Shown {
     for (path, is_wrong) in paths {
         shown.paths.insert(path.to_string(), 1);
         let defect = Defect {
-            is_wrong_data: true,
+            is_grave: true,
             needs: [path.to_string()].into(),
             ..Defect::default()
         };
@@ -24,9 +24,9 @@ fn run(paths: &[(&str, bool)]) -> Shown {
 
 /// The exit status, the number of turns, and the standings other than `LeftOut`. Pair 0 is the first one.
 fn gate(pair: impl Fn(usize) -> [Shown; 2]) -> (u8, usize, Vec<Standing>) {
-    let mut trial = Trial::new(pair(0));
-    while !trial.open_titles().is_empty() {
-        trial.note_turn(&pair(trial.turn_count + 1));
+    let mut trial = Suspects::new(pair(0));
+    while let Some(turn) = trial.next_turn() {
+        trial.note_turn(&turn, &pair(trial.turn_count + 1));
     }
     let comparison = Comparison {
         entries: trial.entries(),
@@ -44,7 +44,10 @@ fn backups(wrong: [bool; 2]) -> [Shown; 2] {
 #[test]
 fn the_same_defect_and_a_repair_pass_without_a_turn() {
     assert_eq!(gate(|_| backups([true, true])), (0, 0, vec![]));
-    assert_eq!(gate(|_| backups([true, false])), (0, 0, vec![]));
+    assert_eq!(
+        gate(|_| backups([true, false])),
+        (0, 0, vec![Standing::Better])
+    );
 }
 
 #[test]
@@ -60,7 +63,7 @@ fn what_both_show_at_times_passes_and_wrong_data_that_stays_undecided_does_not()
     let unsteady = gate(|turn| backups([turn == 3, turn != 3]));
     assert_eq!(unsteady, (0, 3, vec![Standing::Unsteady]));
     let once = gate(|turn| backups([false, turn == 0]));
-    assert_eq!(once, (3, 8, vec![Standing::Undecided]));
+    assert_eq!(once, (3, 9, vec![Standing::Undecided]));
 }
 
 #[test]
@@ -90,8 +93,20 @@ fn a_path_that_the_change_no_longer_shows_is_not_judged() {
             _ => [both(), run(&[(BACKUP, false), (RESTORE, is_wrong)])],
         })
     };
-    assert_eq!(after_a_miss(false), (0, 1, vec![]));
+    assert_eq!(after_a_miss(false), (0, 5, vec![]));
     assert_eq!(after_a_miss(true).0, 1);
+}
+
+#[test]
+fn a_path_without_a_verdict_on_the_baseline_hides_no_wrong_items() {
+    let pair = |is_wrong| {
+        let baseline = Shown {
+            unjudged: vec!["a time-out".to_owned()],
+            ..run(&[(BACKUP, false)])
+        };
+        [baseline, run(&[(BACKUP, false), (RESTORE, is_wrong)])]
+    };
+    assert_eq!((gate(|_| pair(true)).0, gate(|_| pair(false)).0), (3, 0));
 }
 
 #[test]

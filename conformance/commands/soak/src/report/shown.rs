@@ -32,6 +32,8 @@ pub struct Shown {
     pub(crate) features: BTreeSet<String>,
     /// Why checks were not completed.
     pub(crate) unjudged: Vec<String>,
+    /// Whether the build has shown that it does not offer a feature.
+    pub(crate) lacks_a_feature: bool,
 }
 
 /// A cause, as one run has shown it.
@@ -40,7 +42,8 @@ pub(crate) struct Defect {
     pub example: String,
     /// The rule that the example breaks, and the facts of its witness.
     pub witness: Option<(String, Vec<String>)>,
-    pub is_wrong_data: bool,
+    /// Whether it is wrong data or a crash.
+    pub is_grave: bool,
     /// The paths and features without which a run cannot show it.
     pub needs: BTreeSet<String>,
     /// The causes beside which a run cannot show it.
@@ -71,6 +74,17 @@ impl Shown {
         !self.features.is_empty()
             && defect.needs.iter().all(has)
             && !(defect.hidden_by.iter()).any(|it| self.defects.contains_key(it))
+    }
+
+    /// Whether a path that the defect needs has neither brought back items nor failed, although the build offers it.
+    pub(crate) fn has_no_verdict_on(&self, defect: &Defect) -> bool {
+        let is_open = |need: &String| {
+            let is_of_path = |path: &&&str| need.contains(**path);
+            let mut known =
+                (self.paths.keys()).chain(self.defects.values().flat_map(|it| &it.needs));
+            (PATHS.iter().find(is_of_path)).is_some_and(|path| !known.any(|it| it.contains(path)))
+        };
+        !self.unjudged.is_empty() && !self.lacks_a_feature && defect.needs.iter().any(is_open)
     }
 
     /// Of two examples of a cause, keeps the one that more builds reach, and else the first.
@@ -143,7 +157,7 @@ impl Sources<'_> {
         Defect {
             example: violation.witness.summary.clone(),
             witness: Some((violation.about().to_owned(), words)),
-            is_wrong_data: Harm::of(violation) == Harm::WrongData,
+            is_grave: Harm::of(violation) == Harm::WrongData,
             needs,
             hidden_by: hiding.map(|it| format!("{it}: {WRONG_ITEMS}")).collect(),
         }
@@ -194,7 +208,7 @@ impl Report {
         for wrong in self.wrong_items() {
             let defect = Defect {
                 example: wrong.to_string(),
-                is_wrong_data: true,
+                is_grave: true,
                 needs: sources.needs_of_artefact(wrong.artefact),
                 ..Defect::default()
             };
@@ -202,10 +216,10 @@ impl Report {
                 shown.add(cause, defect.clone());
             }
         }
-        let mut add = |cause: String, example: &str, needs: Option<&str>, is_wrong_data| {
+        let mut add = |cause: String, example: &str, needs: Option<&str>, is_grave| {
             let defect = Defect {
                 example: example.to_owned(),
-                is_wrong_data,
+                is_grave,
                 needs: needs.into_iter().map(str::to_owned).collect(),
                 ..Defect::default()
             };
@@ -229,9 +243,10 @@ impl Report {
                 "service: crashed".to_owned(),
                 "its process ended",
                 None,
-                false,
+                true,
             );
         }
+        shown.lacks_a_feature = !notes.lacks.is_empty();
         shown.unjudged.extend(Notes::lines(&notes.oddities));
         shown.unjudged.extend(self.conclusion().unjudged);
         let reasons = self.verdict.unknowns.iter().map(|it| it.reason.clone());

@@ -1,6 +1,9 @@
 //! An item is written as its key, the value of `v`, and any further attributes: `a1x` is `{pk: a, v: 1, x: x}`.
 
+use std::collections::BTreeSet;
+
 use lookback_client::{Answer, RawAnswer};
+use lookback_gate::baseline::Standing;
 use serde_json::{Value, json};
 
 use super::*;
@@ -9,23 +12,26 @@ use crate::finding::{Blamed, Findings, RecoveryPath, StepId};
 use crate::judge::parts::key_text;
 use crate::judge::response;
 use crate::verdict::Trail;
+use crate::verdict::trail::Job;
 
 const BACKUP: Blamed = Blamed::Path(RecoveryPath::Backup);
 
-/// A run that goes on after its only step.
-fn run(kind: StepKind, findings: Vec<Finding>) -> Examined {
-    let position = "steps/0".to_owned();
-    let trail = Trail {
-        steps: [(position.clone(), findings.is_empty())].into(),
-        ..Trail::default()
-    };
-    let step = StepId {
-        position,
-        index: Some(0),
-        label: String::new(),
-        kind,
-    };
-    let failure = Some(Findings(findings).in_step(&step)).filter(|it| !it.0.is_empty());
+/// A run with these steps, each with its findings. `edit` changes its trail.
+fn run_of(steps: Vec<(StepKind, Vec<Finding>)>, edit: impl FnOnce(&mut Trail)) -> Examined {
+    let (mut trail, mut all) = (Trail::default(), Vec::new());
+    for (index, (kind, findings)) in steps.into_iter().enumerate() {
+        let step = StepId {
+            position: format!("steps/{index}"),
+            index: Some(index),
+            label: String::new(),
+            kind,
+        };
+        trail.note(CheckId::of_step(&step.position), &BTreeSet::new());
+        all.extend(Findings(findings).in_step(&step).0);
+    }
+    trail.note_findings(&all);
+    edit(&mut trail);
+    let failure = Some(Findings(all)).filter(|it| !it.0.is_empty());
     Examined::new(CaseResult {
         id: "own/a".to_owned(),
         verdict: failure.as_ref().map_or(Verdict::Pass, |_| Verdict::Fail),
@@ -38,13 +44,26 @@ fn run(kind: StepKind, findings: Vec<Finding>) -> Examined {
     })
 }
 
+fn run(kind: StepKind, findings: Vec<Finding>) -> Examined {
+    run_of(vec![(kind, findings)], |_| {})
+}
+
+fn items(found: &str, blamed: Blamed) -> (StepKind, Vec<Finding>) {
+    let findings = compared("a1 b1 c1", found).findings(&[blamed; 9]);
+    (StepKind::Items { reads_index: false }, findings)
+}
+
 /// A read of a table that has to hold `a1 b1 c1`.
 fn read(found: &str, blamed: Blamed) -> Examined {
-    let findings = compared("a1 b1 c1", found).findings(&[blamed; 9]);
-    run(StepKind::Items { reads_index: false }, findings)
+    run_of(vec![items(found, blamed)], |_| {})
 }
 
 fn call(expectation: &Value, status: u16, body: &Value) -> Examined {
+    let (kind, findings) = response_of(expectation, status, body);
+    run(kind, findings)
+}
+
+fn response_of(expectation: &Value, status: u16, body: &Value) -> (StepKind, Vec<Finding>) {
     let answer = Answer::new(RawAnswer {
         status,
         headers: Vec::new(),
@@ -55,11 +74,16 @@ fn call(expectation: &Value, status: u16, body: &Value) -> Examined {
         &serde_json::from_value(expectation.clone()).unwrap(),
         &answer,
     );
-    run(StepKind::Call("DescribeBackup".to_owned()), findings)
+    (StepKind::Call("GetItem".to_owned()), findings)
 }
 
 fn is_worse(baseline: &Examined, change: &Examined) -> bool {
-    change.worse_than(baseline, Tier::Wording).count() > 0
+    standings(baseline, change).contains(&Standing::Worse)
+}
+
+fn standings(baseline: &Examined, change: &Examined) -> Vec<Standing> {
+    let differences = change.results.differences(&baseline.results, Tier::Wording);
+    differences.iter().map(|it| it.standing).collect()
 }
 
 #[test]
@@ -68,13 +92,15 @@ fn items_are_compared_attribute_by_attribute() {
         ("a1 b1 c1", "a1 b1", true),
         ("a1 b1", "a1 b1", false),
         ("a1 b1", "a1", true),
-        // The count is the same.
-        ("a1 b1", "a1 c1", true),
+        ("a1 b1", "a1 c1", false),
+        ("a1", "b1 c1 d1", false),
+        ("a1 b1", "a1 c1 d1", true),
         ("a1 b1 c1x", "a1 b1 c2x", true),
         ("a1 b1 c2x", "a1 b1 c3", false),
         ("a1 b1 c2", "a1 b1", true),
         ("a1 b1", "a1 b1 c2", false),
         ("a1 b1", "a1 b1 b1", true),
+        ("a1 b1", "a1 b1 c2x", false),
         ("a1 b1", "", true),
         // A path that returns items for the first time shows what was there before.
         ("", "a1 b2 d1", false),
@@ -89,24 +115,89 @@ fn items_are_compared_attribute_by_attribute() {
 }
 
 #[test]
-fn a_path_that_stops_agreeing_with_its_control_is_worse_only_if_it_returns_something_else() {
+fn other_wrong_items_are_reported_and_blame_plays_no_part() {
+    assert_eq!(
+        standings(&read("a1 b1", BACKUP), &read("a1 c1", BACKUP)),
+        [Standing::Different]
+    );
     let passes_on = read("a1 b1 c2", Blamed::LiveTable);
-    assert!(is_worse(&passes_on, &read("a1 b1 c3", BACKUP)));
-    assert!(!is_worse(&passes_on, &read("a1 b1 c3", Blamed::LiveTable)));
-    // Only the live table has been repaired.
-    assert!(!is_worse(&passes_on, &read("a1 b1 c2", BACKUP)));
+    assert_eq!(standings(&passes_on, &read("a1 b1 c3", BACKUP)), []);
 }
 
 #[test]
-fn what_the_baseline_has_not_judged_is_not_worse() {
-    let (mut stopped, change) = (read("a1 b1 c1", BACKUP), read("a1 b1", BACKUP));
-    let mut with_rejected_write = stopped.clone();
-    stopped.run.trail.steps.clear();
-    let key = key_text(&json!({ "pk": { "S": "c" } }));
-    with_rejected_write.run.trail.diverged_keys.insert(key);
-    for baseline in [stopped, with_rejected_write] {
-        let (address, defect) = change.defects.first_key_value().unwrap();
-        assert_eq!(baseline.shows(&change, address, defect), Seen::Unreached);
+fn what_the_baseline_has_not_checked_is_not_right() {
+    let change = read("a1 b1", BACKUP);
+    let unreached = run_of(Vec::new(), |_| {});
+    let withdrawn = run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
+        trail
+            .checks
+            .values_mut()
+            .for_each(|it| it.has_findings = true);
+    });
+    let without_indexes = run_of(vec![items("a1 b1 c1", BACKUP)], |it| {
+        it.omitted_indexes.push("local-indexes")
+    });
+    for baseline in [unreached, withdrawn, without_indexes] {
+        assert_eq!(standings(&baseline, &change), [Standing::NewlyVisible]);
+    }
+    let with_rejected_write = run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
+        let key = key_text(&json!({ "pk": { "S": "c" } }));
+        trail
+            .checks
+            .values_mut()
+            .for_each(|it| it.unchecked_keys = [key.clone()].into());
+    });
+    assert_eq!(standings(&with_rejected_write, &change), []);
+    assert!(is_worse(&with_rejected_write, &read("a1 c1", BACKUP)));
+}
+
+#[test]
+fn a_job_that_completes_without_its_items_is_no_better_than_one_that_fails() {
+    let expectation = json!({ "body": { "Status": "COMPLETED", "Format": "ION" } });
+    let job = |description: Value, found: Option<&str>| {
+        let steps = [response_of(&expectation, 200, &description)].into_iter();
+        let steps = Vec::from_iter(steps.chain(found.map(|it| items(it, BACKUP))));
+        let positions = Vec::from_iter((0..steps.len()).map(|it| format!("steps/{it}")));
+        run_of(steps, |trail| {
+            trail
+                .blocking_steps
+                .extend(found.is_none().then(|| "steps/0".to_owned()));
+            trail.jobs.push(Job {
+                steps: positions,
+                ..Job::default()
+            });
+        })
+    };
+    let completed = |found| {
+        job(
+            json!({ "Status": "COMPLETED", "Format": "ION" }),
+            Some(found),
+        )
+    };
+    let failed = job(json!({ "Status": "FAILED" }), None);
+    assert!(!is_worse(&completed(""), &failed) && !is_worse(&failed, &completed("")));
+    assert!(is_worse(&completed("a1"), &failed));
+    // Its other members are still responses.
+    assert!(is_worse(
+        &completed(""),
+        &job(json!({ "Status": "COMPLETED" }), Some(""))
+    ));
+}
+
+#[test]
+fn no_repaired_member_pays_for_a_lost_item_and_each_element_is_a_place() {
+    let expectation = json!({ "body": { "A": 1, "B": 1, "Items": { "$unordered": [1, 2] } } });
+    let steps_down = [
+        json!({ "Items": [1, 2] }),
+        json!({ "A": 1, "B": 1, "Items": [1] }),
+        json!({ "A": 1, "B": 1, "Items": [] }),
+        json!({ "A": 1, "B": 1 }),
+    ];
+    for [better, worse] in steps_down
+        .map(|it| call(&expectation, 200, &it))
+        .array_windows()
+    {
+        assert!(is_worse(better, worse) && !is_worse(worse, better));
     }
 }
 

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::explains;
-use crate::finding::{Blamed, Findings, Insight, Place, Read, StepId, StepKind, Wanted};
+use crate::finding::{Aspect, Blamed, Findings, Insight, Place, Read, StepId, StepKind, Wanted};
 use crate::judge::generated::{format_brief, mismatch};
 use crate::judge::wrong::{Compared, Wrong};
 use crate::pattern::item::{are_equal, canonical_item};
@@ -94,7 +94,10 @@ pub fn changes(transcript: &Transcript) -> Vec<Findings> {
             Place::Read(Read::default()),
             handover.controls[0].items().count(),
         );
-        let compared = Compared::new(place, wrongs.collect(), count, 0);
+        let compared = Compared {
+            aspect: Aspect::Source,
+            ..Compared::new(place, wrongs.collect(), count, 0)
+        };
         let operation = handover.step.operation();
         let step = StepId {
             label: format!("items of the source after {operation}"),

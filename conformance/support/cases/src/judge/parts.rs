@@ -6,12 +6,12 @@ use serde_json::{Map, Value};
 
 use super::generated::format_brief;
 use super::wrong::{Compared, Found, Wrong};
-use crate::finding::{Got, Mismatch, Place, Wanted, WrongPart, mask_volatile};
+use crate::finding::{Got, Mismatch, Wanted, WrongPart};
 use crate::pattern::item::{canonical_item, differing_names};
 
 /// A text that is the same for equal keys.
 pub fn key_text(key: &Value) -> String {
-    format!("{:?}", canonical_item(key))
+    canonical_item(key).json().to_string()
 }
 
 impl Compared {
@@ -22,14 +22,7 @@ impl Compared {
         if self.is_aborted || (self.is_all_missing() && self.wrongs.iter().all(is_lack)) {
             return wrongs.take(1).map(|it| it.part(None, &[])).collect();
         }
-        let mut parts = Vec::from_iter(wrongs.flat_map(Wrong::parts));
-        // Listed keys may hold the names of a run.
-        if !matches!(self.place, Place::Read(_)) {
-            for key in parts.iter_mut().filter_map(|it| it.key.as_mut()) {
-                *key = mask_volatile(key);
-            }
-        }
-        parts.into()
+        wrongs.flat_map(Wrong::parts).collect()
     }
 }
 

@@ -6,7 +6,7 @@ use lookback_client::Request;
 use serde_json::{Value, json};
 
 use crate::finding::{
-    Blamed, Counts, EXACT_COUNT_MAX, Finding, Got, Kind, Mismatch, Place, Wanted, WrongItem,
+    Aspect, Blamed, Counts, EXACT_COUNT_MAX, Finding, Got, Kind, Mismatch, Place, Wanted, WrongItem,
 };
 use crate::pattern::item::{differing_names, items_equal};
 
@@ -116,6 +116,7 @@ pub fn fails_alike(one: &Got, other: &Got) -> bool {
 pub struct Compared {
     /// [`Place::Read`] for generated items, and a pointer for listed ones.
     pub place: Place,
+    pub aspect: Aspect,
     pub expected_count: usize,
     pub read_count: usize,
     /// Generated items are in the order of their keys, so that a report does not depend on the order of a Scan.
@@ -143,6 +144,7 @@ impl Compared {
     pub fn new(place: Place, wrongs: Vec<Wrong>, expected_count: usize, read_count: usize) -> Self {
         Self {
             place,
+            aspect: Aspect::default(),
             expected_count,
             read_count,
             wrongs,
@@ -209,6 +211,7 @@ impl Compared {
                 },
                 kind,
                 blamed,
+                aspect: self.aspect,
                 ..Finding::new(self.place.clone(), wrong.wanted.clone(), wrong.got.clone())
             })
         });

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use lookback_protocol::number::Number;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::difference::shown;
 
@@ -23,6 +23,26 @@ pub(crate) enum Canonical {
     Null,
     /// An invalid attribute value, compared as text.
     Other(String),
+}
+
+impl Canonical {
+    /// JSON that is the same exactly for equal values.
+    pub fn json(&self) -> Value {
+        let all = |values: &[Self]| Value::from_iter(values.iter().map(Self::json));
+        match self {
+            Self::Text(text) => json!({ "S": text }),
+            Self::Number(number) => json!({ "N": number.to_string() }),
+            Self::Bytes(bytes) => json!({ "B": STANDARD.encode(bytes) }),
+            Self::Set(kind, elements) => json!([kind, all(elements)]),
+            Self::List(elements) => json!({ "L": all(elements) }),
+            Self::Map(members) => {
+                json!({ "M": Value::from_iter(members.iter().map(|(name, it)| (name, it.json()))) })
+            }
+            Self::Bool(flag) => json!(flag),
+            Self::Null => Value::Null,
+            Self::Other(text) => json!(text),
+        }
+    }
 }
 
 /// Describes the first difference between two items; `None` if they are equal.

@@ -32,6 +32,21 @@ impl Entry {
 }
 
 impl Comparison {
+    fn rows(&self) -> Markup {
+        html! {
+            @if !self.changed_rows.is_empty() {
+                table.rows {
+                    thead { tr { @for name in ["what comes back", "baseline", "change"] { th scope="col" { (name) } } } }
+                    tbody {
+                        @for row in &self.changed_rows {
+                            tr { th scope="row" { (row.path) } td { (row.baseline) } td { (row.change) } }
+                        }
+                    }
+                }
+            }
+        }
+    }
+
     /// The verdict and the entries, as the first part of a page.
     pub fn section(&self) -> Markup {
         let class = if self.exit_status() == 0 {
@@ -42,10 +57,11 @@ impl Comparison {
         html! {
             section.against {
                 h1 class=(class) { (self.conclusion()) }
-                @for entry in self.failing() { (entry.card()) }
+                (self.rows())
+                @for entry in self.in_full() { (entry.card()) }
                 @for (standing, entries) in self.passing() {
-                    h2 { (standing.label()) }
-                    @for entry in entries { details { summary { (entry.title) } (entry.markup()) } }
+                    h2 { (standing.label()) ": " (entries.len()) }
+                    @for entry in entries { details { summary { (entry.outline()) } (entry.markup()) } }
                 }
                 dl.facts.quiet {
                     dt { "baseline" } dd { code { (self.baseline) } }
@@ -69,13 +85,14 @@ impl Comparison {
             html! {
                 details {
                     summary { (standing.label()) ": " (entries.len()) }
-                    ul { @for entry in entries { li { (entry.title) } } }
+                    ul { @for entry in entries { li { (entry.outline()) } } }
                 }
             }
         });
-        let cards = self.failing().into_iter().map(Entry::card);
+        let cards = self.in_full().into_iter().map(Entry::card);
         let extent = html! { p { "Compared: " (self.extent) } };
-        for block in cards.chain(passing).chain([extent]) {
+        let rows = Some(self.rows()).filter(|it| !it.0.is_empty());
+        for block in rows.into_iter().chain(cards).chain(passing).chain([extent]) {
             let block = sanitised(&block.0).replace('\n', "&#10;");
             if text.len() + block.len() > SUMMARY_BYTES_MAX {
                 return text + "The page of `--html` has the rest.\n\n";

@@ -22,7 +22,10 @@ fn only_what_is_worse_or_undecided_keeps_the_gate_from_passing() {
     use Standing::*;
     for (standings, status) in [
         (&[][..], 0),
-        (&[Unsteady, NewlyVisible, LeftOut], 0),
+        (
+            &[Accepted, Better, Different, Unsteady, NewlyVisible, LeftOut],
+            0,
+        ),
         (&[Unsteady, Undecided], 3),
         (&[Undecided, Worse], 1),
     ] {
@@ -45,8 +48,43 @@ fn every_report_begins_with_what_got_worse() {
         assert!(worse < unsteady, "{report}");
     }
     for report in others {
-        let verdict = report.find("WORSE: the change has 1 defect").unwrap();
+        let verdict = report.find("WORSE: 1 worse, 0 better").unwrap();
         assert!(verdict < report.find("cause Worse").unwrap(), "{report}");
+    }
+}
+
+#[test]
+fn the_balance_and_the_changed_rows_come_before_every_red() {
+    let standings = [
+        [Standing::Worse; 30].as_slice(),
+        &[Standing::Accepted, Standing::Better],
+    ];
+    let comparison = Comparison {
+        changed_rows: vec![ChangedRow {
+            path: "import".to_owned(),
+            baseline: "no data".to_owned(),
+            change: "right data".to_owned(),
+        }],
+        ..comparison(&standings.concat())
+    };
+    for report in [
+        comparison.text(None),
+        comparison.section().0,
+        comparison.summary("check"),
+    ] {
+        let parts = [
+            "30 worse, 1 better than the baseline; 1 accepted",
+            "right data",
+            "got worse",
+        ];
+        assert!(
+            parts.map(|it| report.find(it).unwrap()).is_sorted(),
+            "{report}"
+        );
+        assert_eq!(
+            report.matches("lookback check --case a").count().min(31),
+            31
+        );
     }
 }
 

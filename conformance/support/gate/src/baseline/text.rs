@@ -3,10 +3,19 @@
 use super::{Comparison, Entry};
 use crate::lines::{Lines, wrapped};
 
-/// How many entries of one kind are printed.
+/// How many entries are printed of a standing that passes.
 const ENTRIES_MAX: usize = 10;
 
 impl Entry {
+    /// The title, and where to see it.
+    pub(super) fn outline(&self) -> String {
+        match self.cases.as_slice() {
+            [] => self.title.clone(),
+            [id] => format!("{} ({id})", self.title),
+            [id, others @ ..] => format!("{} ({id}, and {} more)", self.title, others.len()),
+        }
+    }
+
     /// Everything but the title.
     pub(super) fn details(&self, columns: Option<usize>) -> String {
         let mut lines = Lines::new(2, 9, columns);
@@ -26,21 +35,26 @@ impl Entry {
 }
 
 impl Comparison {
-    /// The verdict, what keeps the gate from passing in full, and a line for each other entry.
+    /// The balance, the rows that have changed, every red in full, and a line for each other entry.
     pub fn text(&self, columns: Option<usize>) -> String {
-        let (mut text, failing) = (format!("{}\n\n", self.conclusion()), self.failing());
-        for entry in failing.iter().take(ENTRIES_MAX) {
+        let mut text = format!("{}\n\n", self.conclusion());
+        if !self.changed_rows.is_empty() {
+            let mut rows = Lines::new(2, 19, columns);
+            for row in &self.changed_rows {
+                let both = format!("was: {}\nnow: {}", row.baseline, row.change);
+                rows.line(&row.path, &both);
+            }
+            text += &format!("what comes back\n{}\n", rows.text());
+        }
+        for entry in self.in_full() {
             let title = format!("{}: {}", entry.standing.label(), entry.title);
             text += &(wrapped(&title, 2, columns) + &entry.details(columns) + "\n");
         }
         let mut lines = Lines::new(0, 14, columns);
         let more = |count: usize| format!("and {count} more, which --html shows");
-        if let Some(count @ 1..) = failing.len().checked_sub(ENTRIES_MAX) {
-            lines.line("", &more(count));
-        }
         for (standing, entries) in self.passing() {
             for entry in entries.iter().take(ENTRIES_MAX) {
-                lines.line(standing.label(), &entry.title);
+                lines.line(standing.label(), &entry.outline());
             }
             if let Some(count @ 1..) = entries.len().checked_sub(ENTRIES_MAX) {
                 lines.line(standing.label(), &more(count));
@@ -48,7 +62,7 @@ impl Comparison {
         }
         lines.line("compared", &self.extent);
         // The end of a log is what a CI system shows.
-        if !failing.is_empty() {
+        if self.exit_status() != 0 {
             lines.line("result", &self.conclusion());
         }
         text + &lines.text()

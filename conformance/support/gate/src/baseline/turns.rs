@@ -1,105 +1,73 @@
-//! Whether a suspect is the fault of the change, or of chance.
+//! Whether the turns of one suspect are more than chance.
 
-use super::Standing;
+use lookback_command::counted;
 
-/// A suspect is worse once chance would give its turns less often than this. The test `risk` computes what follows from that
-/// for a suspect that is looked at after every turn.
-const CHANCE_MAX: f64 = 1.0 / 900.0;
+/// How wrong a result is: the number of its wrong places in each tier, the most severe first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Badness(pub [usize; 3]);
 
-/// How often a suspect was wrong when both builds ran it again, each in a new process if Lookback starts them.
-///
-/// The run that raised the suspicion is no turn: it was chosen for its result.
+impl Badness {
+    pub const NONE: Self = Self([0; 3]);
+
+    /// For what is either wrong or right.
+    pub fn of(is_wrong: bool) -> Self {
+        Self([usize::from(is_wrong), 0, 0])
+    }
+
+    /// Nothing, unless it is worse than `first`.
+    #[must_use]
+    pub fn beyond(self, first: Self) -> Self {
+        if self > first { self } else { Self::NONE }
+    }
+}
+
+/// What the turns of a suspect have shown. The run that raised the suspicion is no turn: it was chosen for its result.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Turns {
-    pub count: usize,
+pub(super) struct Turns {
+    /// Including those in which a build was not judged.
+    pub tried: usize,
+    pub judged: usize,
+    /// The turns in which the change was worse than the baseline.
+    pub worse: usize,
+    /// The turns in which it was better.
+    pub better: usize,
     pub wrong_on_baseline: usize,
-    pub wrong_on_change: usize,
 }
 
 impl Turns {
-    /// Notes a turn in which both builds were judged.
-    pub fn note(&mut self, is_wrong_on_baseline: bool, is_wrong_on_change: bool) {
-        self.count += 1;
-        self.wrong_on_baseline += usize::from(is_wrong_on_baseline);
-        self.wrong_on_change += usize::from(is_wrong_on_change);
-    }
-
-    /// `None` while more turns are needed. `suspect_count` says among how many chance could have chosen.
-    pub fn standing(&self, suspect_count: usize) -> Option<Standing> {
-        if self.wrong_on_baseline > 0 {
-            return Some(Standing::Unsteady);
+    pub fn note(&mut self, pair: Option<[Badness; 2]>) {
+        self.tried += 1;
+        if let Some([baseline, change]) = pair {
+            self.judged += 1;
+            self.worse += usize::from(change > baseline);
+            self.better += usize::from(change < baseline);
+            self.wrong_on_baseline += usize::from(baseline > Badness::NONE);
         }
-        // Fisher's exact test: if both builds are alike, each wrong run is as likely to be one of the baseline's.
-        let shares = (0..self.wrong_on_change)
-            .map(|earlier| (self.count - earlier) as f64 / (2 * self.count - earlier) as f64);
-        let chance = shares.product::<f64>() * suspect_count.max(1) as f64;
-        (chance <= CHANCE_MAX).then_some(Standing::Worse)
     }
 
-    /// The evidence, for a report.
+    /// Whether the change alone was wrong in every turn.
+    pub fn is_steady(&self) -> bool {
+        self.worse == self.judged && self.wrong_on_baseline == 0
+    }
+
+    /// How many turns prove a steady suspect. Between equal builds, such a turn has a probability of `p (1 - p)`, at most 1/4.
+    pub fn steady_count_for(risk: f64) -> usize {
+        (1.5 / risk).log(4.0).ceil() as usize
+    }
+
+    /// Whether equal builds get this far with a probability of at most `risk`, however often one looks. Two thirds of it go to
+    /// steady suspects. The rest goes to a sign test: a turn in which equal builds differ favours either with 1/2.
+    pub fn are_proof(&self, risk: f64) -> bool {
+        (self.is_steady() && self.worse >= Self::steady_count_for(risk))
+            || (self.better == 0 && self.worse as f64 >= (3.0 / risk).log2())
+    }
+
     pub fn words(&self) -> String {
         format!(
-            "wrong in {} of {} on the change, and in {} on the baseline",
-            self.wrong_on_change,
-            lookback_command::counted(self.count, "repetition"),
-            self.wrong_on_baseline
+            "worse on the change in {} of {}, and on the baseline in {}",
+            self.worse,
+            counted(self.judged, "repetition"),
+            self.better
         )
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The probability that a suspect ends as worse, if each build has it wrong in these shares of its turns.
-    fn risk(on_baseline: f64, on_change: f64, turns_max: usize) -> f64 {
-        // For each number of wrong turns of the change, the probability that it is still open.
-        let (mut open, mut worse) = (vec![1.0], 0.0);
-        for count in 1..=turns_max {
-            let mut next = vec![0.0; count + 1];
-            for (wrong, share) in open.iter().enumerate() {
-                next[wrong] += share * (1.0 - on_baseline) * (1.0 - on_change);
-                next[wrong + 1] += share * (1.0 - on_baseline) * on_change;
-            }
-            for (wrong_on_change, share) in next.iter_mut().enumerate() {
-                let turns = Turns {
-                    count,
-                    wrong_on_baseline: 0,
-                    wrong_on_change,
-                };
-                if turns.standing(1).is_some() {
-                    worse += std::mem::take(share);
-                }
-            }
-            open = next;
-        }
-        worse
-    }
-
-    #[test]
-    fn a_defect_of_both_builds_is_called_worse_less_than_once_in_a_thousand_times() {
-        for percent in 1..100 {
-            let share = f64::from(percent) / 100.0;
-            assert!(risk(share, share, 200) < 0.001, "{percent}");
-        }
-    }
-
-    #[test]
-    fn a_steady_regression_takes_six_turns_and_more_among_many_suspects() {
-        assert_eq!((risk(0.0, 1.0, 5), risk(0.0, 1.0, 6)), (0.0, 1.0));
-        let turns = |count| Turns {
-            count,
-            wrong_on_baseline: 0,
-            wrong_on_change: count,
-        };
-        assert_eq!(turns(10).standing(1_000), None);
-        assert_eq!(turns(12).standing(1_000), Some(Standing::Worse));
-    }
-
-    #[test]
-    fn one_wrong_turn_of_the_baseline_acquits() {
-        let mut turns = Turns::default();
-        (0..20).for_each(|turn| turns.note(turn == 3, true));
-        assert_eq!(turns.standing(1), Some(Standing::Unsteady));
     }
 }

@@ -50,9 +50,12 @@ impl Session<'_> {
             return Err(stop);
         };
         let is_plain = call.raw.is_none() && call.caller.is_none() && call.bind.is_empty();
-        let prepares = self.controls.of_case().is_some() && self.case.unspecified.is_none();
-        if !(writes_items(&call.call) && is_plain && prepares && self.missing_variable.is_none()) {
+        let is_judged = self.case.unspecified.is_none() && self.missing_variable.is_none();
+        if !(writes_items(&call.call) && is_plain && is_judged) {
             return Err(stop);
+        }
+        if self.controls.of_case().is_none() {
+            return self.past_rejected_write(call, stop).await;
         }
         let sent = self
             .last_exchange
@@ -90,6 +93,35 @@ impl Session<'_> {
         Ok(())
     }
 
+    /// Beside a baseline, a valid write that both builds reject must not hide the rest of a case about the live table.
+    async fn past_rejected_write(&mut self, call: &CallStep, stop: Stop) -> Result<(), Stop> {
+        let findings = match &stop {
+            Stop::Fail(it) if self.options.shared.is_beside_baseline => it,
+            _ => return Err(stop),
+        };
+        let is_rejected =
+            |it: &Finding| it.is_wrong_rejection() && is_defect_of_the_write(it, true);
+        let exchange = self.last_exchange.clone();
+        if findings.0.iter().any(is_rejected) && matches!(self.write_plainly(call).await, Ok(true))
+        {
+            self.record_mismatch(findings.clone());
+            return Ok(());
+        }
+        self.last_exchange = exchange;
+        Err(stop)
+    }
+
+    /// The name and the definition of a table that the case has created.
+    fn definition_of(&self, table: &str) -> Option<(String, Value)> {
+        if let Some(transcript) = &self.controls.transcript {
+            let table = transcript.table(transcript.state_of(table)?)?;
+            return Some((table.name.clone(), table.definition.clone()?));
+        }
+        let mut prepared = self.case.tables.iter();
+        let (_, spec) = prepared.find(|(name, _)| format!("{}-{name}", self.prefix) == table)?;
+        Some((table.to_owned(), spec.create_body(table)))
+    }
+
     /// Notes that the last request was a write that got the wrong response.
     pub(in crate::run) fn note_misanswered(&mut self) {
         if let Some((transcript, (request, _))) =
@@ -111,15 +143,13 @@ impl Session<'_> {
             Some(transaction) => ("TransactWriteItems", transaction),
             None => (call.call.as_str(), input),
         };
-        let transcript = self.controls.transcript.as_ref();
         let keys = actions(operation, &input).into_iter().map(|action| {
-            let table = transcript?.table(transcript?.state_of(action.table)?)?;
-            let (definition, key) = (
-                table.definition.clone()?,
-                key_of(&table.key_names(), action.item)?,
-            );
+            let (table, definition) = self.definition_of(action.table)?;
+            let schema = definition.get("KeySchema")?.as_array()?.iter();
+            let names = schema.filter_map(|it| Some(it.get("AttributeName")?.as_str()?.to_owned()));
+            let key = key_of(&Vec::from_iter(names), action.item)?;
             Some(Keyed {
-                table: table.name.clone(),
+                table,
                 definition,
                 key,
                 item: None,

@@ -73,6 +73,11 @@ impl OmittedIndexes {
         omitted
     }
 
+    /// The kinds of these indexes, as `--lacks` names them.
+    pub fn features(&self) -> Vec<&'static str> {
+        self.kinds.iter().map(|it| it.feature).collect()
+    }
+
     pub fn includes(&self, index: &Index) -> bool {
         self.kinds
             .contains(if index.is_local { &LOCAL } else { &GLOBAL })

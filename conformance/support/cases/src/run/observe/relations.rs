@@ -95,6 +95,8 @@ impl Session<'_> {
         outcome: Result<(), Stop>,
     ) -> Result<(), Stop> {
         let broken = std::mem::take(&mut self.relations.failures);
+        // Another build may have the same breach without that report.
+        self.trail.further_findings.extend(broken.iter().cloned());
         let mut findings = match outcome {
             Ok(()) if !broken.is_empty() => Findings::default(),
             Err(Stop::Fail(findings)) => findings,

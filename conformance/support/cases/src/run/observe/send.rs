@@ -151,14 +151,14 @@ impl Session<'_> {
     /// An HTTP 500 that a retry gets past fails no case. But a change may have it where its baseline never does.
     fn note_retried_error(&mut self, request: &Request, answer: &Answer) {
         let step = StepId::of_any_call("steps/any", &request.operation);
-        if self.trail.refusals.iter().all(|it| it.step != step) {
+        if self.trail.further_findings.iter().all(|it| it.step != step) {
             let error = Finding::new(
                 Place::Status,
                 Wanted::words("its regular response"),
                 answer.into(),
             );
             self.trail
-                .refusals
+                .further_findings
                 .extend(self.findings(vec![error]).in_step(&step).0);
         }
     }
@@ -188,6 +188,7 @@ impl Session<'_> {
         }
         if answer.is_ok() {
             self.options.shared.lacks.note_accepted(request);
+            self.trail.has_created_table |= request.operation == "CreateTable";
             if propagation::starts_delay(&request.operation) {
                 let now_s = self.clock_s().await?;
                 self.last_success_s.insert(request.operation.clone(), now_s);

@@ -42,6 +42,8 @@ pub(in crate::run) enum Stop {
     Indeterminate(String),
     /// The target never reached the state that the case tests.
     StateNotReached(String),
+    /// The same, where that state is a transient status.
+    StatusMissed(String),
     /// The response differs from behaviour observed on DynamoDB, but no documentation promises that behaviour.
     NotPromised(String),
     /// The step takes so long that a later invocation must resume it.

@@ -285,7 +285,7 @@ impl TransientStatus {
     /// Ends the case without a pass or a failure, because the step did not run during the status.
     pub fn missed_status_stop(&self, step: &CallStep) -> Stop {
         // The prefix of the reason tells a status that ended too soon (`STATUS_MISSED`) from one never seen (`NOT_SHOWN`).
-        Stop::StateNotReached(match (&step.else_unspecified, self.was_reported) {
+        Stop::StatusMissed(match (&step.else_unspecified, self.was_reported) {
             (_, true) => format!(
                 "{STATUS_MISSED}{} did not outlast {}",
                 self.status, step.call

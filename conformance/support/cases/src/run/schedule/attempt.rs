@@ -30,6 +30,8 @@ const CONSECUTIVE_500S_MAX: usize = 4;
 /// Each further attempt adds this to the number in the case's resource names. It exceeds the number of cases in any run, so names
 /// stay unique.
 const CASE_NUMBER_STRIDE: usize = 100_000;
+/// How many numbers the attempts of one run of a case may take.
+pub(super) const NUMBER_SPAN: usize = ATTEMPTS_MAX * CASE_NUMBER_STRIDE;
 
 /// A write that got HTTP 5xx and was retried, so that it may have been applied twice.
 #[derive(Clone, Debug)]
@@ -67,6 +69,8 @@ pub(in crate::run) struct Attempt<'a> {
     pub plan: AttemptPlan,
     /// Records or replays every input that the verdict depends on, apart from the case and the target.
     pub tape: &'a Tape,
+    /// The positions of the steps that are [left out](super::omission).
+    pub omitted: &'a [String],
     /// Set to ask for another attempt.
     next_plan: &'a OnceLock<AttemptPlan>,
     /// The first write that may have been applied twice.
@@ -87,7 +91,7 @@ pub(crate) async fn run_on_tape(
     options: &Options,
     tape: &Tape,
 ) -> Result<CaseResult, TargetLost> {
-    run(target, case, 0, options, &Slot::default(), tape).await
+    run(target, case, 0, options, &Slot::default(), tape, &[]).await
 }
 
 /// Runs a case until its result is reliable, at most [`ATTEMPTS_MAX`] times. A resumed or replayed case gets only one attempt.
@@ -98,6 +102,7 @@ pub(in crate::run) async fn run(
     options: &Options,
     slot: &Slot,
     tape: &Tape,
+    omitted: &[String],
 ) -> Result<CaseResult, TargetLost> {
     let (mut plan, mut leftovers, mut took_s) = (AttemptPlan::default(), Vec::new(), 0.0);
     let mut attempts = 0;
@@ -107,6 +112,7 @@ pub(in crate::run) async fn run(
         let attempt = Attempt {
             plan: tape.input("plan", plan),
             tape,
+            omitted,
             next_plan: &next_plan,
             ambiguous_write: None,
             transient_status: None,
@@ -179,7 +185,7 @@ impl Session<'_> {
     }
 
     /// Finalises the result of this attempt, and requests another attempt if that could give a reliable verdict.
-    pub(in crate::run) fn conclude(&mut self, run: CaseResult) -> CaseResult {
+    pub(in crate::run) fn conclude(&mut self, mut run: CaseResult) -> CaseResult {
         if matches!(run.verdict, Verdict::Pass | Verdict::Unspecified)
             || self.check_interrupted().is_err()
         {
@@ -222,10 +228,14 @@ impl Session<'_> {
         };
 
         if consecutive_500s >= CONSECUTIVE_500S_MAX && status == 500 {
+            let failure = self.failure_up_to_step(path, failure, run.failure.as_ref());
+            run.trail
+                .blocking_steps
+                .append(&mut self.trail.blocking_steps);
             return CaseResult {
                 verdict: Verdict::Fail,
                 reason: None,
-                failure: Some(self.failure_up_to_step(path, failure, run.failure.as_ref())),
+                failure: Some(failure),
                 ..run
             };
         }

@@ -54,6 +54,7 @@ pub async fn judge_case(
         options,
         &Slot::default(),
         &Tape::default(),
+        &[],
     )
     .await
 }
@@ -101,8 +102,12 @@ pub(in crate::run) async fn run_attempt(
         }
         (outcome, _) => outcome,
     };
+    session.note_ending(&outcome);
     let outcome = session.with_mismatches(outcome);
     let outcome = session.with_broken_relations(outcome);
+    if let Err(Stop::Fail(findings)) = &outcome {
+        session.trail.note_findings(&findings.0);
+    }
     let (verdict, reason, failure) = verdict(case, outcome, session.late_s);
     let run = CaseResult {
         observed: std::mem::take(&mut session.observed),
@@ -265,8 +270,10 @@ fn verdict(
         (Err(Stop::Unsupported(why)), _) => (Verdict::Unsupported, Some(why), None),
         // The target never reached the state under test. The case has a known right response, so it counts as unsupported, which
         // reduces the reported coverage.
-        (Err(Stop::StateNotReached(why)), None) => (Verdict::Unsupported, Some(why), None),
-        (Err(Stop::StateNotReached(why) | Stop::NotPromised(why)), _) => {
+        (Err(Stop::StateNotReached(why) | Stop::StatusMissed(why)), None) => {
+            (Verdict::Unsupported, Some(why), None)
+        }
+        (Err(Stop::StateNotReached(why) | Stop::StatusMissed(why) | Stop::NotPromised(why)), _) => {
             (Verdict::Unspecified, Some(why), None)
         }
         (Err(Stop::Indeterminate(why) | Stop::TargetLost(why)), _) => {

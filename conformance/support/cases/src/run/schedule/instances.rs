@@ -10,6 +10,7 @@ mod rounds;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Once};
 
 use futures::future::try_join_all;
@@ -155,7 +156,7 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
         let all = Vec::from_iter(cases.iter().map(|(_, case)| *case));
         let replacements = &Replacements::new(&self.options.shared.replacements, &all);
         let runs = cases.into_iter().map(|(number, case)| async move {
-            if !self.options.is_asked_for(case).await || !rounds.is_needed(case).await {
+            if !rounds.is_needed(case).await {
                 replacements.finish(case, None);
                 return Ok(());
             }
@@ -232,7 +233,7 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
             // The proof of its clock may have ended an instance.
             self.idle
                 .borrow_mut()
-                .retain(|(instance, _)| !instance.has_ended());
+                .retain(|(instance, _)| !self.has_crashed(instance));
             if let Some(idle) = self.idle.borrow_mut().pop() {
                 return Ok(idle);
             }
@@ -254,13 +255,20 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
         self.broken_operations
             .borrow_mut()
             .extend(broken.map(|it| it.request.operation));
-        match health.is_broken() || instance.is_too_far_ahead() {
+        match self.has_crashed(&instance) || health.is_broken() || instance.is_too_far_ahead() {
             true => instance.stop().await,
             false => {
                 self.idle.borrow_mut().push((instance, health));
                 self.became_idle.notify_waiters();
             }
         }
+    }
+
+    /// Counts a process that has ended by itself. The caller must not use it again.
+    fn has_crashed(&self, instance: &Instance) -> bool {
+        let has_ended = instance.has_ended();
+        (self.options.shared.crashes).fetch_add(has_ended.into(), Ordering::Relaxed);
+        has_ended
     }
 
     fn record(&self, run: &CaseResult) {

@@ -9,7 +9,7 @@ use futures::stream::FuturesUnordered;
 use super::health::{Health, may_break_target};
 use super::moved_clock::run_in_slot;
 use super::slots::{Slot, Slots};
-use super::{attempt, rerun};
+use super::{omission, rerun};
 use crate::case::Case;
 use crate::recording::Tape;
 use crate::released::{CaseRun, converted};
@@ -88,18 +88,13 @@ pub(in crate::run) async fn run_concurrently(
     let mut runs: FuturesUnordered<_> = cases
         .into_iter()
         .map(|(number, case)| async move {
-            if !options.is_asked_for(case).await {
-                return None;
-            }
             let slot = slots.acquire_new().await;
-            Some(run_in_slot(target().as_ref(), case, number, options, &slot, health).await)
+            run_in_slot(target().as_ref(), case, number, options, &slot, health).await
         })
         .collect();
     let mut results = Vec::with_capacity(runs.len());
     while let Some(run) = runs.next().await {
-        let Some(run) = run.transpose()? else {
-            continue;
-        };
+        let run = run?;
         on_result(&run);
         results.push(run);
     }
@@ -125,7 +120,7 @@ pub(in crate::run) async fn run_once(
     let run = health
         .watch(
             case,
-            attempt::run(case_target, case, number, options, slot, &tape),
+            omission::run(case_target, case, number, options, slot, &tape),
         )
         .await;
     options.shared.current_steps().remove(&case.id);

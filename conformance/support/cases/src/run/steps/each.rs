@@ -1,5 +1,7 @@
 //! The `each` step: a loop that runs its nested steps once for each value of its variables.
 
+use std::collections::BTreeSet;
+
 use crate::case::EachStep;
 use crate::pattern::difference::{shortened, shown};
 use crate::run::observe::session::{Session, Stop};
@@ -7,6 +9,7 @@ use crate::run::observe::session::{Session, Stop};
 impl Session<'_> {
     pub(in crate::run) async fn run_each(&mut self, step: &EachStep) -> Result<(), Stop> {
         let resumed_iteration = self.next_resume_index();
+        let mut labels = BTreeSet::new();
         for iteration in resumed_iteration.unwrap_or(0)..step.rounds() {
             let mut assignments = Vec::new();
             for (name, values) in &step.each {
@@ -24,8 +27,12 @@ impl Session<'_> {
                 assignments.push(format!("{name}={}", shortened(&shown(template), 60)));
                 self.bindings.set(name, value);
             }
-            self.step_location
-                .push(format!("do[{}]", assignments.join(", ")));
+            let mut label = format!("do[{}]", assignments.join(", "));
+            // Long values may look alike, and two builds are compared by position.
+            if self.options.shared.is_beside_baseline && !labels.insert(label.clone()) {
+                label += &format!("#{iteration}");
+            }
+            self.step_location.push(label);
             self.step_path.push(iteration);
             self.run_steps(&step.steps).await?;
             self.step_path.pop();

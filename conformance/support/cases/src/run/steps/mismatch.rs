@@ -20,6 +20,7 @@ use crate::pattern::Difference;
 use crate::released::{Failure, finding_of};
 use crate::run::Answer;
 use crate::run::observe::session::{Session, Stop};
+use crate::verdict::trail::Ending;
 use crate::words;
 
 /// The operations that set up a table, and are no part of any path.
@@ -103,6 +104,13 @@ impl Session<'_> {
             .map(|it| words::cause(it));
         let items_not_read =
             compares_data(step) && findings.iter().any(|it| it.is_wrong_status_or_error());
+        let is_accepted = !continues
+            && matches!(step, Step::Call(it) if it.until.is_none() && it.bind.is_empty())
+            && findings.iter().any(|it| it.is_wrong_acceptance());
+        if is_accepted {
+            self.note_checked();
+            self.trail.ending = Some(Ending::Accepted(self.step_id().position));
+        }
         if continues {
             let requested = self.last_exchange.as_ref().and_then(requested_backups);
             self.bind_usable_values(step, requested.or(answer).as_ref(), &mut failure);
@@ -242,6 +250,8 @@ impl Session<'_> {
         let mut skipped_check = match blocking_cause.filter(|_| recovery_path.is_some()) {
             Some(cause) => {
                 self.mismatches.blocking = self.mismatches.failures.len().checked_sub(1);
+                let blocking = self.mismatches.failures.last().and_then(Findings::first);
+                (self.trail.blocking_steps).extend(blocking.map(|it| it.step.position.clone()));
                 Finding::unchecked(step, Kind::NotReturned, cause)
             }
             None => Finding::unchecked(step, Kind::NotCompared, "no comparison".to_owned()),
@@ -288,7 +298,7 @@ impl Session<'_> {
             }
             outcome if !has_failed => return outcome,
             Err(Stop::Unsupported(why)) => Some((Verdict::Unsupported, why)),
-            Err(Stop::StateNotReached(why) | Stop::NotPromised(why)) => {
+            Err(Stop::StateNotReached(why) | Stop::StatusMissed(why) | Stop::NotPromised(why)) => {
                 Some((Verdict::Unspecified, why))
             }
             Err(Stop::Indeterminate(why)) => Some((Verdict::Indeterminate, why)),
@@ -363,6 +373,8 @@ impl Session<'_> {
                     words::cause(error)
                 })
             });
+        let blocking = failure.first().filter(|_| cause.is_some());
+        (self.trail.blocking_steps).extend(blocking.map(|it| it.step.position.clone()));
         failure.0.extend(earlier);
         self.record_skipped_comparison(cause, false);
         failure.0.append(&mut self.mismatches.skipped_checks);

@@ -6,13 +6,10 @@ use futures::future::BoxFuture;
 
 use crate::case::generated::WRITE;
 use crate::case::{CallStep, Step, WaitStep};
-use crate::finding::{Finding, Got, StepKind, Wanted};
+use crate::finding::StepKind;
 use crate::judge::{insight, response};
 use crate::run::observe::session::{Session, Stop};
 use crate::transcript::writes::writes_items;
-
-/// The longest response that the trail of a case keeps.
-const KEPT_BYTES_MAX: usize = 4_096;
 
 impl Session<'_> {
     /// Runs the steps. If one ends the case, `step_location` and `step_path` still point to it.
@@ -25,6 +22,10 @@ impl Session<'_> {
             for (index, step) in steps.iter().enumerate().skip(first_index) {
                 self.check_interrupted()?;
                 self.step_location.push(index.to_string());
+                if self.attempt.omitted.contains(&self.step_id().position) {
+                    self.step_location.pop();
+                    continue;
+                }
                 self.step_path.push(index);
                 (self.step_label, self.step_kind) = (step.label(), kind_of(step));
                 if !writes(step)
@@ -51,11 +52,14 @@ impl Session<'_> {
                 self.after_step(step);
                 shared.current_steps().remove(id);
                 self.note_on_trail(&outcome);
+                if self.options.shared.is_beside_baseline {
+                    self.note_job(step);
+                }
                 let outcome = match outcome {
                     Err(stop) => {
                         let outcome = self.past_write(step, stop.clone()).await;
                         if let (Ok(()), Stop::Fail(findings)) = (&outcome, stop) {
-                            self.trail.refusals.extend(findings.0);
+                            self.trail.further_findings.extend(findings.0);
                         }
                         outcome
                     }
@@ -79,7 +83,7 @@ impl Session<'_> {
                         let was_sent = self.missing_variable.is_none();
                         self.handle_step_failure(step, findings)?;
                         if was_sent {
-                            self.trail.steps.insert(self.step_id().position, false);
+                            self.note_checked();
                         }
                     }
                     outcome => outcome?,
@@ -89,36 +93,6 @@ impl Session<'_> {
             }
             Ok(())
         })
-    }
-
-    /// Notes that the current step has passed, or has ended the case without failing it although the service is the cause.
-    pub(in crate::run) fn note_on_trail(&mut self, outcome: &Result<(), Stop>) {
-        if let (StepKind::Call(_), Some((_, Some(answer)))) = (&self.step_kind, &self.last_exchange)
-            && let Some(body) = answer
-                .json
-                .as_ref()
-                .filter(|_| answer.raw.body.len() <= KEPT_BYTES_MAX)
-        {
-            let (position, response) = (self.step_id().position, (answer.raw.status, body.clone()));
-            self.trail.responses.insert(position, response);
-        }
-        let (wanted, got) = match (outcome, &self.last_exchange) {
-            (Ok(()), _) => {
-                self.trail.steps.insert(self.step_id().position, true);
-                return;
-            }
-            (Err(Stop::Unsupported(_)), Some((request, Some(answer)))) if !answer.is_ok() => (
-                Wanted::Success(request.operation.to_string()),
-                answer.into(),
-            ),
-            (Err(Stop::NotPromised(_)), Some((_, Some(answer)))) => (
-                Wanted::words("the response that DynamoDB is seen to give"),
-                Got::Words(answer.shown()),
-            ),
-            _ => return,
-        };
-        let refusal = self.findings(vec![Finding::at("", wanted, got)]);
-        self.trail.refusals.extend(refusal.0);
     }
 
     async fn run_step(&mut self, step: &Step) -> Result<(), Stop> {

@@ -4,7 +4,7 @@
 //! items), by Query in both directions and through each index. Only a global index gets time to catch up. Finally the table is
 //! written to and read again. Emulators are slowest at returning items, so the quick profile reads most copies with one Scan.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use lookback_protocol::wire::AnswerItem;
 use lookback_traffic::dataset::{Contents, Index, Schema};
@@ -14,14 +14,16 @@ use serde_json::{Value, json};
 use super::view::{Look, View};
 use crate::blame::{self, reads::Repeated, trace::Subject};
 use crate::case::generated::{Indexes, TableData};
-use crate::finding::Blamed;
+use crate::finding::{Blamed, Place};
 use crate::judge::allowed_versions::AllowedVersions;
 use crate::judge::generated::Comparison;
 use crate::judge::insight;
+use crate::judge::parts::key_text;
 use crate::judge::wrong::{Compared, Found, Wrong};
 use crate::run::observe::session::{Session, Stop};
 use crate::target::Caller;
 use crate::transcript::Items;
+use crate::verdict::trail::CheckId;
 
 impl Session<'_> {
     /// Compares a table with a dataset. A global index has `index_within_s` to catch up (CONSISTENCY-008); every other read must
@@ -54,25 +56,34 @@ impl Session<'_> {
             transcript.note_expected(table, || items.clone());
         }
         let mut blamed = Vec::new();
-        for compared in View::of(table, schema, &contents).scan(self).await? {
+        for compared in wrong_ones(View::of(table, schema, &contents).scan(self).await?) {
             let blames = self
                 .blames(Subject::Table(table), &compared, Some(&items))
                 .await;
             blamed.push((compared, blames));
         }
-        // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, they have
-        // to agree with the Scan.
+        // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, or beside a
+        // baseline, they have to agree with the Scan.
         // A replay without controls goes on where its recording did.
         let went_on = !self.controls.can_read && self.attempt.tape.reads_on_in(&self.step());
         let are_inherited = blamed.iter().all(|(compared, blames)| {
-            (went_on || blames.iter().all(|it| it.is_live_table()))
+            let reads_on = self.options.shared.is_beside_baseline && !compared.shows_nothing();
+            (went_on || reads_on || blames.iter().all(|it| it.is_live_table()))
                 && adopt(&compared.wrongs, schema, &mut contents)
         });
+        let wrongs = blamed.iter().flat_map(|(it, _)| &it.wrongs);
+        let wrong_keys = BTreeSet::from_iter(wrongs.map(|it| key_text(&it.key)));
         if are_inherited && !expected.scan_only {
             let mut looks = VecDeque::from([Look::Keys, Look::Segments, Look::Query]);
             while let Some(look) = looks.pop_front() {
                 match self
-                    .look(table, (schema, &contents), look, index_within_s)
+                    .look(
+                        table,
+                        (schema, &contents),
+                        &wrong_keys,
+                        look,
+                        index_within_s,
+                    )
                     .await
                 {
                     Ok(found) => blamed.extend(found),
@@ -108,11 +119,19 @@ impl Session<'_> {
         &mut self,
         table: &str,
         (schema, contents): (&Schema, &Contents),
+        wrong_keys: &BTreeSet<String>,
         look: Look<'_>,
         index_within_s: f64,
     ) -> Result<Vec<(Compared, Vec<Blamed>)>, Stop> {
         let view = View::of(table, schema, contents);
         let found = view.look(self, contents, look, index_within_s).await?;
+        for compared in &found {
+            if let Place::Read(read) = &compared.place {
+                let id = CheckId::of_read(self.step_id().position, read, compared.aspect);
+                self.trail.note(id, wrong_keys);
+            }
+        }
+        let found = wrong_ones(found);
         let state = self
             .controls
             .transcript
@@ -123,7 +142,7 @@ impl Session<'_> {
         while let Some((stand_in, live)) = self.next_stand_in(&mut repeated, &[]).await {
             let view = View::of(&live, schema, contents);
             if let Ok(live) = view.look(self, contents, look, index_within_s).await {
-                repeated.note(stand_in, &live);
+                repeated.note(stand_in, &wrong_ones(live));
             }
         }
         self.step_back(was);
@@ -160,6 +179,11 @@ impl Session<'_> {
         }
         Ok(indexes)
     }
+}
+
+fn wrong_ones(mut comparisons: Vec<Compared>) -> Vec<Compared> {
+    comparisons.retain(|it| !it.wrongs.is_empty());
+    comparisons
 }
 
 /// Makes the items that a Scan has returned the expected ones. Returns whether each of them is a valid item.

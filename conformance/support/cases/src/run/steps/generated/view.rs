@@ -7,7 +7,7 @@ use lookback_protocol::value::Item;
 use lookback_traffic::dataset::{Contents, Index, Key, Scalar, Schema};
 use serde_json::{Value, json};
 
-use crate::finding::{Got, Mismatch, Read, ReadBy, Wanted};
+use crate::finding::{Aspect, Got, Mismatch, Read, ReadBy, Wanted};
 use crate::judge::generated::{Comparison, format_brief, key_json};
 use crate::judge::wrong::{Compared, Wrong};
 use crate::run::Answer;
@@ -23,8 +23,8 @@ const SINGLE_KEYS: usize = 4;
 /// A small page size, so that many unusual keys occur as cursors.
 const SMALL_PAGE_ITEMS: usize = 97;
 
-/// The comparisons that have found wrong items.
-type Differences = Result<Vec<Compared>, Stop>;
+/// The comparisons that were made.
+type Comparisons = Result<Vec<Compared>, Stop>;
 
 /// The reads that follow a Scan.
 #[derive(Clone, Copy)]
@@ -45,8 +45,8 @@ pub(super) struct View<'a> {
     items: Vec<(&'a Key, &'a Item)>,
 }
 
-fn if_wrong(compared: Compared) -> Vec<Compared> {
-    Vec::from_iter(Some(compared).filter(|it| !it.wrongs.is_empty()))
+fn are_right(comparisons: &[Compared]) -> bool {
+    comparisons.iter().all(|it| it.wrongs.is_empty())
 }
 
 impl<'a> View<'a> {
@@ -71,7 +71,7 @@ impl<'a> View<'a> {
         contents: &Contents,
         look: Look<'_>,
         index_within_s: f64,
-    ) -> Differences {
+    ) -> Comparisons {
         match look {
             Look::Keys => self.look_up(session, contents).await,
             Look::Segments => self.scan_in_segments(session).await,
@@ -80,15 +80,15 @@ impl<'a> View<'a> {
         }
     }
 
-    pub async fn scan(&self, session: &mut Session<'_>) -> Differences {
+    pub async fn scan(&self, session: &mut Session<'_>) -> Comparisons {
         let mut comparison = Comparison::new(self.schema, self.items.iter().copied());
         self.read_pages(session, "Scan", json!({}), &mut comparison)
             .await?;
-        Ok(if_wrong(comparison.finish(self.read(ReadBy::Scan))))
+        Ok(vec![comparison.finish(self.read(ReadBy::Scan))])
     }
 
     /// Runs a parallel Scan with small pages. Checks nothing if more than [`SAMPLE_MAX`] items are expected.
-    async fn scan_in_segments(&self, session: &mut Session<'_>) -> Differences {
+    async fn scan_in_segments(&self, session: &mut Session<'_>) -> Comparisons {
         if self.items.len() > SAMPLE_MAX {
             return Ok(Vec::new());
         }
@@ -99,11 +99,11 @@ impl<'a> View<'a> {
             self.read_pages(session, "Scan", input, &mut comparison)
                 .await?;
         }
-        Ok(if_wrong(comparison.finish(self.read(ReadBy::ParallelScan))))
+        Ok(vec![comparison.finish(self.read(ReadBy::ParallelScan))])
     }
 
     /// Reads the largest partition forwards, and then the items with its lower sort keys backwards.
-    async fn query(&self, session: &mut Session<'_>) -> Differences {
+    async fn query(&self, session: &mut Session<'_>) -> Comparisons {
         let (hash, range) = self.key_names();
         let mut partitions: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (key, item) in self.items.iter().copied() {
@@ -125,15 +125,24 @@ impl<'a> View<'a> {
         let mut comparison = Comparison::new(self.schema, items.iter().copied());
         self.read_pages(session, "Query", input, &mut comparison)
             .await?;
-        let differences = if_wrong(comparison.finish(self.read(ReadBy::Query)));
+        let [forwards, backwards] = match self.selects_all {
+            true => [Aspect::AllAttributes, Aspect::AllAttributesBackwards],
+            false => [Aspect::Plain, Aspect::Backwards],
+        };
+        let finished = |comparison: Comparison<'_>, aspect| Compared {
+            aspect,
+            ..comparison.finish(self.read(ReadBy::Query))
+        };
+        let mut comparisons = vec![finished(comparison, forwards)];
 
         let sort_key = |item: &Item| Scalar::of(item, range?);
         items.sort_by_cached_key(|(_, item)| sort_key(item));
         let middle_sort_key = items
             .get(items.len().min(SAMPLE_MAX) / 2)
             .and_then(|(_, item)| sort_key(item));
-        let Some(middle_sort_key) = middle_sort_key.filter(|_| differences.is_empty()) else {
-            return Ok(differences);
+        let reads_on = session.options.shared.is_beside_baseline || are_right(&comparisons);
+        let Some(middle_sort_key) = middle_sort_key.filter(|_| reads_on) else {
+            return Ok(comparisons);
         };
         items.retain(|(_, item)| sort_key(item).as_ref() <= Some(&middle_sort_key));
         let input = json!({
@@ -146,11 +155,12 @@ impl<'a> View<'a> {
         let mut comparison = Comparison::new(self.schema, items);
         self.read_pages(session, "Query", input, &mut comparison)
             .await?;
-        Ok(if_wrong(comparison.finish(self.read(ReadBy::Query))))
+        comparisons.push(finished(comparison, backwards));
+        Ok(comparisons)
     }
 
     /// Looks up present and deleted keys: a restored table may store an item under a key that differs from its key attributes.
-    async fn look_up(&self, session: &mut Session<'_>, contents: &Contents) -> Differences {
+    async fn look_up(&self, session: &mut Session<'_>, contents: &Contents) -> Comparisons {
         let stride = contents.written_since(0).count() / SAMPLE_MAX + 1;
         let sample: Vec<_> = contents.written_since(0).step_by(stride).collect();
         let present = |(key, item): &(_, Option<_>)| Some((*key, (*item)?));
@@ -194,11 +204,10 @@ impl<'a> View<'a> {
                 single.add(item);
             }
         }
-        Ok([
-            if_wrong(batched.finish(self.read(ReadBy::BatchGetItem))),
-            if_wrong(single.finish(self.read(ReadBy::GetItem))),
-        ]
-        .concat())
+        Ok(vec![
+            batched.finish(self.read(ReadBy::BatchGetItem)),
+            single.finish(self.read(ReadBy::GetItem)),
+        ])
     }
 
     /// Scans and queries an index. A global one is polled for up to `within_s` until it is correct.
@@ -207,7 +216,7 @@ impl<'a> View<'a> {
         session: &mut Session<'_>,
         index: &Index,
         within_s: f64,
-    ) -> Differences {
+    ) -> Comparisons {
         let project =
             |(key, item): &(&Key, &Item)| Some(((*key).clone(), self.schema.project(index, item)?));
         let projected: Vec<(Key, Item)> = self.items.iter().filter_map(project).collect();
@@ -225,35 +234,35 @@ impl<'a> View<'a> {
         loop {
             // Recordings of earlier releases have no transcript, and hold the whole poll.
             let was_ready = is_ready && session.controls.transcript.is_some();
-            let mut differences = view.scan(session).await?;
-            is_ready |= differences.is_empty();
+            let mut comparisons = view.scan(session).await?;
+            is_ready |= are_right(&comparisons);
             // An index that cannot be scanned may still be queried.
             let is_rejected = |it: &Compared| it.wrongs.iter().any(|it| it.got.is_error());
             let takes_detours = session.controls.transcript.is_some();
-            if differences
-                .iter()
-                .all(|it| takes_detours && is_rejected(it))
+            let reads_on = session.options.shared.is_beside_baseline;
+            if reads_on
+                || are_right(&comparisons)
+                || (takes_detours && comparisons.iter().all(is_rejected))
             {
                 let of_query = view.query(session).await?;
-                is_ready |= of_query.is_empty() && !view.items.is_empty();
-                differences.extend(of_query);
+                is_ready |= are_right(&of_query) && !view.items.is_empty();
+                comparisons.extend(of_query);
             }
-            if differences.is_empty() && index.is_local {
+            if (reads_on || are_right(&comparisons)) && index.is_local {
                 // A query of a local index can also return unprojected attributes, which it fetches from the table.
                 let is_indexed =
                     |(_, item): &(&Key, &Item)| self.schema.project(index, item).is_some();
                 let items = self.items.iter().copied().filter(is_indexed).collect();
-                differences = View {
+                let of_all = View {
                     items,
                     selects_all: true,
                     ..view
-                }
-                .query(session)
-                .await?;
+                };
+                comparisons.extend(of_all.query(session).await?);
             }
             // Stop if nothing differs, or if waiting cannot help: it helps against index lag, but not against a wrong sort order
             // or a persistent error.
-            let mut wrongs = differences.iter().flat_map(|it| &it.wrongs);
+            let mut wrongs = comparisons.iter().flat_map(|it| &it.wrongs);
             if wrongs.all(|it| {
                 it.mismatch == Mismatch::Misordered
                     || it
@@ -261,13 +270,13 @@ impl<'a> View<'a> {
                         .reply()
                         .is_some_and(|it| it.status == 500 || (was_ready && it.status == 400))
             }) {
-                return Ok(differences);
+                return Ok(comparisons);
             }
             if !poll.pause(session).await? {
                 return match poll.timed_out(
-                    session.fail(differences.iter().flat_map(|it| it.findings(&[])).collect()),
+                    session.fail(comparisons.iter().flat_map(|it| it.findings(&[])).collect()),
                 ) {
-                    Stop::Fail(_) => Ok(differences),
+                    Stop::Fail(_) => Ok(comparisons),
                     stop => Err(stop),
                 };
             }

@@ -93,6 +93,7 @@ impl Session<'_> {
             Some(_) => unexpected_count < round.effect_count.max(1),
             None => unexpected_count * 4 <= round.effect_count,
         };
+        self.note_checked();
         let diverged_keys = round.diverged_keys.iter();
         let diverged_keys = diverged_keys.map(|it| key_text(&key_json(&round.schema, it)));
         self.trail.diverged_keys.extend(diverged_keys);

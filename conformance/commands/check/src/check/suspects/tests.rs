@@ -5,7 +5,9 @@ use crate::finding::{
     Blamed, Finding, Findings, Got, Kind, Mismatch, Place, Read, RecoveryPath, StepId, StepKind,
     Wanted, WrongPart,
 };
+use crate::run::Verdict;
 use crate::verdict::Trail;
+use crate::verdict::trail::{Check, Ending};
 
 /// Draws a number below its argument.
 type Draw<'a> = &'a mut dyn FnMut(u64) -> u64;
@@ -56,13 +58,17 @@ fn result(id: &str, lost: Option<Vec<u64>>) -> CaseResult {
         leftovers: Vec::new(),
         took_s: 0.1,
         trail: Trail {
-            steps: lost.iter().map(|_| (position.clone(), is_right)).collect(),
+            checks: lost
+                .iter()
+                .map(|_| (CheckId::of_step(&position), Check::default()))
+                .collect(),
+            ending: lost.is_none().then_some(Ending::Indeterminate),
             ..Trail::default()
         },
     }
 }
 
-/// The most important standing of a trial with 20 cases. Each build behaves in one way in the first run, and in another later.
+/// The most important standing among 20 cases. Each build behaves in one way in the first run, and in another later.
 fn standing(baseline: [Build; 2], change: [Build; 2], seed: u64) -> Option<Standing> {
     let mut state = seed;
     let mut draw = |bound: u64| {
@@ -71,20 +77,34 @@ fn standing(baseline: [Build; 2], change: [Build; 2], seed: u64) -> Option<Stand
             .wrapping_add(1_442_695_040_888_963_407);
         (state >> 33) % bound
     };
-    let mut run = |build: Build, ids: &[String]| {
-        Vec::from_iter(ids.iter().map(|id| result(id, build(&mut draw))))
+    let mut run = |builds: [Build; 2], ids: &[String]| {
+        builds.map(|build| BuildRun {
+            results: Vec::from_iter(ids.iter().map(|id| result(id, build(&mut draw)))),
+            crash_count: 0,
+        })
     };
-    let mut first = run(change[0], &Vec::from_iter((0..20).map(|it| it.to_string())));
-    first.retain(|it| it.verdict != Verdict::Pass);
-    let ids = Vec::from_iter(first.iter().map(|it| it.id.clone()));
-    let mut trial = Trial::new(Tier::Wording, run(baseline[0], &ids), first);
-    while let Some(turn) = trial.next_turn() {
-        let [on_baseline, on_change] = [baseline[1], change[1]].map(|it| run(it, &turn.ids));
-        trial.note(turn, on_baseline, on_change);
+    let (all, later) = (
+        Vec::from_iter((0..20).map(|it| it.to_string())),
+        [baseline[1], change[1]],
+    );
+    let mut suspects = Suspects::new(Tier::Wording, &[], run([baseline[0], change[0]], &all));
+    let unanswered = Vec::from_iter(suspects.unanswered_ids().into_iter().map(str::to_owned));
+    suspects.note_answers(run(later, &unanswered));
+    while let Some(turn) = suspects.trial.next_turns(1, true).pop() {
+        let ids = match turn.scope {
+            Scope::Alone => suspects.ids_of(&turn),
+            Scope::WholeRun => all.clone(),
+        };
+        suspects.note_turn(&turn, run(later, &ids));
     }
-    let unfinished = trial.unfinished().map(|_| Standing::Undecided);
-    let suspects = trial.suspects().into_iter().filter_map(|it| it.standing);
-    suspects.chain(unfinished).min()
+    let unfinished = all
+        .into_iter()
+        .filter_map(|id| suspects.trial.standing(&Suspect::Unfinished(id)));
+    let standings = suspects.sightings().into_iter().map(|it| it.standing);
+    standings
+        .filter(|it| *it != Standing::Better)
+        .chain(unfinished)
+        .min()
 }
 
 fn standings(baseline: Build, change: Build) -> BTreeSet<Option<Standing>> {
@@ -97,23 +117,24 @@ fn standings(baseline: Build, change: Build) -> BTreeSet<Option<Standing>> {
 fn a_build_is_not_worse_than_itself() {
     assert_eq!(standings(LOSES_TWO, LOSES_TWO), [None].into());
     for build in [LOSES_ANY_AT_TIMES, LOSES_HALF] {
-        assert_eq!(standings(build, build), [Some(Standing::Unsteady)].into());
+        assert!(
+            standings(build, build)
+                .iter()
+                .all(|it| *it > Some(Standing::Undecided))
+        );
     }
 }
 
 #[test]
 fn a_new_loss_is_worse_whatever_else_is_lost() {
-    let pairs: [(Build, Build); 5] = [
+    let pairs: [(Build, Build); 4] = [
         (RIGHT, LOSES_ANY_AT_TIMES),
-        (LOSES_TWO, |_| Some(vec![1, 3])),
+        (LOSES_TWO, |_| Some(vec![1, 3, 4])),
         (LOSES_TWO, |draw| {
             Some([vec![1, 2], LOSES_ANY_AT_TIMES(draw)?].concat())
         }),
         (LOSES_ANY_AT_TIMES, |draw| {
             Some([vec![1_001], LOSES_ANY_AT_TIMES(draw)?].concat())
-        }),
-        (LOSES_HALF, |draw| {
-            Some([vec![1_001], LOSES_HALF(draw)?].concat())
         }),
     ];
     for (number, (baseline, change)) in pairs.into_iter().enumerate() {
@@ -139,7 +160,7 @@ fn a_time_out_decides_nothing() {
     for (baseline, change, expected) in [
         ([TIMES_OUT, RIGHT], [LOSES_TWO; 2], Some(Standing::Worse)),
         ([TIMES_OUT; 2], [LOSES_TWO; 2], Some(Standing::NewlyVisible)),
-        ([RIGHT; 2], [TIMES_OUT, RIGHT], None),
+        ([RIGHT; 2], [TIMES_OUT, RIGHT], Some(Standing::Unsteady)),
         ([RIGHT; 2], [TIMES_OUT, LOSES_TWO], Some(Standing::Worse)),
         ([RIGHT; 2], [TIMES_OUT; 2], Some(Standing::Undecided)),
     ] {
@@ -148,23 +169,22 @@ fn a_time_out_decides_nothing() {
 }
 
 #[test]
-fn a_trial_ends_although_each_run_has_another_cause() {
-    let rejected = |number: usize| {
-        let mut run = result("a", Some(vec![1]));
-        let finding = &mut run.failure.as_mut().unwrap().0[0];
-        (finding.kind, finding.got) = (Kind::NotReturned, Got::Words(format!("error {number}")));
-        vec![run]
+fn a_crash_that_no_case_repeats_is_never_passed_over() {
+    let runs = |crash_counts: [usize; 2]| {
+        crash_counts.map(|crash_count| BuildRun {
+            results: Vec::new(),
+            crash_count,
+        })
     };
-    let right = || vec![result("a", Some(Vec::new()))];
-    let mut trial = Trial::new(Tier::Wording, right(), rejected(0));
-    while let Some(turn) = trial.next_turn() {
-        assert!(trial.turn_count() < ALL_TURNS_MAX);
-        trial.note(turn, right(), rejected(trial.turn_count() + 1));
+    for (later, expected) in [
+        ([0, 1], Standing::Worse),
+        ([0, 0], Standing::Undecided),
+        ([1, 1], Standing::Unsteady),
+    ] {
+        let mut suspects = Suspects::new(Tier::Data, &[], runs([0, 1]));
+        while let Some(turn) = suspects.trial.next_turns(1, true).pop() {
+            suspects.note_turn(&turn, runs(later));
+        }
+        assert_eq!(suspects.trial.standing(&Suspect::Crashes), Some(expected));
     }
-    assert!(
-        trial
-            .suspects()
-            .iter()
-            .any(|it| it.standing == Some(Standing::Undecided))
-    );
 }

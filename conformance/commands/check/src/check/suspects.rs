@@ -1,0 +1,324 @@
+//! What the runs of a change and its baseline have shown, and the suspects that their [`Trial`] decides about. It sends nothing.
+//!
+//! Each result that is worse is a suspect of its own, so no grouping of causes has a part in the exit status.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_cases::baseline::{CheckId, Defect, Difference, Examined};
+use lookback_gate::baseline::{Badness, Charge, Scope, Standing, Trial, Turn};
+
+use crate::finding::{StepKind, Tier};
+use crate::run::CaseResult;
+
+/// How often one turn runs a case whose suspect has stayed away from a turn. The worst run counts.
+const RARE_RUNS: usize = 3;
+/// A request that crashes a service does so in its case, and again when that runs alone.
+const CRASHES_PER_CASE: usize = 2;
+
+/// A run of some cases on one build.
+#[derive(Default)]
+pub struct BuildRun {
+    pub results: Vec<CaseResult>,
+    pub crash_count: usize,
+}
+
+/// A run of one case on the baseline, and one on the change.
+pub type Pair = [Examined; 2];
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Suspect {
+    /// This result of this case is worse.
+    Result(String, CheckId),
+    /// The change has not finished this case, and the baseline has come further.
+    Unfinished(String),
+    /// The change has crashed more often.
+    Crashes,
+}
+
+/// A difference between the builds in one result.
+pub struct Sighting<'a> {
+    pub pair: &'a Pair,
+    pub standing: Standing,
+    /// For `Better`, this is a defect of the baseline.
+    pub difference: Difference<'a, Defect>,
+}
+
+impl Sighting<'_> {
+    pub fn case_id(&self) -> &str {
+        &self.pair[1].run.id
+    }
+
+    /// The run that has the defect, and the other.
+    pub fn sides(&self) -> [&Examined; 2] {
+        match (self.standing, self.pair) {
+            (Standing::Better, [baseline, change]) => [baseline, change],
+            (_, [baseline, change]) => [change, baseline],
+        }
+    }
+
+    pub fn suspect(&self) -> Suspect {
+        Suspect::Result(self.case_id().to_owned(), self.difference.id.clone())
+    }
+}
+
+pub struct Suspects {
+    tier: Tier,
+    accepted: BTreeSet<String>,
+    /// For each case, its first pair, and then those that have compared further results.
+    pairs: BTreeMap<String, Vec<Pair>>,
+    /// Those of the first runs.
+    pub crash_counts: [usize; 2],
+    /// The tier of each result that is a suspect.
+    tiers: BTreeMap<Suspect, Tier>,
+    pub trial: Trial<Suspect>,
+}
+
+/// The runs of each case, on the baseline and on the change.
+fn by_case([baseline, change]: [BuildRun; 2]) -> BTreeMap<String, [Vec<Examined>; 2]> {
+    let mut cases = BTreeMap::<_, [Vec<_>; 2]>::new();
+    for run in baseline.results {
+        cases.entry(run.id.clone()).or_default()[0].push(Examined::new(run));
+    }
+    for run in change.results {
+        cases.entry(run.id.clone()).or_default()[1].push(Examined::new(run));
+    }
+    cases
+}
+
+/// The first pair in which both builds have made a check.
+fn comparing<'p>(pairs: &'p [Pair], id: &CheckId) -> Option<&'p Pair> {
+    (pairs.iter()).find(|[baseline, change]| baseline.results.is_comparable(id, &change.results))
+}
+
+impl Suspects {
+    /// Begins with the first runs. Defects that are less severe than `tier` do not count, and `accepted` cases raise no suspect.
+    pub fn new(tier: Tier, accepted: &[String], runs: [BuildRun; 2]) -> Self {
+        let mut suspects = Self {
+            tier,
+            accepted: accepted.iter().cloned().collect(),
+            pairs: BTreeMap::new(),
+            crash_counts: [0; 2],
+            tiers: BTreeMap::new(),
+            trial: Trial::default(),
+        };
+        suspects.crash_counts = runs.each_ref().map(|it| suspects.crash_count(it));
+        suspects.add(by_case(runs));
+        if suspects.crash_counts[1] > suspects.crash_counts[0] {
+            suspects
+                .trial
+                .raise(Suspect::Crashes, Charge::Grave, Scope::WholeRun);
+        }
+        suspects
+    }
+
+    /// The crashes of a run, without those of accepted cases.
+    fn crash_count(&self, run: &BuildRun) -> usize {
+        let accepted = run
+            .results
+            .iter()
+            .filter(|it| self.accepted.contains(&it.id));
+        let firsts = accepted.filter_map(|it| it.failure.as_ref()?.first());
+        let crashing = firsts.filter(|it| matches!(it.step.kind, StepKind::Crash(_)));
+        (run.crash_count).saturating_sub(CRASHES_PER_CASE * crashing.count())
+    }
+
+    /// Keeps the pairs that compare something for the first time, and raises their suspects.
+    fn add(&mut self, cases: BTreeMap<String, [Vec<Examined>; 2]>) {
+        let mut raised = Vec::new();
+        for (id, [on_baseline, on_change]) in cases {
+            let pairs = self.pairs.entry(id.clone()).or_default();
+            for pair in on_baseline.into_iter().zip(on_change).map(Pair::from) {
+                let [baseline, change] = &pair;
+                let is_new = |id: &CheckId| comparing(pairs, id).is_none();
+                let worse = change.results.worse_than(&baseline.results, self.tier);
+                let suspects = worse.iter().filter(|it| is_new(it.id));
+                let suspects =
+                    suspects.map(|it| (Suspect::Result(id.clone(), it.id.clone()), Some(it.tier)));
+                // A defect that ends the case says more than that it has ended.
+                let is_unfinished =
+                    pairs.is_empty() && worse.is_empty() && change.is_behind(baseline);
+                let suspects =
+                    suspects.chain(is_unfinished.then(|| (Suspect::Unfinished(id.clone()), None)));
+                if !self.accepted.contains(&id) {
+                    raised.extend(suspects.map(|it| (change.run.took_s + baseline.run.took_s, it)));
+                }
+                let mut checks = pair.iter().flat_map(|it| it.results.checks.keys());
+                if pairs.is_empty()
+                    || checks
+                        .any(|id| is_new(id) && baseline.results.is_comparable(id, &change.results))
+                {
+                    pairs.push(pair);
+                }
+            }
+        }
+        self.pairs.retain(|_, pairs| !pairs.is_empty());
+        raised.sort_by(|(a_s, (_, a)), (b_s, (_, b))| {
+            a.is_none().cmp(&b.is_none()).then(a_s.total_cmp(b_s))
+        });
+        for (_, (suspect, tier)) in raised {
+            let charge = match tier {
+                Some(Tier::Data) => Charge::Grave,
+                Some(_) => Charge::Defect,
+                None => Charge::NoVerdict,
+            };
+            self.tiers.extend(tier.map(|it| (suspect.clone(), it)));
+            self.trial.raise(suspect, charge, Scope::Alone);
+        }
+    }
+
+    /// The cases in which the change has a defect, and chance may have kept the baseline from a result.
+    pub fn unanswered_ids(&self) -> Vec<&str> {
+        let is_unanswered = |[baseline, change]: &Pair| {
+            let differences = || change.results.differences(&baseline.results, self.tier);
+            baseline.is_indeterminate() && differences().iter().any(|it| it.other.is_none())
+        };
+        let cases = self.pairs.iter();
+        let unanswered = cases.filter(|(_, pairs)| pairs.iter().all(is_unanswered));
+        unanswered.map(|(id, _)| id.as_str()).collect()
+    }
+
+    /// Notes further runs of [`Self::unanswered_ids`].
+    pub fn note_answers(&mut self, runs: [BuildRun; 2]) {
+        self.add(by_case(runs));
+    }
+
+    /// The cases of a turn whose suspects run alone. A case may be listed several times.
+    pub fn ids_of(&self, turn: &Turn<Suspect>) -> Vec<String> {
+        let mut counts = BTreeMap::new();
+        for suspect in &turn.suspects {
+            if let Suspect::Result(id, _) | Suspect::Unfinished(id) = suspect {
+                let count = counts.entry(id).or_insert(1);
+                if self.trial.is_rare(suspect) {
+                    *count = RARE_RUNS;
+                }
+            }
+        }
+        let ids = counts.into_iter();
+        ids.flat_map(|(id, count)| vec![id.clone(); count])
+            .collect()
+    }
+
+    pub fn note_turn(&mut self, turn: &Turn<Suspect>, runs: [BuildRun; 2]) {
+        let crash_counts = runs
+            .each_ref()
+            .map(|it| Badness([self.crash_count(it), 0, 0]));
+        let cases = by_case(runs);
+        let of_whole = (turn.scope == Scope::WholeRun)
+            .then(|| [0, 1].map(|side| self.whole_badness(&cases, side)));
+        for suspect in &turn.suspects {
+            let pair = match (suspect, of_whole) {
+                (Suspect::Crashes, _) => {
+                    Some(crash_counts.map(|it| it.beyond(Badness([self.crash_counts[0], 0, 0]))))
+                }
+                (Suspect::Unfinished(_), Some(whole)) => {
+                    Some(whole.map(|(_, unfinished)| Badness([unfinished, 0, 0])))
+                }
+                // What wears out strikes other cases in each run, so any result of this tier or a more severe one counts.
+                (_, Some(whole)) => Some(whole.map(|(counts, _)| {
+                    let counts = Tier::ALL.into_iter().zip(counts.0);
+                    let counted = counts.filter(|(tier, _)| Some(tier) <= self.tiers.get(suspect));
+                    Badness([counted.map(|it| it.1).sum(), 0, 0])
+                })),
+                (Suspect::Result(id, _) | Suspect::Unfinished(id), None) => {
+                    cases.get(id).and_then(|sides| {
+                        let [baseline, change] = sides.each_ref().map(|runs| {
+                            runs.iter().filter_map(|it| self.badness(suspect, it)).max()
+                        });
+                        Some([baseline?, change?])
+                    })
+                }
+            };
+            self.trial.note(suspect, turn.scope, pair);
+        }
+        if turn.scope == Scope::Alone {
+            self.add(cases);
+        }
+    }
+
+    /// How bad a repetition is in what a suspect is about.
+    fn badness(&self, suspect: &Suspect, run: &Examined) -> Option<Badness> {
+        let pairs = self.pairs.get(&run.run.id)?;
+        match suspect {
+            Suspect::Result(_, id) => {
+                let first = comparing(pairs, id)?.each_ref().map(|it| &it.results);
+                run.results.badness_beyond(id, first, self.tier)
+            }
+            _ => Some(Badness::of(run.is_behind(&pairs.first()?[0]))),
+        }
+    }
+
+    /// How many results of a whole run are worse than those of the baseline's first, and how many cases it leaves unfinished.
+    /// What is decided, or is still repeated alone, does not count.
+    fn whole_badness(
+        &self,
+        cases: &BTreeMap<String, [Vec<Examined>; 2]>,
+        side: usize,
+    ) -> (Badness, usize) {
+        let counts = |it: Suspect| !self.trial.has(&it) || self.trial.needs_whole_run(&it);
+        let (mut tiers, mut unfinished_count) = (Vec::new(), 0);
+        for (id, sides) in cases.iter().filter(|(id, _)| !self.accepted.contains(*id)) {
+            let first = self.pairs.get(id).and_then(|it| it.first());
+            let Some(([first, _], run)) = first.zip(sides.get(side).and_then(|it| it.first()))
+            else {
+                continue;
+            };
+            let worse = run
+                .results
+                .worse_than(&first.results, self.tier)
+                .into_iter();
+            let worse = worse.filter(|it| counts(Suspect::Result(id.clone(), it.id.clone())));
+            tiers.extend(worse.map(|it| it.tier));
+            unfinished_count +=
+                usize::from(run.is_behind(first) && counts(Suspect::Unfinished(id.clone())));
+        }
+        let count = |tier| tiers.iter().filter(|it| **it == tier).count();
+        (Badness(Tier::ALL.map(count)), unfinished_count)
+    }
+
+    /// The pairs of each case, its first run first.
+    pub fn cases(&self) -> impl Iterator<Item = &[Pair]> {
+        self.pairs.values().map(Vec::as_slice)
+    }
+
+    pub fn is_accepted(&self, id: &str) -> bool {
+        self.accepted.contains(id)
+    }
+
+    /// Every difference between the builds, in both directions.
+    pub fn sightings(&self) -> Vec<Sighting<'_>> {
+        let mut sightings = Vec::new();
+        for pairs in self.cases() {
+            for pair @ [baseline, change] in pairs {
+                let better = baseline.results.worse_than(&change.results, self.tier);
+                let others = change.results.differences(&baseline.results, self.tier);
+                let better = better.into_iter().map(|it| (Standing::Better, it));
+                for (standing, difference) in
+                    others.into_iter().map(|it| (it.standing, it)).chain(better)
+                {
+                    let decisive = comparing(pairs, difference.id).or(pairs.first());
+                    let mut sighting = Sighting {
+                        pair,
+                        standing,
+                        difference,
+                    };
+                    if standing == Standing::Worse {
+                        sighting.standing = match self.is_accepted(sighting.case_id()) {
+                            true => Standing::Accepted,
+                            false => (self.trial.standing(&sighting.suspect()))
+                                .unwrap_or(Standing::Undecided),
+                        };
+                    }
+                    sightings.extend(
+                        decisive
+                            .is_some_and(|it| std::ptr::eq(it, pair))
+                            .then_some(sighting),
+                    );
+                }
+            }
+        }
+        sightings
+    }
+}
+
+#[cfg(test)]
+mod tests;

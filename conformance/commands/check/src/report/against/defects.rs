@@ -1,0 +1,299 @@
+//! Groups the differences between two builds by their likely cause, and words each group. This changes no standing.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_command::counted;
+use lookback_gate::baseline::{Entry, Sides, Standing};
+use serde_json::Value;
+
+use super::Sources;
+use crate::case::Case;
+use crate::case::paths::flattened;
+use crate::check::Sighting;
+use crate::finding::{Blamed, Finding, Kind, Place, Shown, Tier, mask_volatile};
+use crate::pattern::difference::shortened;
+use crate::words;
+
+/// The length limit of a request or a response, in characters.
+const SHOWN_CHARS_MAX: usize = 420;
+/// How many words of an error's message tell it from others. Its end often quotes the request.
+const MESSAGE_WORDS: usize = 8;
+/// How many further steps of its case an entry names.
+const STEPS_MAX: usize = 8;
+
+/// What sets entries apart.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Cause {
+    title: String,
+    /// What tells the defects with one title apart: the message of a rejection, or the rule that is not kept.
+    detail: String,
+}
+
+struct Example<'a> {
+    sighting: Sighting<'a>,
+    case: &'a Case,
+    finding: Finding,
+}
+
+impl Example<'_> {
+    fn cause(&self) -> Cause {
+        let finding = &self.finding;
+        let message = finding.got.reply().and_then(|it| it.message.as_deref());
+        let is_of_any_rule = finding.is_wrong_acceptance()
+            || finding.place == Place::Message
+            || (finding.shows_wrong_items()
+                && finding.blamed == Blamed::Step
+                && finding.is_of_call());
+        let detail = match message.filter(|_| finding.is_wrong_rejection()) {
+            Some(message) => {
+                let plain = message
+                    .split(' ')
+                    .filter(|it| it.chars().all(char::is_alphabetic));
+                plain.take(MESSAGE_WORDS).collect()
+            }
+            None if is_of_any_rule => self.clause().to_owned(),
+            None => String::new(),
+        };
+        Cause {
+            title: mask_volatile(&words::cause(finding)),
+            detail,
+        }
+    }
+
+    fn clause(&self) -> &str {
+        let of_path = self
+            .finding
+            .recovery_path()
+            .filter(|_| self.case.has_shared_table() || self.case.is_story());
+        let of_path = of_path.map(|it| it.guarantee_clause());
+        (self.finding.clause.as_deref().or(of_path)).unwrap_or(self.case.clause())
+    }
+
+    /// Less is more important.
+    fn rank(&self) -> (Tier, bool) {
+        (
+            self.sighting.difference.tier,
+            self.finding.recovery_path().is_none(),
+        )
+    }
+
+    /// Less is plainer.
+    fn intricacy(&self) -> (bool, usize, &str) {
+        let is_generated = self.case.has_generated_data() || self.case.is_story();
+        (
+            is_generated,
+            flattened(&self.case.steps).len(),
+            &self.case.id,
+        )
+    }
+}
+
+fn ids_of(examples: &[Example<'_>]) -> Vec<String> {
+    let mut ids = Vec::from_iter(examples.iter().map(|it| it.case.id.clone()));
+    ids.dedup();
+    ids
+}
+
+impl Sources<'_> {
+    /// An entry for each cause. `command` repeats the whole run.
+    pub(super) fn defects(&self, command: &str) -> Vec<Entry> {
+        let cases = BTreeMap::from_iter(self.corpus.cases.iter().map(|it| (it.id.as_str(), it)));
+        let examples = self
+            .suspects
+            .sightings()
+            .into_iter()
+            .filter_map(|sighting| {
+                Some(Example {
+                    case: cases.get(sighting.case_id())?,
+                    finding: sighting.difference.defects.first()?.example(),
+                    sighting,
+                })
+            });
+        let mut groups = BTreeMap::<Standing, BTreeMap<Cause, Vec<Example<'_>>>>::new();
+        for example in examples {
+            let of_standing = groups.entry(example.sighting.standing).or_default();
+            of_standing
+                .entry(example.cause())
+                .or_default()
+                .push(example);
+        }
+        // A defect that depends on chance or on earlier work is proven in some cases, and left open in others.
+        let mut undecided = groups.remove(&Standing::Undecided).unwrap_or_default();
+        let worse = groups
+            .get(&Standing::Worse)
+            .into_iter()
+            .flat_map(BTreeMap::keys);
+        let erratic =
+            BTreeSet::from_iter(worse.filter(|it| undecided.remove(it).is_some()).cloned());
+        groups.insert(Standing::Undecided, undecided);
+        let mut entries = Vec::<Entry>::new();
+        for (standing, causes) in groups {
+            let (mut causes, start) = (Vec::from_iter(causes), entries.len());
+            causes.sort_by_cached_key(|(_, examples)| examples.iter().map(Example::rank).min());
+            for (cause, mut examples) in causes {
+                examples.sort_by(|a, b| a.intricacy().cmp(&b.intricacy()));
+                let (ids, Some(first)) = (ids_of(&examples), examples.first()) else {
+                    continue;
+                };
+                // A cause that shows only where a more important one does, and first in the same case, is most likely a part of it.
+                let has_it = |it: &&mut Entry| {
+                    it.cases.first() == ids.first() && ids.iter().all(|id| it.cases.contains(id))
+                };
+                if let Some(whole) = entries.iter_mut().skip(start).find(has_it) {
+                    let text = format!(
+                        "{}: {}",
+                        words::step(&first.finding),
+                        words::difference(&first.finding)
+                    );
+                    whole.facts.push((
+                        "also".to_owned(),
+                        shortened(&words::plain_names(&text), SHOWN_CHARS_MAX),
+                    ));
+                    continue;
+                }
+                let mut entry = self.entry(Entry::new(standing, &cause.title), &examples);
+                let needs_all =
+                    |it: &Example<'_>| self.suspects.trial.needs_whole_run(&it.sighting.suspect());
+                if standing <= Standing::Undecided && (erratic.contains(&cause) || needs_all(first))
+                {
+                    entry.repeat = Some(command.to_owned());
+                    entry = entry.with(
+                        "note",
+                        "it does not show each time, so its case alone may pass",
+                    );
+                }
+                entries.push(self.listed(entry, ids));
+            }
+        }
+        entries
+    }
+
+    fn entry(&self, mut entry: Entry, examples: &[Example<'_>]) -> Entry {
+        let Some(
+            example @ Example {
+                sighting, finding, ..
+            },
+        ) = examples.first()
+        else {
+            return entry;
+        };
+        let [mut baseline, mut change] = [beside(example), wrong_side(example)];
+        if entry.standing == Standing::Better {
+            std::mem::swap(&mut baseline, &mut change);
+        }
+        entry.sides = Some(Sides {
+            expected: words::plain_names(&words::wanted_at_place(finding)),
+            baseline,
+            change,
+        });
+        let of_case = examples
+            .iter()
+            .take_while(|it| it.case.id == example.case.id);
+        let mut steps = Vec::from_iter(of_case.map(|it| words::step(&it.finding)));
+        steps.dedup();
+        if let Some(count @ 1..) = steps.len().checked_sub(STEPS_MAX) {
+            steps.splice(
+                STEPS_MAX..,
+                [format!("and {}", counted(count, "more step"))],
+            );
+        }
+        let clause = self.corpus.clauses.get(example.clause());
+        let request = finding
+            .request
+            .as_ref()
+            .filter(|_| finding.parts.is_empty());
+        let run = &sighting.sides()[0].run;
+        let printed = run.failure.as_ref().and_then(|it| it.first());
+        let printed = printed.filter(|it| it.step == finding.step && finding.got.is_error());
+        let last_lines = |it: &Finding| {
+            it.printed
+                .split_at(it.printed.len().saturating_sub(3))
+                .1
+                .join("\n")
+        };
+        // The insight may be about a defect that the other build has too.
+        let is_alone = sighting.difference.other.is_none_or(|it| !it.is_wrong());
+        let (trial, suspect) = (&self.suspects.trial, sighting.suspect());
+        let facts = [
+            ("step", Some(steps.join("\n"))),
+            (
+                "clause",
+                clause.map(|it| format!("{}: {}", it.id, it.statement)),
+            ),
+            ("why", words::insight(finding).filter(|_| is_alone)),
+            ("request", request.map(|it| shortened(it, SHOWN_CHARS_MAX))),
+            (
+                "printed",
+                printed.map(last_lines).filter(|it| !it.is_empty()),
+            ),
+            (
+                "evidence",
+                trial
+                    .has(&suspect)
+                    .then(|| trial.evidence(&suspect))
+                    .filter(|_| entry.standing != Standing::Better),
+            ),
+        ];
+        let facts = facts
+            .into_iter()
+            .filter_map(|(label, text)| Some((label, text?)));
+        facts.fold(entry, |entry, (label, text)| entry.with(label, text))
+    }
+}
+
+/// What the build with the defect has returned. Counts are of the places at which the other build is right.
+fn wrong_side(
+    Example {
+        sighting, finding, ..
+    }: &Example<'_>,
+) -> String {
+    let defects = sighting.difference.defects.iter();
+    let keys = BTreeSet::from_iter(defects.clone().filter_map(|it| it.key()));
+    let more = match (keys.len(), defects.count()) {
+        (0, 0 | 1) => return words::got(finding),
+        (0, count) => counted(count - 1, "more wrong place"),
+        (1, _) => return words::got_alone(finding),
+        (count, _) => counted(count - 1, "more wrong item"),
+    };
+    format!("{} (and {more})", words::got_alone(finding))
+}
+
+/// What the other build has returned in the same place.
+fn beside(
+    Example {
+        sighting, finding, ..
+    }: &Example<'_>,
+) -> String {
+    let [_, other] = sighting.sides();
+    let Some(result) = sighting.difference.other else {
+        return format!("not reached: {}", other.why_ended());
+    };
+    let response = other.run.trail.responses.get(&finding.step.position);
+    let is_of_response = finding.parts.is_empty() && finding.kind == Kind::Differs;
+    let defects = result.defects();
+    match (
+        response.filter(|_| is_of_response),
+        &finding.place,
+        defects.first(),
+    ) {
+        (Some((200, body)), Place::Member(pointer), _) if !pointer.is_empty() => {
+            (body.pointer(pointer)).map_or("nothing".to_owned(), |it| Shown::of(it).json)
+        }
+        (Some((200, _)), Place::Status | Place::Error, _) => "HTTP 200".to_owned(),
+        (Some((status, body)), ..) if !matches!(finding.place, Place::Header(_)) => {
+            let text = |name| body.get(name).and_then(Value::as_str);
+            let error = text("__type").and_then(|it| it.rsplit('#').next());
+            let body = match error.zip(text("message").or(text("Message"))) {
+                Some((error, message)) => format!("{error}: {message}"),
+                None => body.to_string(),
+            };
+            shortened(&format!("HTTP {status} {body}"), SHOWN_CHARS_MAX)
+        }
+        (.., Some(defect)) if result.at(&[]).is_some() => words::got(&defect.example()),
+        (.., Some(_)) => format!(
+            "as expected here, and wrong in {}",
+            counted(defects.len(), "other place")
+        ),
+        (.., None) => "as expected".to_owned(),
+    }
+}

@@ -1,0 +1,165 @@
+//! The entries about what could not be compared, and about crashes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_command::counted;
+use lookback_gate::baseline::{Entry, Standing};
+
+use super::Sources;
+use crate::case::{Case, Step};
+use crate::check::{Pair, Suspect};
+use crate::finding::{RecoveryPath, Tier, mask_volatile};
+use crate::run::Verdict;
+
+/// How many reasons the entry about unreached steps gives.
+const REASONS_MAX: usize = 10;
+
+/// The number of steps, with each round of a loop.
+fn step_count(steps: &[Step]) -> usize {
+    let count = |step: &Step| match step {
+        Step::Each(each) => 1 + each.rounds() * step_count(&each.steps),
+        _ => 1,
+    };
+    steps.iter().map(count).sum()
+}
+
+impl Sources<'_> {
+    pub(super) fn gaps(&self, command: &str) -> Vec<Entry> {
+        let by_id = BTreeMap::from_iter(self.corpus.cases.iter().map(|it| (&it.id, it)));
+        let cases = self.suspects.cases().filter_map(|pairs| {
+            let case = by_id.get(&pairs.first()?[1].run.id)?;
+            case.unspecified.is_none().then_some((*case, pairs))
+        });
+        let cases = Vec::from_iter(cases);
+        let mut entries = self.unfinished(&cases, command);
+        entries.extend(self.crashes(command));
+        entries.extend(
+            RecoveryPath::ALL
+                .into_iter()
+                .filter_map(|it| self.unjudged_path(it, &cases)),
+        );
+        entries.extend(unreached(&cases));
+        let mut verdicts = self.report.cases.iter().map(|it| it.verdict);
+        if !verdicts.any(|it| matches!(it, Verdict::Pass | Verdict::Fail)) {
+            let entry = Entry::new(Standing::Undecided, "no case has passed or failed");
+            entries.push(self.listed(entry, Vec::new()));
+        }
+        entries
+    }
+
+    fn unfinished(&self, cases: &[(&Case, &[Pair])], command: &str) -> Vec<Entry> {
+        let (trial, mut groups) = (&self.suspects.trial, BTreeMap::<_, Vec<_>>::new());
+        for (case, [baseline, change]) in cases.iter().filter_map(|it| Some((it.0, it.1.first()?)))
+        {
+            let suspect = Suspect::Unfinished(case.id.clone());
+            let standing = match self.suspects.is_accepted(&case.id) {
+                true => change.is_behind(baseline).then_some(Standing::Accepted),
+                false => trial.standing(&suspect),
+            };
+            if let Some(standing) = standing {
+                let ids = groups.entry((standing, mask_volatile(&change.why_ended())));
+                ids.or_default().push(case.id.clone());
+            }
+        }
+        let entries = groups.into_iter().map(|((standing, why), ids)| {
+            let title = format!("the change has no verdict where the baseline has one: {why}");
+            let mut entry = Entry::new(standing, title);
+            if let Some(suspect) = ids
+                .first()
+                .cloned()
+                .map(Suspect::Unfinished)
+                .filter(|it| trial.has(it))
+            {
+                entry.repeat = trial.needs_whole_run(&suspect).then(|| command.to_owned());
+                entry = entry.with("evidence", trial.evidence(&suspect));
+            }
+            self.listed(entry, ids)
+        });
+        entries.collect()
+    }
+
+    fn crashes(&self, command: &str) -> Option<Entry> {
+        let (trial, [baseline, change]) = (&self.suspects.trial, self.suspects.crash_counts);
+        let entry = Entry {
+            repeat: Some(command.to_owned()),
+            ..Entry::new(
+                trial.standing(&Suspect::Crashes)?,
+                "the service crashes more often",
+            )
+        };
+        let counts = format!(
+            "{} on the change, and {baseline} on the baseline",
+            counted(change, "time")
+        );
+        let entry = entry
+            .with("crashed", counts)
+            .with("evidence", trial.evidence(&Suspect::Crashes));
+        Some(self.listed(entry, Vec::new()))
+    }
+
+    /// A path that the baseline offers, but on which it has no verdict. That matters unless the change is right in all its cases.
+    fn unjudged_path(&self, path: RecoveryPath, cases: &[(&Case, &[Pair])]) -> Option<Entry> {
+        let is_of_path = |case: &Case| {
+            Tier::of_case(case) == Tier::Data && RecoveryPath::all_of(case).contains(&path)
+        };
+        let cases = Vec::from_iter(cases.iter().filter(|(case, _)| is_of_path(case)));
+        let baselines = || {
+            cases
+                .iter()
+                .flat_map(|it| it.1)
+                .map(|[baseline, _]| baseline)
+        };
+        let has_verdict = baselines().any(|it| {
+            !it.is_indeterminate() && matches!(it.run.verdict, Verdict::Pass | Verdict::Fail)
+        });
+        let open = cases.iter().filter(|(case, pairs)| {
+            let is_open = |[baseline, change]: &Pair| {
+                baseline.is_indeterminate() && change.run.verdict != Verdict::Pass
+            };
+            pairs.iter().all(is_open) && !self.suspects.is_accepted(&case.id)
+        });
+        let open = Vec::from_iter(open);
+        let [baseline, _] = open.first().filter(|_| !has_verdict)?.1.first()?;
+        let title = format!("{}: the baseline has no verdict", path.display_name());
+        let entry = Entry::new(Standing::Undecided, title).with("why", baseline.why_ended());
+        Some(self.listed(entry, open.iter().map(|it| it.0.id.clone()).collect()))
+    }
+}
+
+/// Counts the steps that neither build has reached.
+fn unreached(cases: &[(&Case, &[Pair])]) -> Option<Entry> {
+    let (mut reasons, mut total) = (BTreeMap::<_, Vec<_>>::new(), 0);
+    for (case, pairs) in cases {
+        let runs = || pairs.iter().flatten();
+        let checks = runs().flat_map(|it| it.results.checks.keys());
+        let steps = checks.filter(|it| !it.is_incidental() && !it.position.is_empty());
+        let reached = BTreeSet::from_iter(steps.map(|it| &it.position));
+        let count = step_count(&case.steps).saturating_sub(reached.len());
+        if let Some([_, change]) = pairs.first().filter(|_| count > 0) {
+            total += count;
+            reasons
+                .entry(mask_volatile(&change.why_ended()))
+                .or_default()
+                .push(&case.id);
+        }
+    }
+    let case_count: usize = reasons.values().map(Vec::len).sum();
+    let title = format!(
+        "{} of {} that neither build has reached",
+        counted(total, "step"),
+        counted(case_count, "case")
+    );
+    let mut reasons = Vec::from_iter(reasons);
+    reasons.sort_by_key(|(_, ids)| std::cmp::Reverse(ids.len()));
+    let facts = reasons.iter().take(REASONS_MAX).filter_map(|(why, ids)| {
+        Some((
+            counted(ids.len(), "case"),
+            format!("{why}, as in {}", ids.first()?),
+        ))
+    });
+    let entry = Entry {
+        facts: facts.collect(),
+        ..Entry::new(Standing::LeftOut, title)
+    };
+    (total > 0).then_some(entry)
+}

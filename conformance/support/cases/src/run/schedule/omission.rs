@@ -1,0 +1,54 @@
+//! Beside a baseline, an invalid request that both builds accept must not hide the rest of its case.
+//!
+//! That request may have changed anything. So the case starts again under new names, and leaves it out, which gives the state
+//! that a rejection would have left. The verdict stays that of the first attempt, and only its trail grows.
+
+use super::attempt;
+use super::slots::Slot;
+use crate::case::{Case, Step};
+use crate::finding::Findings;
+use crate::recording::Tape;
+use crate::run::{CaseResult, Options, TargetLost};
+use crate::target::Target;
+use crate::verdict::trail::Ending;
+
+/// How many requests one case may leave out.
+const OMITTED_MAX: usize = 100;
+
+/// Runs a case, and then what an accepted invalid request has kept it from.
+pub(super) async fn run(
+    target: &dyn Target,
+    case: &Case,
+    number: usize,
+    options: &Options,
+    slot: &Slot,
+    tape: &Tape,
+) -> Result<CaseResult, TargetLost> {
+    let mut omitted = Vec::new();
+    let mut first = Box::pin(attempt::run(
+        target, case, number, options, slot, tape, &omitted,
+    ))
+    .await?;
+    while let Some(Ending::Accepted(position)) = &first.trail.ending
+        && options.shared.is_beside_baseline
+        && omitted.len() < OMITTED_MAX
+        && !is_last(case, position)
+    {
+        omitted.push(position.clone());
+        let number = number + omitted.len() * attempt::NUMBER_SPAN;
+        let later = Box::pin(attempt::run(
+            target, case, number, options, slot, tape, &omitted,
+        ))
+        .await?;
+        let findings = later.failure.iter().flat_map(Findings::counted).collect();
+        first.trail.continue_with(later.trail, findings);
+        first.leftovers.extend(later.leftovers);
+        first.took_s += later.took_s;
+    }
+    Ok(first)
+}
+
+fn is_last(case: &Case, position: &str) -> bool {
+    matches!(case.steps.last(), Some(Step::Call(_)))
+        && position == format!("steps/{}", case.steps.len() - 1)
+}

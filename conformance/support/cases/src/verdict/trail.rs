@@ -1,0 +1,153 @@
+//! The evidence of a run: each check that it has made. Without it, a step that has no finding could not be told from one that
+//! was never judged. No file keeps it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use crate::finding::{Aspect, Finding, Place, Read};
+
+/// What tells one check of a case from the others. It is the same on every service.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct CheckId {
+    /// See [`crate::finding::StepId::position`].
+    pub position: String,
+    pub subject: Subject,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Subject {
+    /// The response of the step, or the items that it compares.
+    Step,
+    /// A further way of reading those items, or of reading their source.
+    Read(Read, Aspect),
+    /// All calls of this operation, because timing decides at which of them a defect shows.
+    Calls(String),
+}
+
+impl CheckId {
+    pub fn of_step(position: impl Into<String>) -> Self {
+        Self {
+            position: position.into(),
+            subject: Subject::Step,
+        }
+    }
+
+    pub fn of_read(position: String, read: &Read, aspect: Aspect) -> Self {
+        let is_first = *read == Read::default() && aspect == Aspect::default();
+        let subject = match is_first {
+            true => Subject::Step,
+            false => Subject::Read(read.clone(), aspect),
+        };
+        Self { position, subject }
+    }
+
+    /// The check that has led to a finding.
+    pub fn of(finding: &Finding) -> Self {
+        let (step, position) = (&finding.step, finding.step.position.clone());
+        match &finding.place {
+            _ if step.index.is_none() && !position.is_empty() => Self {
+                position,
+                subject: Subject::Calls(step.operation().to_owned()),
+            },
+            Place::Read(read) => Self::of_read(position, read, finding.aspect),
+            _ => Self::of_step(position),
+        }
+    }
+
+    /// Whether it is made on the way, so that a run has made it if it has come far enough.
+    pub fn is_incidental(&self) -> bool {
+        matches!(
+            self.subject,
+            Subject::Calls(_) | Subject::Read(_, Aspect::Source)
+        )
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Check {
+    /// Whether it has led to a finding. One that the run has withdrawn afterwards leaves the check without a result.
+    pub has_findings: bool,
+    /// The canonical keys of the items that it says nothing about, because an earlier check has found them wrong.
+    pub unchecked_keys: BTreeSet<String>,
+}
+
+/// A restore, an export or an import.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Job {
+    /// Its ARN, and the name of its table.
+    pub names: Vec<String>,
+    /// The positions of the steps that start it, wait for it, and first compare its items.
+    pub steps: Vec<String>,
+    pub is_compared: bool,
+}
+
+/// Why a run has not come to the end of its case.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Ending {
+    /// The service has accepted the invalid request at this position.
+    Accepted(String),
+    /// A transient status was over before it could be tested. That depends on latency.
+    StatusMissed,
+    /// A time-out, a throttle or a broken connection.
+    Indeterminate,
+    /// The step at this position has failed, or is not offered.
+    At(String),
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Trail {
+    pub checks: BTreeMap<CheckId, Check>,
+    /// The status and the body of each short response to a call, by the position of its step.
+    pub responses: BTreeMap<String, (u16, Value)>,
+    /// What the verdict leaves out: an operation that is not offered, the cause of a detour or a retry, and the like.
+    pub further_findings: Vec<Finding>,
+    /// The canonical keys of generated items whose history is not the planned one, because a write got the wrong response.
+    pub diverged_keys: BTreeSet<String>,
+    pub jobs: Vec<Job>,
+    /// The positions of the steps whose failure has kept a job from returning its items.
+    pub blocking_steps: BTreeSet<String>,
+    /// The kinds of index that the case has run without.
+    pub omitted_indexes: Vec<&'static str>,
+    pub has_created_table: bool,
+    pub ending: Option<Ending>,
+}
+
+impl Trail {
+    /// Whether the case has gone on after this step.
+    pub fn has_passed(&self, position: &str) -> bool {
+        self.checks.contains_key(&CheckId::of_step(position))
+    }
+
+    /// Notes that a check was made, which says nothing about these keys and the diverged ones.
+    pub(crate) fn note(&mut self, id: CheckId, wrong_keys: &BTreeSet<String>) {
+        let unchecked_keys = self.diverged_keys.union(wrong_keys).cloned().collect();
+        self.checks.entry(id).or_insert(Check {
+            has_findings: false,
+            unchecked_keys,
+        });
+    }
+
+    pub(crate) fn note_findings(&mut self, findings: &[Finding]) {
+        for finding in findings.iter().filter(|it| it.tier().is_some()) {
+            if let Some(check) = self.checks.get_mut(&CheckId::of(finding)) {
+                check.has_findings = true;
+            }
+        }
+    }
+
+    /// Adds what another attempt at the same case has checked beyond this one, with its `findings`.
+    pub(crate) fn continue_with(&mut self, later: Self, findings: Vec<&Finding>) {
+        let findings = findings.into_iter().chain(&later.further_findings);
+        let new = findings.filter(|it| !self.checks.contains_key(&CheckId::of(it)));
+        self.further_findings.extend(Vec::from_iter(new.cloned()));
+        for (id, check) in later.checks {
+            self.checks.entry(id).or_insert(check);
+        }
+        for (position, response) in later.responses {
+            self.responses.entry(position).or_insert(response);
+        }
+        self.blocking_steps.extend(later.blocking_steps);
+        (self.jobs, self.ending) = (later.jobs, later.ending);
+    }
+}

@@ -1,0 +1,262 @@
+//! The trial that `check`, `explore` and `soak` share: what to repeat, and what follows from it. It sends nothing.
+//!
+//! A *turn* runs suspects again on both builds, each in a new process if Lookback starts them. A suspect is first repeated alone.
+//! It is acquitted once the baseline does worse than the change. If it neither recurs often enough nor shows on the baseline, the
+//! whole run is repeated, because some defects need the work before them.
+//!
+//! One proven suspect settles the exit status, so only one is repeated that often at a time. The others are then listed with it
+//! if they recur twice in a row.
+//!
+//! # The risk
+//!
+//! The `k`th suspect gets `1 / (k (k + 1))` of the risk, and these shares add up to less than 1. So if the runs of both builds
+//! are independent and alike, a trial ends with `Worse` less than once in 1,000 times, however many suspects it has. In a trial
+//! that is red anyway, a result that is wrong by chance on both builds is listed too in at most 1 of 64.
+
+use std::collections::BTreeMap;
+
+use super::Standing;
+use super::turns::{Badness, Turns};
+
+/// How often a trial of equal builds may end with `Worse`.
+const RISK: f64 = 0.001;
+/// How many turns show a suspect to be real, once another one has settled the exit status.
+const LISTING_TURNS: usize = 2;
+/// How many turns a suspect gets for each time that it has shown: if it is grave, and otherwise.
+const TURNS_PER_SIGHTING: [usize; 2] = [8, 4];
+const TURNS_MAX: usize = 60;
+
+/// What a suspect is accused of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Charge {
+    /// Wrong data or a crash. It passes only if the baseline shows it too.
+    Grave,
+    /// Any other defect.
+    Defect,
+    /// The change has no verdict where the baseline has one. Slow is not wrong, so this is at most undecided.
+    NoVerdict,
+}
+
+impl Charge {
+    fn if_proven(self) -> Standing {
+        match self {
+            Self::NoVerdict => Standing::Undecided,
+            _ => Standing::Worse,
+        }
+    }
+}
+
+/// What a turn repeats.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Scope {
+    Alone,
+    WholeRun,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Turn<K> {
+    pub scope: Scope,
+    pub suspects: Vec<K>,
+}
+
+#[derive(Clone, Debug)]
+struct Suspect {
+    charge: Charge,
+    scope: Scope,
+    /// Its place among the suspects of its scope, from 1.
+    rank: usize,
+    /// Those of its present scope.
+    turns: Turns,
+    standing: Option<Standing>,
+}
+
+impl Suspect {
+    fn risk(&self) -> f64 {
+        let share = match self.scope {
+            Scope::Alone => 0.75,
+            Scope::WholeRun => 0.25,
+        };
+        RISK * share / (self.rank * (self.rank + 1)) as f64
+    }
+
+    fn has_had_its_turns(&self) -> bool {
+        let [if_grave, otherwise] = TURNS_PER_SIGHTING;
+        let share = match (self.scope, self.charge, self.turns.wrong_on_baseline) {
+            (Scope::WholeRun, ..) => 1,
+            (_, Charge::Grave, 0) => if_grave,
+            _ => otherwise,
+        };
+        self.turns.tried >= TURNS_MAX.min(share * (1 + self.turns.worse))
+    }
+}
+
+/// The suspects of one comparison, by keys that the command chooses.
+#[derive(Clone, Debug)]
+pub struct Trial<K> {
+    suspects: BTreeMap<K, Suspect>,
+    /// How many suspects each scope has had.
+    counts: BTreeMap<Scope, usize>,
+    /// The most important standing that is proven.
+    settled: Option<Standing>,
+}
+
+impl<K> Default for Trial<K> {
+    fn default() -> Self {
+        Self {
+            suspects: BTreeMap::new(),
+            counts: BTreeMap::new(),
+            settled: None,
+        }
+    }
+}
+
+impl<K: Ord + Clone> Trial<K> {
+    /// Adds a suspect, unless it is known. Earlier ones need fewer turns, so the quickest should come first.
+    pub fn raise(&mut self, key: K, charge: Charge, scope: Scope) {
+        self.suspects.entry(key).or_insert_with(|| {
+            let count = self.counts.entry(scope).or_default();
+            *count += 1;
+            Suspect {
+                charge,
+                scope,
+                rank: *count,
+                turns: Turns::default(),
+                standing: None,
+            }
+        });
+    }
+
+    /// The next turns, which may run side by side, at most `count_max`. None is left once every suspect has its standing, or
+    /// waits for a repetition of a whole run that `has_ended` not yet.
+    pub fn next_turns(&self, count_max: usize, has_ended: bool) -> Vec<Turn<K>> {
+        let mut open = Vec::from_iter(self.suspects.iter());
+        open.retain(|(_, it)| self.standing_of(it).is_none());
+        open.sort_by_key(|(_, it)| it.rank);
+        let (whole, alone): (Vec<_>, Vec<_>) =
+            (open.into_iter()).partition(|(_, it)| it.scope == Scope::WholeRun);
+        // Such a suspect is about to make the whole run needless, or to join it.
+        let is_about_to_end = |it: &Suspect| {
+            it.turns.worse == 0 || (it.turns.is_steady() && it.turns.worse > LISTING_TURNS)
+        };
+        if has_ended && !whole.is_empty() && !alone.iter().any(|(_, it)| is_about_to_end(it)) {
+            return vec![Turn {
+                scope: Scope::WholeRun,
+                suspects: whole.into_iter().map(|(key, _)| key.clone()).collect(),
+            }];
+        }
+        let mut steady = alone.iter().filter(|(_, it)| it.turns.is_steady());
+        let lead = steady.find(|(_, it)| !self.is_settled(it)).map(|it| it.0);
+        let wanted_count = |key: &K, it: &Suspect| match it.turns.is_steady() {
+            true if Some(key) == lead => Turns::steady_count_for(it.risk()) - it.turns.worse,
+            true => LISTING_TURNS.saturating_sub(it.turns.worse),
+            false => LISTING_TURNS,
+        };
+        let turns = (0..count_max).map(|number| {
+            let wanted = alone
+                .iter()
+                .filter(|(key, it)| number < wanted_count(key, it));
+            Turn {
+                scope: Scope::Alone,
+                suspects: wanted.map(|(key, _)| (*key).clone()).collect(),
+            }
+        });
+        turns.take_while(|it| !it.suspects.is_empty()).collect()
+    }
+
+    /// Notes a suspect's turn: how bad the baseline and the change were, each [beyond](Badness::beyond) the baseline's first run.
+    /// `None` if one of them was not judged.
+    pub fn note(&mut self, key: &K, scope: Scope, pair: Option<[Badness; 2]>) {
+        let Some(suspect) = self.suspects.get_mut(key) else {
+            return;
+        };
+        if suspect.standing.is_some() || suspect.scope != scope {
+            return;
+        }
+        suspect.turns.note(pair);
+        let (turns, if_proven) = (suspect.turns, suspect.charge.if_proven());
+        if turns.are_proof(suspect.risk()) {
+            suspect.standing = Some(if_proven);
+            self.settled = Some(self.settled.map_or(if_proven, |it| it.min(if_proven)));
+        } else if turns.better > 0 || (suspect.has_had_its_turns() && turns.wrong_on_baseline > 0) {
+            suspect.standing = Some(Standing::Unsteady);
+        } else if suspect.has_had_its_turns() && scope == Scope::Alone {
+            let count = self.counts.entry(Scope::WholeRun).or_default();
+            *count += 1;
+            suspect.rank = *count;
+            (suspect.scope, suspect.turns) = (Scope::WholeRun, Turns::default());
+        } else if suspect.has_had_its_turns() {
+            let is_rare = suspect.charge != Charge::Grave && turns.worse < LISTING_TURNS;
+            suspect.standing = Some(match is_rare && turns.judged > 0 {
+                true => Standing::Unsteady,
+                false => Standing::Undecided,
+            });
+        }
+    }
+
+    /// Whether the exit status is the same whatever becomes of a suspect.
+    fn is_settled(&self, suspect: &Suspect) -> bool {
+        (self.settled).is_some_and(|it| it <= suspect.charge.if_proven())
+    }
+
+    fn standing_of(&self, suspect: &Suspect) -> Option<Standing> {
+        let turns = suspect.turns;
+        if suspect.standing.is_some() || !self.is_settled(suspect) {
+            suspect.standing
+        } else if turns.is_steady() && turns.worse >= LISTING_TURNS {
+            Some(suspect.charge.if_proven())
+        } else if turns.wrong_on_baseline > 0 {
+            Some(Standing::Unsteady)
+        } else {
+            let is_over = turns.tried >= LISTING_TURNS || suspect.scope == Scope::WholeRun;
+            is_over.then_some(Standing::Undecided)
+        }
+    }
+
+    pub fn has(&self, key: &K) -> bool {
+        self.suspects.contains_key(key)
+    }
+
+    /// `None` while it is open.
+    pub fn standing(&self, key: &K) -> Option<Standing> {
+        self.standing_of(self.suspects.get(key)?)
+    }
+
+    /// Whether a suspect is proven to be worse.
+    pub fn is_red(&self) -> bool {
+        self.settled == Some(Standing::Worse)
+    }
+
+    /// Whether a suspect has had turns, and has shown in each, on the change alone.
+    pub fn has_always_recurred(&self, key: &K) -> bool {
+        let suspect = self.suspects.get(key);
+        suspect.is_some_and(|it| it.turns.worse > 0 && it.turns.is_steady())
+    }
+
+    /// Whether a suspect has stayed away from a turn, so that its turns should do more work.
+    pub fn is_rare(&self, key: &K) -> bool {
+        let suspect = self.suspects.get(key);
+        suspect.is_some_and(|it| it.turns.worse < it.turns.judged)
+    }
+
+    /// Whether a suspect has not shown alone, so that only the whole run can repeat it.
+    pub fn needs_whole_run(&self, key: &K) -> bool {
+        (self.suspects.get(key)).is_some_and(|it| it.scope == Scope::WholeRun)
+    }
+
+    /// What the turns of a suspect have shown, for a report.
+    pub fn evidence(&self, key: &K) -> String {
+        match self.suspects.get(key) {
+            Some(it) if it.scope == Scope::Alone => it.turns.words(),
+            Some(it) if it.turns.tried > 0 => {
+                format!(
+                    "it does not recur alone; whole runs were {}",
+                    it.turns.words()
+                )
+            }
+            _ => "it has shown in the first run, but not alone".to_owned(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

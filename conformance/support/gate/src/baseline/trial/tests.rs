@@ -1,0 +1,129 @@
+use super::*;
+
+/// The number of wrong places of a build in one turn, given the scope and a random number below 100.
+type Build = fn(Scope, u64) -> usize;
+
+const RIGHT: Build = |_, _| 0;
+const WRONG: Build = |_, _| 1;
+const WRONG_AT_TIMES: Build = |_, draw| usize::from(draw < 33);
+
+struct Ended {
+    standings: Vec<Standing>,
+    /// The turns of suspects alone, and those of the whole run.
+    turn_counts: [usize; 2],
+    round_count: usize,
+}
+
+fn tried(charge: Charge, builds: [Build; 2], suspect_count: usize, seed: u64) -> Ended {
+    let mut state = seed;
+    let mut draw = || {
+        state =
+            (state.wrapping_mul(6_364_136_223_846_793_005)).wrapping_add(1_442_695_040_888_963_407);
+        (state >> 33) % 100
+    };
+    let (mut trial, mut turn_counts, mut round_count) = (Trial::default(), [0; 2], 0);
+    (0..suspect_count).for_each(|key| trial.raise(key, charge, Scope::Alone));
+    while let turns @ [_, ..] = &trial.next_turns(8, true)[..] {
+        round_count += 1;
+        for Turn { scope, suspects } in turns {
+            turn_counts[*scope as usize] += 1;
+            for key in suspects {
+                let pair = builds.map(|build| Badness([build(*scope, draw()), 0, 0]));
+                trial.note(key, *scope, Some(pair));
+            }
+        }
+    }
+    Ended {
+        standings: Vec::from_iter((0..suspect_count).map(|it| trial.standing(&it).unwrap())),
+        turn_counts,
+        round_count,
+    }
+}
+
+#[test]
+fn steady_regressions_take_one_round_of_six_turns_and_are_all_listed() {
+    let ended = tried(Charge::Defect, [RIGHT, WRONG], 500, 0);
+    assert_eq!(ended.standings, [Standing::Worse; 500]);
+    assert_eq!((ended.round_count, ended.turn_counts), (1, [6, 0]));
+}
+
+#[test]
+fn equal_builds_are_called_worse_less_than_once_in_a_thousand_trials() {
+    let builds: [Build; 3] = [
+        |_, draw| usize::from(draw < 50),
+        |_, draw| usize::from(draw < 10),
+        |_, draw| draw as usize,
+    ];
+    for (build, suspect_count) in builds.into_iter().flat_map(|it| [(it, 1), (it, 5)]) {
+        let trials = (0..5_000).map(|seed| tried(Charge::Grave, [build; 2], suspect_count, seed));
+        let red = trials.filter(|it| it.standings.contains(&Standing::Worse));
+        assert!(red.count() < 5);
+    }
+}
+
+#[test]
+fn a_regression_by_chance_is_worse_and_so_is_a_steady_one_beside_chance() {
+    let pairs: [[Build; 2]; 2] = [
+        [RIGHT, |_, draw| usize::from(draw < 60)],
+        [WRONG_AT_TIMES, |scope, draw| {
+            1 + WRONG_AT_TIMES(scope, draw)
+        }],
+    ];
+    for (pair, seed) in pairs
+        .into_iter()
+        .flat_map(|it| (0..20).map(move |seed| (it, seed)))
+    {
+        assert_eq!(
+            tried(Charge::Grave, pair, 1, seed).standings,
+            [Standing::Worse]
+        );
+    }
+}
+
+#[test]
+fn what_shows_only_in_the_whole_run_is_worse() {
+    let worn: Build = |scope, _| usize::from(scope == Scope::WholeRun);
+    let ended = tried(Charge::Defect, [RIGHT, worn], 50, 0);
+    assert_eq!(ended.standings, [Standing::Worse; 50]);
+    assert_eq!(ended.turn_counts[1], 7);
+}
+
+#[test]
+fn what_never_recurs_is_dropped_only_after_a_whole_run_and_never_if_it_is_grave() {
+    for (charge, standing) in [
+        (Charge::Defect, Standing::Unsteady),
+        (Charge::NoVerdict, Standing::Unsteady),
+        (Charge::Grave, Standing::Undecided),
+    ] {
+        let ended = tried(charge, [RIGHT; 2], 3, 0);
+        assert_eq!(
+            (ended.standings, ended.turn_counts[1]),
+            (vec![standing; 3], 1)
+        );
+    }
+}
+
+#[test]
+fn what_the_baseline_shows_too_passes_without_a_whole_run() {
+    let ended = tried(Charge::Grave, [WRONG; 2], 1, 0);
+    assert_eq!(
+        (ended.standings, ended.turn_counts[1]),
+        (vec![Standing::Unsteady], 0)
+    );
+}
+
+#[test]
+fn slow_is_not_wrong() {
+    let ended = tried(Charge::NoVerdict, [RIGHT, WRONG], 2, 0);
+    assert_eq!(ended.standings, [Standing::Undecided; 2]);
+}
+
+#[test]
+fn a_suspect_that_is_never_judged_again_does_not_pass() {
+    let mut trial = Trial::default();
+    trial.raise((), Charge::Defect, Scope::Alone);
+    while let Some(turn) = trial.next_turns(1, true).pop() {
+        trial.note(&(), turn.scope, None);
+    }
+    assert_eq!(trial.standing(&()), Some(Standing::Undecided));
+}
