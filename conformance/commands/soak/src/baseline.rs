@@ -74,7 +74,13 @@ impl Suspects {
     }
 
     fn raise(&mut self, subject: Subject, charge: Charge, defect: Defect, baseline: String) {
-        self.trial.raise(subject.clone(), charge, Scope::Alone);
+        // A crash often needs much work, and is no part of a run that could be repeated alone.
+        let scope = if defect.is_crash {
+            Scope::WholeRun
+        } else {
+            Scope::Alone
+        };
+        self.trial.raise(subject.clone(), charge, scope);
         (self.suspects.entry(subject)).or_insert(Suspect { defect, baseline });
     }
 

@@ -103,10 +103,9 @@ pub fn conclude(
 
 fn changed_rows(corpus: &Corpus, reports: [&Judged; 2]) -> Vec<ChangedRow> {
     let [before, now] = reports.map(|it| Row::of_judged(corpus, it));
-    let rows = before
-        .cells()
-        .iter()
-        .zip(now.cells())
+    let cells = before.cells().iter().zip(now.cells());
+    let rows = cells
+        .filter(|(before, now)| now.differs_from(before))
         .map(|(before, now)| ChangedRow {
             path: now.name.to_owned(),
             baseline: before.in_words(),

@@ -344,6 +344,13 @@ impl Cell {
         }
     }
 
+    /// Whether two cells differ in more than how many cases were compared.
+    pub fn differs_from(&self, other: &Self) -> bool {
+        let [own, other] =
+            [self, other].map(|it| (it.answer, it.wrong_count, it.no_data_count, &it.unjudged));
+        own != other
+    }
+
     pub fn has_wrong_data(&self) -> bool {
         self.answer == Answer::WrongData
     }

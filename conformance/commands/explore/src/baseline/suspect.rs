@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_cases::tier::Tier;
-use lookback_command::CommandError;
+use lookback_command::{CommandError, counted, print_diagnostic};
 use lookback_gate::baseline::{Badness, Charge, Entry, Scope, Standing, Turn};
 
 use super::build::{Run, Sample};
@@ -217,6 +217,10 @@ impl Builds<'_> {
         &self,
         suspects: &[(usize, Suspect, usize)],
     ) -> Result<Vec<Option<[Badness; 2]>>, CommandError> {
+        let what = counted(suspects.len(), "difference");
+        print_diagnostic(&format!(
+            "progress: the whole search again, for {what} that did not recur alone"
+        ));
         let count = suspects.iter().map(|it| it.1.number + 1).max().unwrap_or(0);
         let sent = Vec::from_iter(self.state().sent.iter().take(count).cloned());
         let samples = Vec::from_iter(sent.iter().map(|it| (&it.sample, it.wait_s_max)));

@@ -44,6 +44,7 @@ pub(crate) struct Defect {
     pub witness: Option<(String, Vec<String>)>,
     /// Whether it is wrong data or a crash.
     pub is_grave: bool,
+    pub is_crash: bool,
     /// The paths and features without which a run cannot show it.
     pub needs: BTreeSet<String>,
     /// The causes beside which a run cannot show it.
@@ -158,6 +159,7 @@ impl Sources<'_> {
             example: violation.witness.summary.clone(),
             witness: Some((violation.about().to_owned(), words)),
             is_grave: Harm::of(violation) == Harm::WrongData,
+            is_crash: false,
             needs,
             hidden_by: hiding.map(|it| format!("{it}: {WRONG_ITEMS}")).collect(),
         }
@@ -239,12 +241,13 @@ impl Report {
             add(format!("{LIVE_TABLE}: lost"), &example, None, true);
         }
         if self.has_crashed {
-            add(
-                "service: crashed".to_owned(),
-                "its process ended",
-                None,
-                true,
-            );
+            let crash = Defect {
+                example: "its process ended".to_owned(),
+                is_grave: true,
+                is_crash: true,
+                ..Defect::default()
+            };
+            shown.add("service: crashed".to_owned(), crash);
         }
         shown.lacks_a_feature = !notes.lacks.is_empty();
         shown.unjudged.extend(Notes::lines(&notes.oddities));

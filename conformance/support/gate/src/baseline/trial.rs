@@ -138,7 +138,13 @@ impl<K: Ord + Clone> Trial<K> {
         let is_about_to_end = |it: &Suspect| {
             it.turns.worse == 0 || (it.turns.is_steady() && it.turns.worse > LISTING_TURNS)
         };
-        if has_ended && !whole.is_empty() && !alone.iter().any(|(_, it)| is_about_to_end(it)) {
+        // A defect may be the reason why a verdict is missing.
+        let has_defect = |suspects: &[(&K, &Suspect)]| {
+            suspects.iter().any(|it| it.1.charge != Charge::NoVerdict)
+        };
+        let can_wait = alone.iter().any(|it| is_about_to_end(it.1))
+            || (has_defect(&alone) && !has_defect(&whole));
+        if has_ended && !whole.is_empty() && !can_wait {
             return vec![Turn {
                 scope: Scope::WholeRun,
                 suspects: whole.into_iter().map(|(key, _)| key.clone()).collect(),
@@ -248,12 +254,9 @@ impl<K: Ord + Clone> Trial<K> {
         match self.suspects.get(key) {
             Some(it) if it.scope == Scope::Alone => it.turns.words(),
             Some(it) if it.turns.tried > 0 => {
-                format!(
-                    "it does not recur alone; whole runs were {}",
-                    it.turns.words()
-                )
+                format!("whole runs were {}", it.turns.words())
             }
-            _ => "it has shown in the first run, but not alone".to_owned(),
+            _ => "it has shown in the first run only".to_owned(),
         }
     }
 }

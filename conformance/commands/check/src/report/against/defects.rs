@@ -10,23 +10,26 @@ use super::Sources;
 use crate::case::Case;
 use crate::case::paths::flattened;
 use crate::check::Sighting;
-use crate::finding::{Blamed, Finding, Kind, Place, Shown, Tier, mask_volatile};
+use crate::finding::{Blamed, Finding, Insight, Kind, Place, Shown, Tier, mask_volatile};
 use crate::pattern::difference::shortened;
 use crate::words;
 
 /// The length limit of a request or a response, in characters.
 const SHOWN_CHARS_MAX: usize = 420;
 /// How many words of an error's message tell it from others. Its end often quotes the request.
-const MESSAGE_WORDS: usize = 8;
+const MESSAGE_WORDS: usize = 14;
 /// How many further steps of its case an entry names.
-const STEPS_MAX: usize = 8;
+const STEPS_MAX: usize = 3;
 
 /// What sets entries apart.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Cause {
-    title: String,
-    /// What tells the defects with one title apart: the message of a rejection, or the rule that is not kept.
-    detail: String,
+enum Cause {
+    /// A valid request of any operation is rejected with these words.
+    Message(String),
+    /// The response of any operation is wrong at this pointer.
+    Member(String),
+    /// A title, and a clause if that title fits the defects of many.
+    Title(String, Option<String>),
 }
 
 struct Example<'a> {
@@ -39,25 +42,55 @@ impl Example<'_> {
     fn cause(&self) -> Cause {
         let finding = &self.finding;
         let message = finding.got.reply().and_then(|it| it.message.as_deref());
+        // What follows a colon and is no sentence quotes the request.
+        let sentences = message
+            .into_iter()
+            .flat_map(|it| it.split(": "))
+            .filter(|it| it.contains(' '));
+        let plain = sentences
+            .flat_map(|it| it.split(' '))
+            .filter(|it| it.chars().all(char::is_alphabetic));
+        let message = String::from_iter(plain.take(MESSAGE_WORDS));
         let is_of_any_rule = finding.is_wrong_acceptance()
             || finding.place == Place::Message
             || (finding.shows_wrong_items()
                 && finding.blamed == Blamed::Step
                 && finding.is_of_call());
-        let detail = match message.filter(|_| finding.is_wrong_rejection()) {
-            Some(message) => {
-                let plain = message
-                    .split(' ')
-                    .filter(|it| it.chars().all(char::is_alphabetic));
-                plain.take(MESSAGE_WORDS).collect()
-            }
-            None if is_of_any_rule => self.clause().to_owned(),
-            None => String::new(),
-        };
-        Cause {
-            title: mask_volatile(&words::cause(finding)),
-            detail,
+        match finding
+            .wildcard_pointer()
+            .filter(|it| !it.is_empty() && !it.ends_with("Status"))
+        {
+            _ if finding.is_wrong_rejection() && !message.is_empty() => Cause::Message(message),
+            Some(pointer) if finding.tier() != Some(Tier::Data) => Cause::Member(pointer),
+            _ => Cause::Title(
+                self.title(),
+                is_of_any_rule.then(|| self.clause().to_owned()),
+            ),
         }
+    }
+
+    fn title(&self) -> String {
+        let cause = mask_volatile(&words::cause(&self.finding));
+        match (&self.finding.insight, self.finding.tier()) {
+            // These words are made to follow the name of the path.
+            (Some(Insight::FailedImport { .. }), Some(Tier::Behaviour)) => {
+                format!("import: {cause}")
+            }
+            _ => cause,
+        }
+    }
+
+    /// The example in one line.
+    fn outline(&self) -> (String, String) {
+        let text = format!(
+            "{}: {}",
+            words::step(&self.finding),
+            words::difference(&self.finding)
+        );
+        (
+            "also".to_owned(),
+            shortened(&words::plain_names(&text), SHOWN_CHARS_MAX),
+        )
     }
 
     fn clause(&self) -> &str {
@@ -140,18 +173,13 @@ impl Sources<'_> {
                     it.cases.first() == ids.first() && ids.iter().all(|id| it.cases.contains(id))
                 };
                 if let Some(whole) = entries.iter_mut().skip(start).find(has_it) {
-                    let text = format!(
-                        "{}: {}",
-                        words::step(&first.finding),
-                        words::difference(&first.finding)
-                    );
-                    whole.facts.push((
-                        "also".to_owned(),
-                        shortened(&words::plain_names(&text), SHOWN_CHARS_MAX),
-                    ));
+                    whole.facts.push(first.outline());
                     continue;
                 }
-                let mut entry = self.entry(Entry::new(standing, &cause.title), &examples);
+                let mut entry = self.entry(Entry::new(standing, first.title()), &examples);
+                let mut titles = BTreeSet::from([first.title()]);
+                let others = examples.iter().filter(|it| titles.insert(it.title()));
+                entry.facts.extend(others.map(Example::outline));
                 let needs_all =
                     |it: &Example<'_>| self.suspects.trial.needs_whole_run(&it.sighting.suspect());
                 if standing <= Standing::Undecided && (erratic.contains(&cause) || needs_all(first))
@@ -204,7 +232,9 @@ impl Sources<'_> {
             .filter(|_| finding.parts.is_empty());
         let run = &sighting.sides()[0].run;
         let printed = run.failure.as_ref().and_then(|it| it.first());
-        let printed = printed.filter(|it| it.step == finding.step && finding.got.is_error());
+        let printed = printed.filter(|it| {
+            it.step == finding.step && finding.got.reply().is_some_and(|it| it.status >= 500)
+        });
         let last_lines = |it: &Finding| {
             it.printed
                 .split_at(it.printed.len().saturating_sub(3))
