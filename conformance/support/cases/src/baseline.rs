@@ -3,6 +3,7 @@
 //! [`Examined`] turns the [trail](crate::verdict::Trail) and the findings of a run into [`Results`], which say what is worse.
 //! Who is blamed for a wrong item plays no part: a repair of the live table changes that, and makes no item worse.
 
+mod jobs;
 mod results;
 
 use std::collections::BTreeMap;
@@ -13,17 +14,13 @@ use crate::finding::{Finding, Got, Kind, Place, StepKind, Tier, Wanted, WrongPar
 pub use crate::verdict::trail::CheckId;
 use crate::verdict::trail::{Ending, Subject};
 use crate::verdict::{CaseResult, Verdict};
+use results::Loss;
 pub use results::{Address, Checked, Difference, Results};
 
 const ITEMS: &str = "items";
 const RESPONSE: &str = "response";
 /// Stands for any element of a list, whose order may be another on each build.
 const ELEMENT: &str = "*";
-/// Where the description of a job counts its items.
-const ITEM_COUNTS: [&str; 2] = [
-    "/ImportTableDescription/ImportedItemCount",
-    "/ExportDescription/ItemCount",
-];
 
 /// One thing that a run gets wrong.
 #[derive(Clone, Debug)]
@@ -72,19 +69,23 @@ impl Examined {
             let is_of_step = id.subject == Subject::Step;
             let is_blocking = is_of_step && trail.blocking_steps.contains(&id.position);
             let is_last = trail.ending == Some(Ending::At(id.position.clone()));
-            let counts_nothing = trail.jobs.iter().any(|it| it.steps.contains(&id.position))
-                && finding
-                    .pointer()
-                    .is_some_and(|it| ITEM_COUNTS.contains(&it))
-                && finding.got == Got::of(Some(&0.into()));
-            let is_incidental = id.is_incidental();
+            let has_failed = finding.pointer().is_some_and(|it| it.ends_with("Status"))
+                && finding.got.string().is_some_and(|it| it == "FAILED");
+            let admitted = match (is_blocking || (is_of_step && is_last), has_failed) {
+                (true, _) => Loss::All,
+                (_, true) => Loss::Part,
+                _ => Loss::Nothing,
+            };
+            let (is_incidental, finding) = (id.is_incidental(), Arc::new(finding.clone()));
             let checked = checks.entry(id).or_default();
-            checked.is_fatal = is_blocking || (is_of_step && is_last);
-            let finding = Arc::new(finding.clone());
-            if checked.is_fatal || counts_nothing {
-                let tier = match is_blocking || counts_nothing {
-                    true => Tier::Data,
-                    false => tier.min(Tier::Behaviour),
+            checked.admitted = checked.admitted.max(admitted);
+            if admitted == Loss::Nothing {
+                add_places(checked, &finding, tier, is_incidental);
+            } else {
+                let tier = if is_blocking {
+                    Tier::Data
+                } else {
+                    tier.min(Tier::Behaviour)
                 };
                 checked.add(
                     Vec::new(),
@@ -94,8 +95,6 @@ impl Examined {
                         part: None,
                     },
                 );
-            } else {
-                add_places(checked, &finding, tier, is_incidental);
             }
         }
         // A run that has come to its end and has no verdict, such as by a clock that stood, has withdrawn all its results.
@@ -111,16 +110,7 @@ impl Examined {
             }
         }
         for job in &trail.jobs {
-            let steps = Vec::from_iter(job.steps.iter().map(CheckId::of_step));
-            let returns_nothing = |id| checks.get(id).is_some_and(Checked::returns_nothing);
-            for id in steps
-                .iter()
-                .take(steps.iter().rposition(returns_nothing).unwrap_or(0))
-            {
-                checks
-                    .entry(id.clone())
-                    .and_modify(|it| it.is_hollow = true);
-            }
+            jobs::note_loss(job, &mut checks);
         }
         let omitted = trail.omitted_indexes.clone();
         Self {
@@ -159,7 +149,9 @@ impl Examined {
         let failure = self.run.failure.as_ref();
         let ending = failure.and_then(|it| it.ending()).map(|it| it.1.to_owned());
         let mut checks = self.results.checks.values();
-        let fatal = checks.find(|it| it.is_fatal).and_then(|it| it.at(&[]));
+        let fatal = checks
+            .find(|it| it.admitted == Loss::All)
+            .and_then(|it| it.at(&[]));
         let finding = fatal
             .map(|it| &*it.finding)
             .or(failure.and_then(|it| it.first()));

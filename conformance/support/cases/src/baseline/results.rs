@@ -16,16 +16,24 @@ use crate::verdict::trail::CheckId;
 /// A place within a result, from the whole to its part. The empty address is the whole result.
 pub type Address = Vec<String>;
 
+/// How many of a job's items have not come back right.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Loss {
+    Nothing,
+    Part,
+    All,
+}
+
 /// The result of one check, with a `D` that describes each wrong place.
 #[derive(Clone, Debug)]
 pub struct Checked<D> {
     wrong: BTreeMap<Address, (Tier, D)>,
     /// The places that it says nothing about.
     pub(super) unchecked: BTreeSet<Address>,
-    /// Whether the case or the job could not go on.
-    pub(super) is_fatal: bool,
-    /// Whether its job has returned no items. It was accepted or COMPLETED in vain, which is no better than a failure.
-    pub(super) is_hollow: bool,
+    /// All if the case or the job could not go on, and a part if the job is FAILED.
+    pub(super) admitted: Loss,
+    /// See [`super::jobs`].
+    pub(super) loss_of_job: Loss,
 }
 
 impl<D> Default for Checked<D> {
@@ -42,8 +50,8 @@ impl<D> Checked<D> {
     const RIGHT: Self = Self {
         wrong: BTreeMap::new(),
         unchecked: BTreeSet::new(),
-        is_fatal: false,
-        is_hollow: false,
+        admitted: Loss::Nothing,
+        loss_of_job: Loss::Nothing,
     };
 
     /// Of several defects at one place, the first of the most severe tier is kept.
@@ -72,13 +80,19 @@ impl<D> Checked<D> {
         defects.into_iter().map(|it| &it.1).collect()
     }
 
-    pub(super) fn returns_nothing(&self) -> bool {
-        (self.wrong.get(&Address::new())).is_some_and(|it| it.0 == Tier::Data)
+    pub(super) fn lost_items(&self) -> Loss {
+        // The address of the whole comes first.
+        match self.wrong.iter().find(|(_, it)| it.0 == Tier::Data) {
+            Some((address, _)) if address.is_empty() => Loss::All,
+            Some(_) => Loss::Part,
+            None => Loss::Nothing,
+        }
     }
 
     fn is_wrong_at(&self, address: &[String], all: &[&Self]) -> bool {
-        (self.is_hollow && all.iter().any(|it| it.is_fatal))
-            || wholes(address).any(|it| self.wrong.contains_key(it))
+        let is_no_better =
+            |it: &&Self| it.admitted != Loss::Nothing && it.admitted <= self.loss_of_job;
+        all.iter().any(is_no_better) || wholes(address).any(|it| self.wrong.contains_key(it))
     }
 
     /// Its defects of this tier or a more severe one, at the places that `all` have checked.

@@ -185,6 +185,37 @@ fn a_job_that_completes_without_its_items_is_no_better_than_one_that_fails() {
 }
 
 #[test]
+fn a_job_that_admits_its_loss_is_no_worse_than_one_that_completes_with_it() {
+    let expectation = json!({ "body": { "Status": "COMPLETED" } });
+    let job = |found, status| {
+        let steps = vec![
+            items(found, BACKUP),
+            response_of(&expectation, 200, &json!({ "Status": status })),
+        ];
+        run_of(steps, |trail| {
+            let steps = vec!["steps/0".to_owned(), "steps/1".to_owned()];
+            trail.jobs.push(Job {
+                steps,
+                is_compared: true,
+                ..Job::default()
+            });
+        })
+    };
+    for (baseline, change, is_expected_worse) in [
+        ("", "a1", false),
+        ("a1", "a1", false),
+        ("a1 b1 c1", "a1 b1 c1", true),
+        ("a1 b1", "a1", true),
+    ] {
+        assert_eq!(
+            is_worse(&job(baseline, "COMPLETED"), &job(change, "FAILED")),
+            is_expected_worse,
+            "{baseline} -> {change}"
+        );
+    }
+}
+
+#[test]
 fn no_repaired_member_pays_for_a_lost_item_and_each_element_is_a_place() {
     let expectation = json!({ "body": { "A": 1, "B": 1, "Items": { "$unordered": [1, 2] } } });
     let steps_down = [

@@ -77,7 +77,7 @@ pub struct Check {
 pub struct Job {
     /// Its ARN, and the name of its table.
     pub names: Vec<String>,
-    /// The positions of the steps that start it, wait for it, and first compare its items.
+    /// The positions of the steps that start it, describe it, and first compare its items.
     pub steps: Vec<String>,
     pub is_compared: bool,
 }

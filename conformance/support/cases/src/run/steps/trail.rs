@@ -89,9 +89,13 @@ impl Session<'_> {
             .jobs
             .iter_mut()
             .rfind(|it| it.names.contains(&name));
-        if let Some(job) = job.filter(|it| !it.is_compared) {
+        // Once its items are compared, its table is a live one.
+        let describes_job = ["ImportArn", "ExportArn"]
+            .iter()
+            .any(|it| input.get(it).is_some());
+        if let Some(job) = job.filter(|it| describes_job || !it.is_compared) {
             job.steps.push(position);
-            job.is_compared = compares_data(step);
+            job.is_compared |= compares_data(step);
         }
     }
 

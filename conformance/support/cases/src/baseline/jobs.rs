@@ -1,0 +1,48 @@
+//! A job and its items are one result: COMPLETED is not right where the items are missing.
+//!
+//! So a step of a job counts as wrong beside a run that admits, at that step, to no greater loss than this job has had.
+
+use std::collections::BTreeMap;
+
+use super::results::{Checked, Loss};
+use super::{CheckId, Defect};
+use crate::finding::{Got, Tier};
+use crate::verdict::trail::Job;
+
+/// Where the description of a job counts its items.
+const ITEM_COUNTS: [&str; 2] = [
+    "/ImportTableDescription/ImportedItemCount",
+    "/ExportDescription/ItemCount",
+];
+
+fn wrong_count(checked: &Checked<Defect>) -> Option<&Defect> {
+    let is_count = |it: &&Defect| {
+        it.finding
+            .pointer()
+            .is_some_and(|it| ITEM_COUNTS.contains(&it))
+    };
+    checked.defects().into_iter().find(is_count)
+}
+
+/// Notes in each result of a job what the job has lost. Its own count tells that only if its items are not compared.
+pub(super) fn note_loss(job: &Job, checks: &mut BTreeMap<CheckId, Checked<Defect>>) {
+    let steps = Vec::from_iter(job.steps.iter().map(CheckId::of_step));
+    let losses = steps.iter().filter_map(|id| checks.get(id)).map(|checked| {
+        let counted = match wrong_count(checked).filter(|_| !job.is_compared) {
+            Some(it) if it.finding.got == Got::of(Some(&0.into())) => Loss::All,
+            Some(_) => Loss::Part,
+            None => Loss::Nothing,
+        };
+        counted.max(checked.lost_items())
+    });
+    let loss = losses.max().unwrap_or(Loss::Nothing);
+    for id in steps {
+        checks.entry(id).and_modify(|checked| {
+            checked.loss_of_job = loss;
+            // A job that has done nothing has its other counts right by luck.
+            if let Some(defect) = wrong_count(checked).filter(|_| loss == Loss::All).cloned() {
+                checked.add(Vec::new(), Tier::Behaviour, defect);
+            }
+        });
+    }
+}
