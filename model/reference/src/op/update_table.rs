@@ -71,6 +71,7 @@ pub(crate) fn update_table(
             None
         }
         Status::Active => None,
+        Status::Updating if input.deletion_protection_enabled.is_some() => None,
         Status::Updating if input.provisioned_throughput.is_some() => Some(format!(
             "Table IOPS are currently being updated. Table: {name}"
         )),
@@ -114,15 +115,17 @@ pub(crate) fn update_table(
     });
     table.set_definition(definition);
     table.warm = warm_throughput;
-    table.updating_until_us = if !added_indexes.is_empty() {
-        index_times.backfill_us
-    } else if !removed_indexes.is_empty() {
-        index_times.removed_us
-    } else {
-        updated_us
-    };
-    let due_us = table.updating_until_us;
-    service.schedule_status_change(due_us);
+    if !is_immediate(input) {
+        table.updating_until_us = if !added_indexes.is_empty() {
+            index_times.backfill_us
+        } else if !removed_indexes.is_empty() {
+            index_times.removed_us
+        } else {
+            updated_us
+        };
+        let due_us = table.updating_until_us;
+        service.schedule_status_change(due_us);
+    }
     if !added_indexes.is_empty() {
         service.schedule_status_change(index_times.active_us);
     }
@@ -154,6 +157,15 @@ fn changes_nothing(input: &UpdateTableInput) -> bool {
         ..UpdateTableInput::default()
     };
     *input == unchanged
+}
+
+/// Whether a request changes only what leaves the table's status as it is (TABLE-009).
+fn is_immediate(input: &UpdateTableInput) -> bool {
+    changes_nothing(&UpdateTableInput {
+        deletion_protection_enabled: None,
+        on_demand_throughput: None,
+        ..input.clone()
+    })
 }
 
 /// The ResourceInUseException for a request to change or delete a table that is busy.
@@ -218,7 +230,11 @@ fn record_setting_changes(table: &mut Table, definition: &Definition, now_us: i6
         table.record_on_demand_limits(now_us);
     }
     let before = &table.definition;
-    table.throughput_before = (definition.billing == before.billing).then_some(before.throughput);
+    // A change beside a running one must not reveal the new capacity early.
+    if table.status(now_us) != Status::Updating {
+        table.throughput_before =
+            (definition.billing == before.billing).then_some(before.throughput);
+    }
     if definition.billing != before.billing {
         table.billing_was_switched = true;
         if definition.billing == Billing::PayPerRequest {

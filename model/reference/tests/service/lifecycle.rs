@@ -322,3 +322,28 @@ fn the_latest_restorable_time_in_errors_has_no_fraction_at_the_window_start() {
     let latest = "LatestRestorableDateTime '2023-11-14T22:13:20Z'";
     assert!(error.message.contains(latest), "{error:?}");
 }
+
+/// TABLE-009, TABLE-015.
+#[test]
+fn deletion_protection_and_on_demand_limits_change_at_once() {
+    let mut aws = TestService::with_aws_delays();
+    let protect = |aws: &mut TestService, table: &str, is_on: bool| {
+        let input = json!({"TableName": table, "DeletionProtectionEnabled": is_on});
+        aws.ok("UpdateTable", input)["TableDescription"]["TableStatus"].take()
+    };
+    aws.create_table_with("Music", json!({"DeletionProtectionEnabled": true}));
+    assert_eq!(protect(&mut aws, "Music", false), "ACTIVE");
+    aws.start_delete_table("Music");
+    aws.create_table("Busy");
+    let limits = json!({"TableName": "Busy", "OnDemandThroughput": {"MaxReadRequestUnits": 10}});
+    assert_eq!(
+        aws.ok("UpdateTable", limits)["TableDescription"]["TableStatus"],
+        "ACTIVE"
+    );
+    let stream = json!({"StreamEnabled": true, "StreamViewType": "KEYS_ONLY"});
+    aws.ok(
+        "UpdateTable",
+        json!({"TableName": "Busy", "StreamSpecification": stream}),
+    );
+    assert_eq!(protect(&mut aws, "Busy", true), "UPDATING");
+}
