@@ -56,6 +56,7 @@ pub struct At {
     #[arg(
         long,
         value_name = "NAME",
+        value_parser = region,
         default_value = "",
         hide_default_value = true,
         help_heading = HEADING
@@ -183,6 +184,17 @@ impl At {
     /// No DynamoDB responds there, or an option is invalid.
     pub async fn connect(&self, url: &str, name: &str) -> Result<Endpoint, CommandError> {
         Ok(self.connect_options().connect(url, name).await?)
+    }
+}
+
+/// Parses a region. An emulator may take any word, but a misspelt region of AWS would be blamed on the keys.
+pub(super) fn region(text: &str) -> Result<String, String> {
+    let meant = text.trim().trim_matches(['"', '\'']).to_ascii_lowercase();
+    let is_of_aws =
+        meant.matches('-').count() >= 2 && meant.ends_with(|it: char| it.is_ascii_digit());
+    match is_of_aws && meant != text {
+        true => Err(format!("give {meant}")),
+        false => Ok(text.to_owned()),
     }
 }
 

@@ -1,6 +1,7 @@
 //! `lookback drill`: restores a table into a copy, compares it, and deletes the copy.
 
 pub mod args;
+mod values;
 
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
@@ -66,6 +67,7 @@ async fn run_drill(
             ))
         })?;
     }
+    args.check()?;
     if !args.join.is_empty() {
         let joined = lookback_drill::join(&args.options(), &args.join)?;
         print(&joined.text());
@@ -91,6 +93,12 @@ async fn run_drill(
             "the estimate of {} is above --budget {}; nothing was changed",
             plan.cost(),
             budget.0
+        )));
+    }
+    if let Some(error) = plan.doubt_about_cost().filter(|_| args.budget.is_some()) {
+        return Err(CommandError(format!(
+            "--budget cannot be kept, because the capacity of the recovery point is not known ({error}); allow \
+             backup:GetRecoveryPointRestoreMetadata, or leave out --budget. Nothing was changed"
         )));
     }
     if args.dry_run {

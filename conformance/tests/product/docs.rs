@@ -43,6 +43,11 @@ fn shell_lines(page: &str) -> Vec<String> {
 fn arguments(line: &str) -> Option<Vec<String>> {
     let line = line.replace("$AWS_ENDPOINT_URL", "http://127.0.0.1:8000");
     let line = line.replace("$BEFORE", "1800000000");
+    let point = "arn:aws:backup:us-east-1:111122223333:recovery-point:1";
+    let line = ["$BACKUP_ARN", "$POINT", "$COPY"]
+        .iter()
+        .fold(line, |line, name| line.replace(name, point));
+    let line = line.replace("$ROLE", "arn:aws:iam::111122223333:role/backup");
     let line = line.replace("$(conformance/peers/peer command", "PORT={port} (");
     let words = shlex::split(&line)?;
     let words: Vec<String> = words

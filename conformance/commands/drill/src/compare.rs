@@ -3,6 +3,7 @@
 mod data;
 mod indexes;
 mod lookups;
+mod schema;
 mod settings;
 
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use lookback_command::CommandError;
 use lookback_verifier::table::TableScan;
 
 use crate::json::JsonPointerExt;
+use crate::plan::{Point, SettingsThen};
 use crate::record::Report;
 use crate::restore::{Restored, Work};
 use indexes::ExpectedIndexes;
@@ -30,19 +32,15 @@ pub async fn content(
     report: &mut Report,
 ) -> Result<Scanned, CommandError> {
     let (plan, copy) = (&work.plan, &copy);
-    if plan.is_copy_successor {
-        let limitation = "That the copy has the indexes and the settings of the earlier table: an export records neither.";
-        report.not_proved.push(limitation.to_owned());
-    } else if plan.point.is_some() && plan.live_description.is_none() {
-        let limitation = "That the copy has the key, the indexes and the settings of the table, which was not found.";
+    let then = plan.settings_then();
+    if then == SettingsThen::Unknown {
+        let limitation = "That the copy has the key, the indexes and the settings of the table of that time, which no longer exists.";
         report.not_proved.push(limitation.to_owned());
     } else {
         work.progress.set("comparing the settings");
-        // Only a backup of DynamoDB says which indexes the table had.
-        let is_source_later =
-            plan.point.is_some() || (plan.options.copy.is_some() && plan.backup_arn().is_none());
-        let schema = indexes::check_schema(&plan.source_description, copy, is_source_later);
-        report.checks.push(schema);
+        let names_then = plan.point.as_ref().and_then(Point::index_names);
+        let check = schema::check(&plan.source_description, copy, then, names_then.as_ref());
+        report.checks.push(check);
         report.settings = settings::compare(plan, copy).await;
         let limitations = settings::not_proved(plan, copy, &report.settings);
         report.not_proved.extend(limitations);

@@ -34,3 +34,15 @@ pub fn is_building(table: &Value) -> bool {
     matches!(table.text("/TableStatus"), "CREATING" | "UPDATING")
         || indexes(table).chain(vectors(table)).any(is_index_building)
 }
+
+/// What tells a table from its namesakes: its TableId, or else its ARN and creation time.
+pub fn identity(table: &Value) -> String {
+    match table.text("/TableId") {
+        "" => format!(
+            "{} of {}",
+            table.text("/TableArn"),
+            table.at("/CreationDateTime")
+        ),
+        id => id.to_owned(),
+    }
+}

@@ -43,6 +43,11 @@ impl Drill {
             () = interrupt => Err(CommandError("interrupted".to_owned())),
         };
         self.work.stop().await;
+        // The request for the copy may still be on its way.
+        if plan.checkpoint.get().timing.requested_s > 0.0 {
+            let service = &plan.copy_service;
+            service.target.ledger().note_possible(service.copy());
+        }
         if let Err(error) = result {
             // A failure that was found before the error is final too. The error may be that the file cannot be written.
             drop(self.save(&mut report));
@@ -76,16 +81,33 @@ impl Drill {
         }
         self.save(report)?;
         let comparison = async {
-            let scanned = compare::content(work, restored, report).await?;
-            self.save(report)?;
-            compare::reads(work, scanned, report).await?;
-            self.save(report)
+            let scanned = compare::content(work, restored, report).await;
+            let scanned = self.conclude(scanned, report).await?;
+            let read = compare::reads(work, scanned, report).await;
+            self.conclude(read, report).await
         };
         tokio::select! {
             biased;
             never = heartbeat::send_periodically(work, Some(&copy)) => match never {},
             result = comparison => result,
         }
+    }
+
+    /// Saves what a comparison has found, unless it may have read another table than the copy.
+    async fn conclude<T>(
+        &self,
+        result: Result<T, CommandError>,
+        report: &mut Report,
+    ) -> Result<T, CommandError> {
+        let plan = &self.work.plan;
+        if let Err(error) = plan.confirm_given_copy().await {
+            if let Some(saved) = plan.checkpoint.get().record {
+                *report = saved;
+            }
+            return Err(error);
+        }
+        let value = result?;
+        self.save(report).map(|()| value)
     }
 
     /// Judges the record as it stands, and writes it to the file of `--resume`.

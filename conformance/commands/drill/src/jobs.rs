@@ -7,10 +7,12 @@ use serde_json::{Value, json};
 
 use crate::checkpoint::State;
 use crate::json::JsonPointerExt;
-use crate::service::Service;
+use crate::service::{Service, VISIBILITY_DELAY_S_MAX};
 
 /// In the order in which a job has them.
 const UNFINISHED: [&str; 2] = ["PENDING", "RUNNING"];
+/// No job runs for so long, and AWS Backup may then have forgotten it (rule 16 in `corpus/aws-backup.md`).
+const JOB_LIFETIME_S: f64 = 30.0 * 86_400.0;
 
 /// The description of a job, or `None` if there is no such job.
 pub async fn describe(service: &Service, id: &str) -> Result<Option<Value>, CommandError> {
@@ -24,47 +26,81 @@ fn is_unfinished(job: &Value) -> bool {
     UNFINISHED.contains(&job.text("/Status"))
 }
 
-pub async fn is_running(service: &Service, id: &str) -> Result<bool, CommandError> {
-    Ok(describe(service, id)
+/// As [`describe`], for a job that the drill has started. A new one may be unknown at first, like a new table.
+async fn find_own(service: &Service, id: &str) -> Result<Option<Value>, CommandError> {
+    let mut first_miss_s = None;
+    let look = async || {
+        if let Some(job) = describe(service, id).await? {
+            return Ok(Some(Some(job)));
+        }
+        let now_s = service.now().await?;
+        let unknown_s = now_s - *first_miss_s.get_or_insert(now_s);
+        Ok((unknown_s > VISIBILITY_DELAY_S_MAX).then_some(None))
+    };
+    service
+        .poll("AWS Backup to know the restore job", look)
+        .await
+}
+
+/// The same, but a job that stays unknown is an error: nothing shows that it has ended.
+pub async fn describe_own(service: &Service, id: &str) -> Result<Value, CommandError> {
+    find_own(service, id).await?.ok_or_else(|| {
+        CommandError(format!(
+            "AWS Backup has accepted the restore job {id}, but does not know it"
+        ))
+    })
+}
+
+pub async fn is_own_running(service: &Service, id: &str) -> Result<bool, CommandError> {
+    Ok(find_own(service, id)
         .await?
         .as_ref()
         .is_some_and(is_unfinished))
 }
 
-/// The description of a job that has completed, or `None` while it runs. Any other end is an error.
-pub async fn completed(service: &Service, id: &str) -> Result<Option<Value>, CommandError> {
-    let Some(job) = describe(service, id).await? else {
-        let region = service.region();
-        return Err(CommandError(format!(
-            "there is no restore job {id} in {region}; check the region and the account. Those of the copy are --copy-region, \
-             and --copy-profile or --copy-access-key"
-        )));
-    };
+/// False while the job runs. Any other end than its completion is an error.
+pub fn has_completed(job: &Value) -> Result<bool, CommandError> {
     match job.text("/Status") {
-        "COMPLETED" => Ok(Some(job)),
-        _ if is_unfinished(&job) => Ok(None),
+        "COMPLETED" => Ok(true),
+        _ if is_unfinished(job) => Ok(false),
         status => Err(CommandError(format!(
-            "the restore job {id} is {status} ({}); check what its role may do",
+            "the restore job {} is {status} ({}); check what its role may do",
+            job.text("/RestoreJobId"),
             job.text("/StatusMessage")
         ))),
     }
 }
 
-/// The ids of the unfinished jobs that restore tables. Nothing shows which table a job is going to create.
-pub async fn unfinished(service: &Service) -> Result<Vec<String>, CommandError> {
+/// The ids of the unfinished jobs that restore tables, from this `point` if it is known. Nothing shows which table a job is
+/// going to create.
+pub async fn unfinished(
+    service: &Service,
+    point: Option<&str>,
+) -> Result<Vec<String>, CommandError> {
+    let may_be_own = |job: &&Value| {
+        let restored = job.at("/RecoveryPointArn").as_str();
+        restored
+            .zip(point)
+            .is_none_or(|(restored, point)| restored == point)
+    };
     let mut ids = Vec::new();
     for status in UNFINISHED {
         let listing = Listing::of_aws_backup("ListRestoreJobs", "RestoreJobs");
         let request = json!({ "ByStatus": status, "ByResourceType": "DynamoDB" });
         let jobs = service.list(listing, request).await?.unwrap_or_default();
-        ids.extend(jobs.iter().map(|it| it.text("/RestoreJobId").to_owned()));
+        ids.extend(
+            jobs.iter()
+                .filter(may_be_own)
+                .map(|it| it.text("/RestoreJobId").to_owned()),
+        );
     }
     Ok(ids)
 }
 
 pub async fn wait_for(service: &Service, ids: &[String]) -> Result<(), CommandError> {
     for id in ids {
-        let has_ended = async || Ok((!is_running(service, id).await?).then_some(()));
+        let has_ended =
+            async || Ok((!is_unfinished(&describe_own(service, id).await?)).then_some(()));
         service.poll("a restore job", has_ended).await?;
     }
     Ok(())
@@ -78,9 +114,17 @@ impl State {
 
     /// Waits until the drill's job, if it has one, can no longer create the copy.
     pub async fn wait_for_job(&self, service: &Service) -> Result<(), CommandError> {
-        match self.has_unknown_job() {
-            true => wait_for(service, &unfinished(service).await?).await,
-            false => wait_for(service, self.job.as_slice()).await,
-        }
+        let ids = match &self.job {
+            _ if self.timing.active_s.is_some() => Vec::new(),
+            Some(_) if service.now().await? - self.timing.requested_s > JOB_LIFETIME_S => {
+                Vec::new()
+            }
+            Some(id) => vec![id.clone()],
+            None if self.has_unknown_job() => {
+                unfinished(service, self.subject.at("/origin").as_str()).await?
+            }
+            None => Vec::new(),
+        };
+        wait_for(service, &ids).await
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A drill is five stages around one `record`, which is saved after each of them. A stage uses only earlier ones:
 //!
-//! 1. `plan` only reads, and decides what is restored and what it is compared with.
+//! 1. `plan` only reads. It establishes the facts: which table, of which instant, with which settings then, and what can prove it.
 //! 2. `restore` makes the copy and the exports, and records the time.
 //! 3. `compare` records how the copy's items, indexes and settings differ.
 //! 4. `verdict` is a pure function of records and limits, for one drill or for its shards. [`report`] shows it.

@@ -5,6 +5,8 @@ pub mod capacity;
 mod cost;
 pub mod disk;
 pub mod export_periods;
+mod facts;
+mod given;
 mod key;
 mod point;
 mod quotas;
@@ -26,10 +28,13 @@ use serde_json::{Value, json};
 use crate::checkpoint::{Checkpoint, State, Timing};
 use crate::description::FEATURES_UNKNOWN;
 use crate::folder::{Folder, s3_error};
-use crate::json::{JsonPointerExt, seconds};
+use crate::json::JsonPointerExt;
 use crate::options::{Bucket, Options, Origin};
+use crate::record::Proof;
 use crate::service::Service;
 use crate::{names, verifier};
+pub(crate) use facts::SettingsThen;
+use given::Job;
 pub(crate) use point::Point;
 use quotas::Quotas;
 pub(crate) use resume::Ending;
@@ -37,8 +42,6 @@ pub(crate) use source::RecoveryWindow;
 use source::{Obstacle, choose_instant_us, describe_backup};
 
 const READ_UNITS_PER_S_DEFAULT: u64 = 500;
-/// How far the service's clock may be ahead of this machine's, or of the latest restorable time.
-const FUTURE_S_MAX: f64 = 600.0;
 
 /// What the copy is compared with.
 pub(crate) enum ComparedWith {
@@ -74,6 +77,8 @@ pub struct Plan {
     pub(crate) compared_with: ComparedWith,
     /// The description of the table that [`Options::copy`] names.
     given_copy: Option<Value>,
+    /// The job of [`Options::restore_job`], which has created that table.
+    pub(crate) job: Option<Job>,
     /// Whether that table has taken the name of its source, of which only an export is left. The descriptions of the source
     /// are then those of the copy.
     pub(crate) is_copy_successor: bool,
@@ -111,7 +116,7 @@ impl Plan {
         }
         let checkpoint = Checkpoint::open(options.resume.as_deref())?;
         let reader = Service::new(copy_target.clone(), "", options.wait_max);
-        point::adopt_job(&reader, &mut options).await?;
+        let job = Job::adopt(&reader, &mut options).await?;
         let starts_job = options.copy.is_none() && options.origin.recovery_point().is_some();
         let name = match checkpoint.is_resumed {
             true => checkpoint.get().name,
@@ -135,6 +140,7 @@ impl Plan {
             planned_at_s: 0.0,
             compared_with: ComparedWith::Nothing,
             given_copy: None,
+            job,
             is_copy_successor: false,
             has_resource_policy: Some(false),
             quotas: Quotas::default(),
@@ -236,7 +242,7 @@ impl Plan {
             .map_or(name, |it| it.text("/TableName"))
             .to_owned();
         self.source_description = match (&self.point, &live) {
-            (Some(point), Some(live)) => point.with_size(live.clone()),
+            (Some(_), Some(live)) => live.clone(),
             _ => source.clone(),
         };
         if live.is_some() {
@@ -249,49 +255,6 @@ impl Plan {
         }
         self.live_description = live;
         Ok(backup.map(|it| it.1))
-    }
-
-    /// Whether a description is of the table that has the source's name today.
-    fn is_live_table(&self, table: &Value) -> bool {
-        let members = ["/TableName", "/TableId", "/CreationDateTime"];
-        let mut live = self.live_description.iter();
-        live.any(|live| members.iter().all(|it| live.at(it) == table.at(it)))
-    }
-
-    /// The description of the table that [`Options::copy`] names, if it names one.
-    async fn describe_given_copy(&self) -> Result<Option<Value>, Obstacle> {
-        let Some(name) = &self.options.copy else {
-            return Ok(None);
-        };
-        let is_younger = |copy: &Value| matches!(self.options.origin, Origin::At(at_us) if copy.instant_us("/CreationDateTime") > Some(at_us));
-        let has_only_export = self.options.export.is_some() && self.options.bucket.is_none();
-        let region = self.copy_service.region();
-        let problem = match self.copy_service.table(name).await? {
-            None if self.options.restore_job.is_some() => {
-                format!("the table {name} of the restore job has been deleted; give a later job")
-            }
-            None => format!(
-                "there is no table {name} in {region}; check --copy, --region and the account"
-            ),
-            Some(copy) if self.is_live_table(&copy) && !is_younger(&copy) => {
-                format!(
-                    "{name} is the source table; give --copy the table that was restored from it. If that has taken its name, \
-                     give --at an instant of the earlier table, and --export an export of that instant"
-                )
-            }
-            Some(copy) if self.is_live_table(&copy) && !has_only_export => {
-                format!(
-                    "{name} was created after that instant; give --export an export of the earlier table, as of that instant"
-                )
-            }
-            Some(_) if self.options.origin == Origin::Latest => {
-                format!(
-                    "give the instant of which {name} is a copy by --at TIME, or its backup by --backup ARN"
-                )
-            }
-            copy => return Ok(copy),
-        };
-        Err(Obstacle::Lasting(problem))
     }
 
     /// Checks the quotas, and returns the members of the restore request that change the copy's capacity.
@@ -333,19 +296,18 @@ impl Plan {
             }
             ComparedWith::Live(_) | ComparedWith::Nothing => return Ok(()),
         };
-        let (instant, window) = (ManifestTime(self.instant_us), self.recovery_window);
-        let Some(window) = window.filter(|it| it.earliest_us <= self.instant_us) else {
-            return Err(Obstacle::Lasting(format!(
-                "{} cannot be exported as of {instant}, because point-in-time recovery does not reach that instant, or the table is deleted; leave out \
-                 --bucket, or give an existing export by --export",
-                self.table
-            )));
-        };
-        if seconds(self.instant_us)
-            > self.planned_at_s.max(seconds(window.latest_us)) + FUTURE_S_MAX
-        {
+        let instant = ManifestTime(self.instant_us);
+        if self.is_instant_in_the_future() {
             return Err(Obstacle::Lasting(format!(
                 "{instant} is in the future; give --at the instant of which the table is a copy"
+            )));
+        }
+        if self.proof() != Proof::NewExport {
+            return Err(Obstacle::Lasting(format!(
+                "{} cannot be exported as of {instant}, because point-in-time recovery does not reach that instant, or the table is deleted; \
+                 instead of --bucket, {}",
+                self.table,
+                self.proof().advice()
             )));
         }
         let Folder { bucket, prefix } = self.folder(bucket);
@@ -413,6 +375,15 @@ impl Plan {
     /// Whether the source's description says which indexes, stream, time to live and encryption it had.
     pub(crate) fn knows_features(&self) -> bool {
         self.source_description.get(FEATURES_UNKNOWN).is_none()
+    }
+
+    /// Why the estimate may be far too low, if the capacity of the copy is not known.
+    #[doc(hidden)]
+    pub fn doubt_about_cost(&self) -> Option<&str> {
+        let point = self.point.as_ref()?;
+        point
+            .metadata_error()
+            .filter(|_| self.starts_job() && self.ending.is_none())
     }
 
     /// The estimated cost on AWS.

@@ -79,7 +79,7 @@ pub struct Times {
     pub active_s: Option<f64>,
     /// From the restore request until the copy's indexes were ready too.
     pub indexes_ready_s: Option<f64>,
-    /// From the restore request until the copy was last seen unready. `None` unless the drill has restored the copy.
+    /// From the restore request until the copy was last seen unready. `None` unless the drill or a job has restored the copy.
     pub(crate) unready_s: Option<f64>,
     /// From the drill's start to that of its latest invocation. `None` unless it was resumed.
     pub(crate) resumed_after_s: Option<f64>,
@@ -207,6 +207,34 @@ pub(crate) enum Authority {
     Service,
 }
 
+/// Where an export of the instant can come from. Only such an export proves a copy.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Proof {
+    /// The drill can make one.
+    #[default]
+    NewExport,
+    /// The recovery window does not reach the instant, so somebody must have kept one.
+    KeptExport,
+    /// The same, because point-in-time recovery is off.
+    NoRecovery,
+}
+
+impl Proof {
+    /// What the user can do.
+    pub fn advice(self) -> &'static str {
+        match self {
+            Self::NewExport => "give --bucket",
+            Self::KeptExport => {
+                "give --export an export that was kept of that instant; keep one with each backup"
+            }
+            Self::NoRecovery => {
+                "give --export an export that was kept of that instant, or turn point-in-time recovery on for later backups"
+            }
+        }
+    }
+}
+
 /// One setting of the table.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -272,6 +300,8 @@ pub struct Report {
     pub(crate) is_instant_requested: bool,
     /// `None` in the reports of earlier releases.
     pub(crate) band: Option<Band>,
+    #[serde(default)]
+    pub(crate) proof: Proof,
     /// Whether every comparison was made. Nothing else passes.
     #[serde(default)]
     pub(crate) is_complete: bool,

@@ -6,6 +6,7 @@ mod job;
 mod preflight;
 mod work;
 
+use lookback_client::Answer;
 use lookback_command::CommandError;
 use serde_json::Value;
 
@@ -15,12 +16,8 @@ use crate::jobs;
 use crate::json::{JsonPointerExt, seconds, with_member};
 use crate::plan::{ComparedWith, Plan};
 use crate::record::Report;
-use crate::service::{require_success, unless_over_quota};
+use crate::service::{VISIBILITY_DELAY_S_MAX, is_over_quota, require_success, unless_over_quota};
 pub use work::{Progress, Work};
-
-/// DescribeTable may briefly fail to find a new table (TABLE-002). A copy that is missing this long after the restore request
-/// counts as gone.
-const VISIBILITY_DELAY_S_MAX: f64 = 120.0;
 
 /// A copy that can be read.
 pub struct Restored {
@@ -39,11 +36,20 @@ pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
     }
     if plan.options.copy.is_some() {
         work.progress.set("waiting for the copy");
-        let limitation =
-            "How long the restore took, and that nothing has written to the copy since.";
+        let limitation = match plan.job {
+            Some(_) => "That nothing has written to the copy since its restore.",
+            None => "How long the restore took, and that nothing has written to the copy since.",
+        };
         report.not_proved.push(limitation.to_owned());
+        let copy = wait_for_given_copy(work).await?;
+        // A job completes when its table is ACTIVE (rule 34 in `corpus/aws-backup.md`).
+        if let Some(job) = plan.job {
+            let time_s = Some(seconds(job.completed_us - job.created_us));
+            let times = &mut report.times;
+            (times.active_s, times.indexes_ready_s, times.unready_s) = (time_s, time_s, time_s);
+        }
         return Ok(Restored {
-            copy: wait_for_given_copy(work).await?,
+            copy,
             export_arn: None,
         });
     }
@@ -132,7 +138,7 @@ async fn start(plan: &Plan) -> Result<(), CommandError> {
             )
         }
     };
-    let answer = service
+    service
         .poll("the account's quota to allow the restore", async || {
             if is_earlier_copy_deleting(plan).await? {
                 return Ok(None);
@@ -144,21 +150,36 @@ async fn start(plan: &Plan) -> Result<(), CommandError> {
                     ..Timing::default()
                 }
             })?;
-            service.target.ledger().note_possible(service.copy());
-            service
-                .send(operation, &request)
-                .await
-                .map(unless_over_quota)
+            let answer = service.send(operation, &request).await;
+            // The copy's name is unique. If the table exists despite an error, an earlier attempt has created it.
+            if answer
+                .as_ref()
+                .is_ok_and(|it| !it.is_ok() && !is_over_quota(it))
+                && service.table_or_soon(plan.name()).await?.is_some()
+            {
+                service.target.ledger().note_possible(service.copy());
+                return Ok(Some(()));
+            }
+            Ok(settle(plan, operation, answer)?.map(drop))
         })
-        .await?;
-    if !answer.is_ok() {
-        // The copy's name is unique. If the table exists despite the error, an earlier attempt succeeded and its response was
-        // lost.
-        if service.table_or_soon(plan.name()).await?.is_none() {
-            require_success(operation, answer)?;
-        }
+        .await
+}
+
+/// The response to a request for the copy, or `None` while a quota rejects it. If the ledger shows that no attempt can have
+/// been served, the request is forgotten, so that the clean-up has nothing to wait for.
+fn settle(
+    plan: &Plan,
+    operation: &str,
+    answer: Result<Answer, CommandError>,
+) -> Result<Option<Value>, CommandError> {
+    let service = &plan.copy_service;
+    if !service.may_have_copy() {
+        plan.checkpoint
+            .save(|state| state.timing = Timing::default())?;
     }
-    Ok(())
+    unless_over_quota(answer?)
+        .map(|answer| require_success(operation, answer))
+        .transpose()
 }
 
 /// Waits until a copy that something else has restored can be read, and returns its description.
@@ -184,7 +205,7 @@ async fn wait(work: &Work, report: &mut Report) -> Result<Value, CommandError> {
             let asked_s = service.now().await?;
             // A job may fail, and its table may be missing or ACTIVE before its end.
             if let Some(id) = &job
-                && jobs::completed(service, id).await?.is_none()
+                && !jobs::has_completed(&jobs::describe_own(service, id).await?)?
             {
                 timing.unready_s = asked_s;
                 plan.checkpoint.save(|state| state.timing = timing)?;

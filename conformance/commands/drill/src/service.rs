@@ -21,6 +21,8 @@ use crate::json::JsonPointerExt;
 const PAUSE_FRACTION: f64 = 0.05;
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// DescribeTable may briefly fail to find a new table (TABLE-002). A copy or a job that is missing for this long counts as gone.
+pub const VISIBILITY_DELAY_S_MAX: f64 = 120.0;
 
 /// A client for one drill. It refuses to send a request that would change something that the drill did not create.
 #[derive(Clone)]
@@ -67,9 +69,13 @@ pub fn require_success(operation: &str, answer: Answer) -> Result<Value, Command
     }
 }
 
-/// The response to a restore or export request, unless a quota of the account rejects it for now.
+/// Whether a quota of the account rejects a restore or an export for now.
+pub fn is_over_quota(answer: &Answer) -> bool {
+    answer.error() == Some("LimitExceededException")
+}
+
 pub fn unless_over_quota(answer: Answer) -> Option<Answer> {
-    (answer.error() != Some("LimitExceededException")).then_some(answer)
+    Some(answer).filter(|it| !is_over_quota(it))
 }
 
 impl Service {
@@ -112,6 +118,12 @@ impl Service {
     /// The drill's own copy, as an entry of the ledger.
     pub fn copy(&self) -> Resource {
         Resource::Table(Caller::Own, self.copy_name.clone())
+    }
+
+    /// Whether a request for the copy has succeeded, or may have.
+    pub fn may_have_copy(&self) -> bool {
+        let copy = self.copy();
+        self.target.ledger().remaining().any(|it| *it == copy)
     }
 
     /// Sends a request if it is allowed, and returns the response, even an error response.

@@ -109,7 +109,7 @@ impl Sweep {
         if !names::starts_job(name) || reader.table(name).await?.is_some() {
             return Ok(());
         }
-        let ids = jobs::unfinished(reader).await?;
+        let ids = jobs::unfinished(reader, None).await?;
         if !ids.is_empty() {
             let verb = if self.is_dry_run {
                 "would wait"

@@ -10,6 +10,7 @@ use lookback_client::prices::Dollars;
 use lookback_command::Shard;
 use lookback_drill::{Bucket, Options, Origin};
 
+use super::values::{self, instant_us, word};
 use crate::cli::CommandError;
 use crate::cli::args::age;
 use crate::cli::connection::At;
@@ -37,6 +38,15 @@ const ELSEWHERE: &str = "AWS Backup, other regions and other accounts";
 const REPORTS: &str = "Reports";
 const LIMITS: &str = "Limits";
 
+// The options that exclude --copy and --bucket. Beside one of them, clap would waive the need for those.
+const WITHOUT_COPY: [&str; 4] = [
+    "max_restore_time",
+    "restore_role",
+    "restore_job",
+    "copy_kms_key",
+];
+const WITHOUT_BUCKET: [&str; 2] = ["export", "read_rate"];
+
 /// The options of `lookback drill`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = EXAMPLES, group = ArgGroup::new("service").required(true).multiple(true).args(["endpoint", "aws", "join"]))]
@@ -44,57 +54,62 @@ const LIMITS: &str = "Limits";
 #[command(mut_arg("region", |option| option.help_heading(Resettable::Reset)))]
 pub struct DrillArgs {
     /// The table to restore; it is only read
-    #[arg(long, value_name = "NAME", required_unless_present_any = ["backup", "restore_job"])]
+    #[arg(long, value_name = "NAME", value_parser = word, required_unless_present_any = ["backup", "restore_job"])]
     table: Option<String>,
     /// The instant to restore: 2027-02-03T04:05:06Z or epoch seconds [default: the latest restorable]
     #[arg(long = "at", value_name = "TIME", value_parser = instant_us)]
     at_us: Option<i64>,
     /// Restore this backup, or this recovery point of AWS Backup, instead of a point in time
-    #[arg(long, value_name = "ARN", conflicts_with = "at_us")]
+    #[arg(long, value_name = "ARN", value_parser = values::backup, conflicts_with = "at_us")]
     backup: Option<String>,
     /// Compare with an export of the same instant, written here [default: with the live table]
     #[arg(long, value_name = "NAME[/PREFIX]")]
     bucket: Option<Bucket>,
     /// Judge this existing table as the copy of --at or --backup; it is only read. An ARN may name another region
-    #[arg(long, value_name = "NAME", conflicts_with = "max_restore_time", help_heading = COMPARISON)]
+    #[arg(long, value_name = "NAME", value_parser = word, conflicts_with = "max_restore_time", help_heading = COMPARISON)]
     pub copy: Option<String>,
     /// The copy is a point-in-time restore: an item that is more than a second off is wrong
-    #[arg(long, requires = "copy", conflicts_with = "backup", help_heading = COMPARISON)]
+    #[arg(long, requires = "copy", help_heading = COMPARISON)]
+    #[arg(conflicts_with = "backup", conflicts_with_all = WITHOUT_COPY)]
     point_in_time: bool,
     /// The copy is of a backup that was made at --at: an item that is up to a minute off is right
-    #[arg(long, requires = "copy", conflicts_with = "point_in_time", help_heading = COMPARISON)]
+    #[arg(long, requires = "copy", help_heading = COMPARISON)]
+    #[arg(conflicts_with = "point_in_time", conflicts_with_all = WITHOUT_COPY)]
     of_backup: bool,
     /// Encrypt the exports with this KMS key [default: S3's own key]
-    #[arg(long, value_name = "KEY", requires = "bucket", help_heading = COMPARISON)]
+    #[arg(long, value_name = "KEY", value_parser = word, requires = "bucket", conflicts_with_all = WITHOUT_BUCKET, help_heading = COMPARISON)]
     export_kms_key: Option<String>,
     /// The role with which AWS Backup restores a recovery point [default: the role that made the point]
-    #[arg(long, value_name = "ARN", requires = "backup", conflicts_with_all = ["copy", "restore_job"], help_heading = ELSEWHERE)]
+    #[arg(long, value_name = "ARN", value_parser = values::role, requires = "backup", help_heading = ELSEWHERE)]
+    #[arg(conflicts_with_all = ["copy", "restore_job", "at_us"])]
     restore_role: Option<String>,
     /// Judge the table of this completed restore job, such as a restore test's, as the copy of its recovery point
-    #[arg(long, value_name = "ID", help_heading = ELSEWHERE)]
-    #[arg(conflicts_with_all = ["backup", "at_us", "copy", "max_restore_time", "join"])]
+    #[arg(long, value_name = "ID", value_parser = values::job, help_heading = ELSEWHERE)]
+    #[arg(conflicts_with_all = ["backup", "at_us", "copy", "join"])]
     restore_job: Option<String>,
     /// Tell that job SUCCESSFUL after status 0, or FAILED after status 1. The result is final, and ends a restore test
-    #[arg(long, requires = "restore_job", conflicts_with_all = ["shard", "backup", "copy", "at_us"], help_heading = ELSEWHERE)]
+    #[arg(long, requires = "restore_job", help_heading = ELSEWHERE)]
+    #[arg(conflicts_with_all = ["shard", "backup", "copy", "at_us", "join", "restore_role", "copy_kms_key", "point_in_time", "of_backup"])]
     pub(super) send_validation: bool,
     /// Restore into this region, or look there for --copy or --restore-job [default: that of the recovery point, or --region]
-    #[arg(long, value_name = "NAME", help_heading = ELSEWHERE)]
+    #[arg(long, value_name = "NAME", value_parser = values::copy_region, help_heading = ELSEWHERE)]
     copy_region: Option<String>,
     /// With --aws: the profile of the account that has the copy, the recovery point or the restore job
-    #[arg(long, value_name = "NAME", help_heading = ELSEWHERE)]
+    #[arg(long, value_name = "NAME", value_parser = word, help_heading = ELSEWHERE)]
     copy_profile: Option<String>,
     /// With --endpoint: the access key of that account
-    #[arg(long, value_name = "KEY", conflicts_with = "aws", help_heading = ELSEWHERE)]
+    #[arg(long, value_name = "KEY", value_parser = word, conflicts_with = "aws", help_heading = ELSEWHERE)]
     copy_access_key: Option<String>,
     /// Encrypt the copy with this KMS key [default: the table's; in another region or account, one of AWS]
-    #[arg(long, value_name = "ARN", conflicts_with_all = ["copy", "restore_job"], help_heading = ELSEWHERE)]
+    #[arg(long, value_name = "ARN", value_parser = word, conflicts_with_all = ["copy", "restore_job"], help_heading = ELSEWHERE)]
     copy_kms_key: Option<String>,
     /// The account that owns --bucket, if it is not the table's. The bucket's policy must allow the drill's calls of S3
-    #[arg(long, value_name = "ACCOUNT", requires = "bucket", help_heading = ELSEWHERE)]
+    #[arg(long, value_name = "ACCOUNT", value_parser = values::account, requires = "bucket", conflicts_with_all = WITHOUT_BUCKET, help_heading = ELSEWHERE)]
     bucket_owner: Option<String>,
     /// Fail if the table and its indexes take longer, such as 45m
     ///
     /// The drill polls, so it can overstate that time by 5 %, at most by 10 s. For a short restore, the error is up to 0.5 s.
+    /// With --restore-job, the time is that from the job's creation to its completion.
     #[arg(long, value_name = "TIME", value_parser = age)]
     max_restore_time: Option<Duration>,
     /// Real DynamoDB, with the credentials that the AWS SDKs find; not yet run on AWS
@@ -113,11 +128,12 @@ pub struct DrillArgs {
         long,
         value_name = "NAME",
         requires = "aws",
+        conflicts_with_all = ["clock_url", "access_key", "secret_key", "copy_access_key"],
         help_heading = "Connection"
     )]
     pub profile_name: Option<String>,
     /// Compare with an existing export, in a folder or in S3; for a table that no longer exists, or whose name the copy has taken
-    #[arg(long, value_name = "EXPORT", conflicts_with = "bucket", help_heading = COMPARISON)]
+    #[arg(long, value_name = "EXPORT", value_parser = word, conflicts_with = "bucket", help_heading = COMPARISON)]
     export: Option<String>,
     /// Read units per second on the live table [default: 500, at most a quarter of its capacity]
     #[arg(long, value_name = "UNITS", conflicts_with_all = ["bucket", "export"], help_heading = COMPARISON)]
@@ -180,14 +196,30 @@ pub struct DrillArgs {
     temp_dir: Option<PathBuf>,
 }
 
+fn region_of(name: Option<&str>) -> Option<&str> {
+    let region = name?.strip_prefix("arn:")?.split(':').nth(2);
+    // Some emulators put a word of their own there.
+    region.filter(|it| it.contains('-'))
+}
+
 impl DrillArgs {
+    /// Rejects an option that the value of another leaves without effect.
+    pub(super) fn check(&self) -> Result<(), CommandError> {
+        if self.restore_role.is_some() && self.options().origin.recovery_point().is_none() {
+            return Err(CommandError(
+                "DynamoDB restores the backup of this ARN by itself, without a role; leave out --restore-role".to_owned(),
+            ));
+        }
+        match (region_of(self.copy.as_deref()), &self.copy_region) {
+            (Some(own), Some(named)) if own != named => Err(CommandError(format!(
+                "the table of --copy is in {own}; leave out --copy-region {named}"
+            ))),
+            _ => Ok(()),
+        }
+    }
+
     /// The regions of the source and of the copy. An ARN names its own, and --region that of a name.
     pub(super) fn regions(&self) -> [String; 2] {
-        fn region_of(name: Option<&str>) -> Option<&str> {
-            let region = name?.strip_prefix("arn:")?.split(':').nth(2);
-            // Some emulators put a word of their own there.
-            region.filter(|it| it.contains('-'))
-        }
         let origin = self.options().origin;
         let point = origin.recovery_point();
         // A recovery point may be a copy in another region than its table.
@@ -273,16 +305,5 @@ impl DrillArgs {
             bucket_owner: self.bucket_owner.clone(),
             ..Options::default()
         }
-    }
-}
-
-/// Parses a timestamp, or seconds since the Unix epoch, into microseconds since the epoch.
-fn instant_us(text: &str) -> Result<i64, &'static str> {
-    match (text.parse::<jiff::Timestamp>(), text.parse::<f64>()) {
-        (Ok(instant), _) => Ok(instant.as_microsecond()),
-        (_, Ok(seconds)) if (0.0..1e11).contains(&seconds) => Ok((seconds * 1e6).round() as i64),
-        _ => Err(
-            "give a time with its zone, such as 2027-02-03T04:05:06Z, or seconds since the Unix epoch",
-        ),
     }
 }

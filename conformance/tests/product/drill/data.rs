@@ -181,9 +181,8 @@ async fn differences_are_not_tolerated_unless_most_keys_agree() {
     let options = Options {
         bucket: None,
         tolerated: 1_000,
-        ..service.options(service.backup().await)
+        ..service.options(Origin::Latest)
     };
-    service.advance_s(400.0).await;
     for (changed, verdict) in [
         (4, Status::Passed),
         (9, Status::Unproved),

@@ -4,7 +4,9 @@
 mod command;
 mod data;
 mod elsewhere;
+mod evidence;
 mod given_copy;
+mod jobs;
 mod join;
 mod outages;
 mod recovery_point;
@@ -15,3 +17,5 @@ mod safety;
 mod service;
 mod stages;
 mod time_tolerance;
+#[cfg(unix)]
+mod values;

@@ -17,7 +17,7 @@ use super::service::{HookAction, TestService, write_request};
 const PLACES: [Caller; 3] = [Caller::Own, Caller::OtherRegion, Caller::OtherAccount];
 
 #[track_caller]
-fn assert_report(report: &Report, verdict: Status, phrase: &str) {
+pub fn assert_report(report: &Report, verdict: Status, phrase: &str) {
     let text = Vec::from_iter(report.text().split_whitespace()).join(" ");
     assert!(
         report.verdict() == verdict && text.contains(phrase),
@@ -27,7 +27,7 @@ fn assert_report(report: &Report, verdict: Status, phrase: &str) {
 }
 
 /// A service with the recorded times, and the drill of a point whose job began 175 s after an item was written.
-async fn scene(place: Caller) -> (Arc<TestService>, Options) {
+pub async fn scene(place: Caller) -> (Arc<TestService>, Options) {
     let service = TestService::new(Choices::typical(), 3_600.0).await;
     let started = service.start_backup_job().await;
     service.advance_s(100.0).await;
@@ -114,9 +114,13 @@ async fn the_band_of_a_point_reaches_from_before_its_creation_to_its_completion(
 }
 
 #[tokio::test]
-async fn a_copied_point_whose_original_is_gone_is_not_failed_by_its_own_dates() {
+async fn a_copied_point_whose_original_is_gone_is_judged_by_the_creation_date_that_it_keeps() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
+    let at = service.restore_point_now().await;
     let (mut started, place) = (service.start_backup_job().await, Caller::OtherAccount);
+    // This write lies between the completions of the original and of its copy.
+    service.advance_s(300.0).await;
+    service.send(write_request("1", Some(1))).await;
     let options = service.drill_of_point(&started, place).await;
     started["BackupVaultName"] = json!("main");
     service
@@ -127,11 +131,30 @@ async fn a_copied_point_whose_original_is_gone_is_not_failed_by_its_own_dates() 
         Status::Passed,
         "orders restores",
     );
+    super::given_copy::restore(&service, "late", &at, 400.0).await;
+    let late = service
+        .call_ok("Scan", json!({ "TableName": "late" }))
+        .await;
+    let of_job = service.restore_test(&options, place, "theirs").await;
+    for item in late["Items"].as_array().unwrap() {
+        let put = Request::of("PutItem", &json!({ "TableName": "theirs", "Item": item }));
+        service
+            .send(Request {
+                caller: place,
+                ..put
+            })
+            .await;
+    }
+    assert_report(
+        &drill(service.target(), place, of_job).await,
+        Status::Unproved,
+        "its original was not found",
+    );
     lose_an_item(&service, place);
     assert_report(
         &drill(service.target(), place, options).await,
-        Status::Unproved,
-        "its original was not found",
+        Status::Failed,
+        "(1 missing): 1 wrong",
     );
 }
 
@@ -165,10 +188,11 @@ async fn a_point_that_cannot_be_drilled_is_explained_before_anything_is_created(
         assert!(error.contains(advice), "{error}");
     }
     let log = service.log.lock().unwrap();
-    assert!(
-        log.iter()
-            .all(|(it, _)| it.starts_with("Describe") || it.starts_with("List"))
-    );
+    assert!(log.iter().all(|(it, _)| {
+        ["Describe", "List", "Get"]
+            .iter()
+            .any(|verb| it.starts_with(verb))
+    }));
 }
 
 #[tokio::test]
@@ -291,7 +315,7 @@ async fn a_table_that_another_account_has_imported_is_judged_there() {
 }
 
 /// Judges the job of a restore test, and returns the report and the result that the job then has.
-async fn validate(service: &Arc<TestService>, options: Options) -> (Report, Value) {
+pub async fn validate(service: &Arc<TestService>, options: Options) -> (Report, Value) {
     let job = json!({ "RestoreJobId": options.restore_job });
     let drill = service.plan_drill(options).await;
     let mut report = drill.run(std::future::pending()).await;

@@ -19,6 +19,8 @@ pub enum HookAction {
     Forward,
     /// Responds with this error code, without calling the model.
     Reject(&'static str),
+    /// Responds with HTTP 403, as AWS Backup denies a request.
+    Deny,
     /// Applies the request, but returns a timeout.
     LoseResponse,
     /// Applies this other request first, as a concurrent client would.
@@ -226,6 +228,11 @@ impl Hooks for TestService {
                 body: json!({ "__type": error, "message": "<b>no</b>" })
                     .to_string()
                     .into(),
+                ..RawAnswer::default()
+            }),
+            HookAction::Deny => Ok(RawAnswer {
+                status: 403,
+                body: br#"{"__type":"AccessDeniedException"}"#.to_vec(),
                 ..RawAnswer::default()
             }),
             HookAction::LoseResponse => {

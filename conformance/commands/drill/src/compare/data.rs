@@ -21,7 +21,6 @@ use indicatif::ProgressBar;
 use lookback_command::{CommandError, Shard, counted};
 use lookback_formats::manifest::ManifestTime;
 use lookback_formats::verify::JsonItem;
-use lookback_protocol::time::SECOND_US;
 use lookback_verifier::band::{DifferenceClassification, Refinements, RestoreWindow};
 use lookback_verifier::compare::DifferenceKind;
 use lookback_verifier::lookup::Difference;
@@ -31,9 +30,9 @@ use lookback_verifier::{self as verify, Expiry, Extent, Extras, Verified};
 use serde_json::{Value, json};
 
 use crate::json::{JsonPointerExt, seconds};
-use crate::options::{Bucket, Origin};
+use crate::options::Bucket;
 use crate::plan::export_periods::ExportPeriods;
-use crate::plan::{ComparedWith, Plan};
+use crate::plan::{ComparedWith, Plan, Point};
 use crate::record::{Check, Data, Report, Status};
 use crate::restore::{Work, exports};
 use crate::verifier::{VerifierInputs, verifier_inputs};
@@ -160,8 +159,8 @@ pub async fn compare(
     classification_result
 }
 
-/// Why agreement with the export of `--export` would prove nothing: it is of another table, of part of the table, or not of the
-/// instant of `--at`.
+/// Why agreement with the export of `--export` would prove nothing: it is of another table, of part of the table, or of another
+/// instant.
 async fn doubt_about_given_export(plan: &Plan, verified: &Verified) -> Option<String> {
     let ComparedWith::GivenExport(_) = plan.compared_with else {
         return None;
@@ -175,16 +174,23 @@ async fn doubt_about_given_export(plan: &Plan, verified: &Verified) -> Option<St
         };
         return Some(format!("that is an export of the table {table}{advice}"));
     }
+    // A backup records its table's ARN. Otherwise the table may have moved to another account or region.
+    let arn = plan.source_description.text("/TableArn");
+    if let Some((exported, _)) = export.export_arn.split_once("/export/")
+        && plan.backup_arn().is_some()
+        && ![exported, ""].contains(&arn)
+    {
+        return Some(format!("that is an export of {exported}"));
+    }
     if let Extent::Part(statement) = verified.extent(plan.service.target.as_ref()).await {
         return Some(format!("{statement}; give --export one of the whole table"));
     }
     let export_us = verified.last_export_us()?;
-    (matches!(plan.options.origin, Origin::At(_))
-        && export_us.abs_diff(plan.instant_us) > SECOND_US.unsigned_abs())
-    .then(|| {
+    (!plan.proving_us().contains(&export_us)).then(|| {
         format!(
-            "that shows the table as of {}, and not at --at",
-            ManifestTime(export_us)
+            "that shows the table as of {}, and not at the instant {}",
+            ManifestTime(export_us),
+            ManifestTime(plan.instant_us)
         )
     })
 }
@@ -340,8 +346,9 @@ async fn classify_differences(
             exports::wait_for_location(plan, bucket, &arn).await?,
         ));
     }
+    let copied_point = plan.point.as_ref().filter(|it| it.is_band_too_long);
     let refinements = Refinements {
-        proving_us: Some(periods.proving_window_us),
+        proving_us: Some(copied_point.map_or(periods.proving_window_us, Point::proving_us)),
         expiry: expiry(plan, data).await?,
     };
     let mut classified = work
@@ -349,13 +356,13 @@ async fn classify_differences(
             verified.classify_refined(restore_window, refinements, &options, &extras, runtime)
         })
         .await?;
-    if classified.violations > 0 && plan.point.as_ref().is_some_and(|it| it.is_band_uncertain) {
+    if copied_point.is_some() && classified.explained_outside > 0 {
         not_proved.push(format!(
-            "That the band is right, in which no write explains {}: the recovery point is a copy, and its original was not found.",
-            counted(classified.violations, "key")
+            "That the band lasts long enough to explain {}: the recovery point is a copy, and its original was not found.",
+            counted(std::mem::take(&mut classified.explained_outside), "key")
         ));
-        classified.undecided += std::mem::take(&mut classified.violations);
-    } else if classified.unrecorded > 0 {
+    }
+    if classified.unrecorded > 0 {
         not_proved.push(format!(
             "The exports record no write that explains {}. They could omit one that was undone within {} s, but show no \
              sign of that in this table.",
@@ -404,13 +411,15 @@ fn hide_values(difference: &mut Difference) {
 /// What this comparison cannot prove, as sentences for the "not proved" section of the report.
 fn limitations(data: &Data, plan: &Plan) -> Vec<String> {
     let shard = plan.options.shard;
+    let of_live = format!(
+        "That the copy is the table as of the instant: later writes and a faulty restore look alike. To tell them apart, {}.",
+        plan.proof().advice()
+    );
     let general = match plan.compared_with {
         ComparedWith::NewExport(_) => {
             "That the service kept every acknowledged write: one that both the restore and the export lack does not show."
         }
-        ComparedWith::Live(_) => {
-            "That the copy is the table as of the instant: later writes and a faulty restore look alike. --bucket tells them apart."
-        }
+        ComparedWith::Live(_) => &of_live,
         _ if plan.is_copy_successor && data.doubt.is_none() => {
             "That the earlier table was not written within a minute of the instant. If it was, a correct copy may differ from the export in those keys: give their number as --tolerate."
         }

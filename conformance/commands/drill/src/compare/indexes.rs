@@ -1,15 +1,11 @@
-//! Checks that the restored table (the copy) has the source's keys and indexes, and that each index holds exactly the
-//! projections of the copy's items.
+//! Checks that each index of the restored table (the copy) holds exactly the projections of its items.
 //!
-//! Each index has 75 s to respond to a Query and hold those entries. Of a vector index, only the definition is compared. A
-//! global index that a given copy lacks leaves the drill unproved, since the table may have got it later, unless a backup
-//! records it. The same holds for the copy of a restore job.
+//! Each index has 75 s to respond to a Query and hold those entries. Of a vector index, only the definition is compared.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use lookback_client::definition::Definition;
 use lookback_command::{CommandError, counted};
 use lookback_formats::laws::KeyNames;
 use lookback_formats::verify::{Digest, JsonItem};
@@ -17,7 +13,7 @@ use lookback_protocol::key::KeyType;
 use lookback_verifier::table::TableScan;
 use serde_json::{Map, Value, json};
 
-use crate::description::{FEATURES_UNKNOWN, indexes, vectors};
+use crate::description::indexes;
 use crate::json::JsonPointerExt;
 use crate::record::{Check, Status};
 use crate::restore::Work;
@@ -29,16 +25,6 @@ const PAUSES_S: [u64; 3] = [0, 15, 60];
 const HASH_KEY_BYTES_MAX: usize = 2048;
 const RANGE_KEY_BYTES_MAX: usize = 1024;
 
-/// What defines a vector index beyond its name and projection.
-fn vector_definition(index: &Value) -> impl PartialEq {
-    let search_schema = index.list("/SearchSchema").iter().map(Value::to_string);
-    let members = ["/VectorAttribute", "/Dimensions", "/DistanceFunction"];
-    (
-        members.map(|it| index.at(it)),
-        BTreeSet::from_iter(search_schema),
-    )
-}
-
 fn non_key_attributes(index: &Value) -> BTreeSet<&str> {
     index
         .list("/Projection/NonKeyAttributes")
@@ -47,63 +33,12 @@ fn non_key_attributes(index: &Value) -> BTreeSet<&str> {
         .collect()
 }
 
-fn key_type(table: &Value, name: &str) -> Option<KeyType> {
+pub(super) fn key_type(table: &Value, name: &str) -> Option<KeyType> {
     let definition = table
         .list("/AttributeDefinitions")
         .iter()
         .find(|it| it.text("/AttributeName") == name)?;
     KeyType::from_name(definition.text("/AttributeType"))
-}
-
-/// Checks that the copy has the key schema and the indexes of the source (RESTORED-SETTINGS-001, -002). `is_source_later`
-/// says that `source` may describe a later state than the copy was made from; only local indexes and the key cannot change.
-pub fn check_schema(source: &Value, copy: &Value, is_source_later: bool) -> Check {
-    let is_same = |left: &Value, right: &Value| {
-        Definition::of(left) == Definition::of(right)
-            && vector_definition(left) == vector_definition(right)
-    };
-    let mut problems =
-        Vec::from_iter((!is_same(source, copy)).then(|| "the key differs".to_owned()));
-    let mut doubts = Vec::new();
-    for index in indexes(source)
-        .chain(vectors(source))
-        .filter(|index| !matches!(index.text("/IndexStatus"), "CREATING" | "DELETING"))
-    {
-        if !indexes(copy)
-            .chain(vectors(copy))
-            .any(|restored| is_same(index, restored))
-        {
-            let name = index.text("/IndexName");
-            let problem = format!("the index {name} is missing or differs");
-            match is_source_later && !source.list("/LocalSecondaryIndexes").contains(index) {
-                true => doubts.push(problem + ", but the source may have got it after the instant"),
-                false => problems.push(problem),
-            }
-        }
-    }
-    for name in copy
-        .list("/AttributeDefinitions")
-        .iter()
-        .map(|it| it.text("/AttributeName"))
-    {
-        if key_type(source, name).is_some_and(|kind| Some(kind) != key_type(copy, name)) {
-            problems.push(format!("the key attribute {name} has another type"));
-        }
-    }
-    match problems.is_empty() {
-        true if !doubts.is_empty() => Check::new("schema", Status::Unproved, doubts.join("; ")),
-        true if source.get(FEATURES_UNKNOWN).is_some() => Check::new(
-            "schema",
-            Status::Passed,
-            "the copy has the key of the source; the backup does not record its indexes",
-        ),
-        true => Check::new(
-            "schema",
-            Status::Passed,
-            "the copy has the key and the indexes of the source",
-        ),
-        false => Check::new("schema", Status::Failed, problems.join("; ")),
-    }
 }
 
 /// An order-independent checksum of a set of items: their count and the sum of their digests.

@@ -1,8 +1,8 @@
 //! Chooses the capacity of the restored table (the copy), and estimates how long reading it takes.
 //!
 //! The copy gets on-demand billing if it would otherwise inherit more than 25 write units or exceed the account's capacity. It
-//! gets more read capacity than the table if reading it would otherwise take over ten minutes. A restore job keeps the table's
-//! capacity.
+//! gets more read capacity than the table if reading it would otherwise take over ten minutes. A restore job keeps the capacity
+//! that the table had at its recovery point.
 
 use lookback_client::prices::READ_UNIT_BYTES;
 use serde_json::{Value, json};
@@ -68,7 +68,7 @@ pub fn overrides(source: &Value) -> Value {
 
 /// How long the Scans of the copy and its indexes take, in seconds. The live table is read beside the copy.
 pub fn read_time_s(plan: &Plan) -> f64 {
-    let source = &plan.source_description;
+    let source = &plan.expected_copy();
     let time_s = |(number, part): (usize, &Value)| {
         let is_table = number == 0;
         let limits = [

@@ -15,7 +15,7 @@ pub fn line_items(plan: &Plan) -> Vec<(String, f64)> {
     if plan.ending.is_some() {
         return Vec::new();
     }
-    let source = &plan.source_description;
+    let source = &plan.expected_copy();
     let size_gb = |part| gigabytes(capacity::bytes(source, part));
     let table_gb = size_gb(source);
     let indexes_gb: f64 = description::indexes(source).map(size_gb).sum();
@@ -48,10 +48,11 @@ pub fn line_items(plan: &Plan) -> Vec<(String, f64)> {
         }
         line_items.push((format!("{hours:.1} hours of the copy"), hourly_cost * hours));
     }
-    let live_table_gb = if matches!(plan.compared_with, ComparedWith::Live(_)) {
-        table_gb
-    } else {
-        0.0
+    let live_table_gb = match (&plan.compared_with, &plan.live_description) {
+        (ComparedWith::Live(_), Some(live)) => {
+            table_gb.max(gigabytes(live.count("/TableSizeBytes")))
+        }
+        _ => 0.0,
     };
     // Indexes are read with eventual consistency, at half the price.
     let read_units =

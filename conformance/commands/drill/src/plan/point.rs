@@ -1,4 +1,7 @@
-//! Reads a recovery point of AWS Backup, or the restore job that has restored one. "Rule N" cites `corpus/aws-backup.md`.
+//! Reads a recovery point of AWS Backup. "Rule N" cites `corpus/aws-backup.md`.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use lookback_client::listing::Listing;
 use lookback_command::CommandError;
@@ -7,10 +10,10 @@ use lookback_protocol::time::MINUTE_US;
 use serde_json::{Value, json};
 
 use super::Obstacle;
-use crate::description::FEATURES_UNKNOWN;
-use crate::jobs;
+use super::capacity::{READ_UNITS, WRITE_UNITS};
+use crate::description::{FEATURES_UNKNOWN, indexes};
 use crate::json::{JsonPointerExt, with_member};
-use crate::options::{Options, Origin};
+use crate::options::Options;
 use crate::service::Service;
 
 /// A recovery point of a table.
@@ -20,8 +23,11 @@ pub(crate) struct Point {
     pub instant_us: i64,
     /// When it may have read an item: from a minute before its creation to its completion (rule 18).
     pub band: [ManifestTime; 2],
-    /// Whether it is a copy of a point that cannot be found. No record shows that a copy keeps the original's dates.
-    pub is_band_uncertain: bool,
+    /// Whether it is a copy of a point that cannot be found. A copy keeps the creation date (rule 58) and completes later, so
+    /// its own band holds the original's, but may end too late.
+    pub is_band_too_long: bool,
+    /// What it says about the table of its time (rule 32), or why that cannot be read.
+    metadata: Result<Value, String>,
 }
 
 /// The region and the account in an ARN.
@@ -55,12 +61,18 @@ async fn describe(
         .await
 }
 
-/// A point's ARN does not name its vault, so each vault is asked. A policy may keep the drill out of some.
+/// A point's ARN does not name its vault, so each vault of its region and account is asked. Any other would deny the request
+/// (rule 56), and a policy may keep the drill out of some.
 async fn search(service: &Service, arn: &str) -> Result<Option<Value>, CommandError> {
     let listing = Listing::of_aws_backup("ListBackupVaults", "BackupVaultList");
+    let vaults = service.list(listing, json!({})).await?.unwrap_or_default();
+    let may_hold_it = |vault: &&Value| match vault.text("/BackupVaultArn") {
+        "" => true,
+        vault_arn => place(vault_arn) == place(arn),
+    };
     let mut failure = None;
-    for vault in service.list(listing, json!({})).await?.unwrap_or_default() {
-        match describe(service, &vault, arn).await {
+    for vault in vaults.iter().filter(may_hold_it) {
+        match describe(service, vault, arn).await {
             Ok(None) => {}
             Ok(found) => return Ok(found),
             Err(error) => failure = Some(error),
@@ -69,11 +81,26 @@ async fn search(service: &Service, arn: &str) -> Result<Option<Value>, CommandEr
     failure.map_or(Ok(None), Err)
 }
 
+async fn read_metadata(service: &Service, point: &Value) -> Result<Value, String> {
+    let request = json!({ "BackupVaultName": point.at("/BackupVaultName"), "RecoveryPointArn": point.at("/RecoveryPointArn") });
+    let response = service
+        .call("GetRecoveryPointRestoreMetadata", request)
+        .await;
+    let metadata = response
+        .map_err(|error| error.0)?
+        .at("/RestoreMetadata")
+        .clone();
+    match metadata.is_object() {
+        true => Ok(metadata),
+        false => Err("GetRecoveryPointRestoreMetadata returns no metadata".to_owned()),
+    }
+}
+
 /// The point that `copy` was made from, as far as the table's account shows it. One run of a plan may have made several
 /// (rule 19), of which the last to complete counts.
 async fn find_original(service: &Service, copy: &Value) -> Result<Option<Value>, CommandError> {
     let listing = Listing::of_aws_backup("ListRecoveryPointsByResource", "RecoveryPoints");
-    let request = json!({ "ResourceArn": copy.at("/ResourceArn") });
+    let request = json!({ "ResourceArn": copy.at("/ResourceArn"), "ManagedByAWSBackupOnly": true });
     let mut originals = Vec::new();
     for entry in service.list(listing, request).await?.unwrap_or_default() {
         if entry.instant_us("/CreationDate") == copy.instant_us("/CreationDate") {
@@ -93,10 +120,10 @@ impl Point {
         arn: &str,
         options: &Options,
     ) -> Result<Self, Obstacle> {
-        let mut found = search(copy, arn).await?;
+        let (mut found, mut holder) = (search(copy, arn).await?, copy);
         // A job restores only in the point's own account and region (rule 45).
         if found.is_none() && options.copy.is_some() && !copy.is_beside(source) {
-            found = search(source, arn).await?;
+            (found, holder) = (search(source, arn).await?, source);
         }
         let description = found.ok_or_else(|| {
             let advice = match options.restore_job {
@@ -132,27 +159,94 @@ impl Point {
                 .unwrap_or(created_us)
                 .clamp(created_us, completed_us),
             band: [created_us - MINUTE_US, completed_us].map(ManifestTime),
-            is_band_uncertain: original.is_none(),
+            is_band_too_long: original.is_none(),
+            metadata: read_metadata(holder, &description).await,
             description,
         })
     }
 
-    /// What the point records of its table, in the shape of a table's description. The formats in which AWS Backup gives
-    /// the keys and the indexes are not known (rule 32).
+    /// What identifies the point's table, in the shape of a table's description.
     pub fn table(&self) -> Value {
         let arn = self.description.text("/ResourceArn");
-        let table =
-            json!({ "TableName": arn.rsplit('/').next(), "TableArn": arn, FEATURES_UNKNOWN: true });
-        self.with_size(table)
+        json!({ "TableName": arn.rsplit('/').next(), "TableArn": arn, FEATURES_UNKNOWN: true })
     }
 
-    /// The description of a table, with at least the size of the point.
-    pub fn with_size(&self, table: Value) -> Value {
-        let bytes = self
-            .description
-            .count("/BackupSizeInBytes")
-            .max(table.count("/TableSizeBytes"));
-        with_member(table, "TableSizeBytes", bytes)
+    /// The part of the band that proves an item right.
+    pub fn proving_us(&self) -> RangeInclusive<i64> {
+        let [ManifestTime(from_us), ManifestTime(to_us)] = self.band;
+        match self.is_band_too_long {
+            true => from_us..=to_us.min(self.instant_us + MINUTE_US),
+            false => from_us..=to_us,
+        }
+    }
+
+    pub fn metadata_error(&self) -> Option<&str> {
+        self.metadata.as_ref().err().map(String::as_str)
+    }
+
+    /// The names of the indexes that the table had then. The format of this value is not on record, so only a list that names
+    /// some is believed.
+    pub fn index_names(&self) -> Option<BTreeSet<String>> {
+        let listed = self.metadata.as_ref().ok()?.text("/secondaryIndices");
+        let listed: Vec<Value> = serde_json::from_str(listed).ok()?;
+        let name = |entry: &Value| {
+            let name = entry.get("IndexName").unwrap_or(entry);
+            name.as_str().map(str::to_owned)
+        };
+        let names: BTreeSet<String> = listed.iter().map(name).collect::<Option<_>>()?;
+        Some(names).filter(|it| !it.is_empty())
+    }
+
+    /// The size and the capacity with which a job restores the point. `today` fills in what the point does not say.
+    pub fn expected_copy(&self, today: &Value) -> Value {
+        let units = match &self.metadata {
+            // An on-demand table has no number there, or 0.
+            Ok(metadata) => [
+                "/provisionedReadCapacityUnits",
+                "/provisionedWriteCapacityUnits",
+            ]
+            .map(|it| metadata.text(it).parse().unwrap_or(0)),
+            Err(_) => [READ_UNITS, WRITE_UNITS].map(|it| today.count(it)),
+        };
+        let provisioned = |[read, write]: [u64; 2]| json!({ "ProvisionedThroughput": { "ReadCapacityUnits": read, "WriteCapacityUnits": write } });
+        let names = self.index_names().unwrap_or_else(|| {
+            BTreeSet::from_iter(indexes(today).map(|it| it.text("/IndexName").to_owned()))
+        });
+        // The point has neither the size nor the capacity of an index, so each counts as much as the table, or as it has today.
+        let index = |name: &String| {
+            let is_it = |it: &&Value| it.text("/IndexName") == name;
+            let [read, write] = units;
+            match today.list("/GlobalSecondaryIndexes").iter().find(is_it) {
+                Some(index) if read > 0 => provisioned([
+                    read.max(index.count(READ_UNITS)),
+                    write.max(index.count(WRITE_UNITS)),
+                ]),
+                _ if today
+                    .list("/LocalSecondaryIndexes")
+                    .iter()
+                    .any(|it| is_it(&it)) =>
+                {
+                    json!({})
+                }
+                _ => provisioned(units),
+            }
+        };
+        let bytes = match self.description.count("/BackupSizeInBytes") {
+            0 => today.count("/TableSizeBytes"),
+            bytes => bytes,
+        };
+        let copy = with_member(provisioned(units), "TableSizeBytes", bytes);
+        let copy = with_member(copy, "VectorIndexes", today.at("/VectorIndexes").clone());
+        let copy = with_member(
+            copy,
+            "OnDemandThroughput",
+            today.at("/OnDemandThroughput").clone(),
+        );
+        with_member(
+            copy,
+            "GlobalSecondaryIndexes",
+            Value::from_iter(names.iter().map(index)),
+        )
     }
 
     /// Whether this table is the point's source, and not a namesake in another account or of a later time.
@@ -213,30 +307,4 @@ fn check(point: &Value, source_region: &str, options: &Options) -> Result<(), St
     } else {
         Ok(())
     }
-}
-
-/// Takes the backup and the copy from the job of [`Options::restore_job`], if there is one.
-pub(super) async fn adopt_job(
-    service: &Service,
-    options: &mut Options,
-) -> Result<(), CommandError> {
-    let Some(id) = &options.restore_job else {
-        return Ok(());
-    };
-    let job = jobs::completed(service, id).await?.ok_or_else(|| {
-        CommandError(format!(
-            "the restore job {id} has not ended; try again when it is COMPLETED"
-        ))
-    })?;
-    let (_, table) = job
-        .text("/CreatedResourceArn")
-        .split_once(":table/")
-        .ok_or_else(|| {
-            CommandError(format!(
-                "the restore job {id} has not created a DynamoDB table"
-            ))
-        })?;
-    options.origin = Origin::Backup(job.text("/RecoveryPointArn").to_owned());
-    options.copy = Some(table.to_owned());
-    Ok(())
 }

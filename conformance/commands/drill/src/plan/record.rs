@@ -2,9 +2,9 @@
 
 use lookback_client::Target;
 use lookback_formats::manifest::ManifestTime;
-use serde_json::Value;
 
 use super::Plan;
+use crate::description::identity;
 use crate::json::{JsonPointerExt, seconds};
 use crate::options::Origin;
 use crate::record::{Authority, Band, Report, Times};
@@ -22,14 +22,6 @@ impl Plan {
                        the table, and a restore does not bring them back.";
         let (arn, window) = (state.subject.text("/table"), self.recovery_window);
         let age_s = |instant_us| (self.planned_at_s - seconds(instant_us)).max(0.0);
-        let identity = |copy: &Value| match copy.text("/TableId") {
-            "" => format!(
-                "{} of {}",
-                copy.text("/TableArn"),
-                copy.at("/CreationDateTime")
-            ),
-            id => id.to_owned(),
-        };
         Report {
             table: self.table.clone(),
             region: target.identities.region.clone(),
@@ -39,6 +31,7 @@ impl Plan {
             instant: ManifestTime(state.instant_us),
             is_instant_requested: matches!(self.options.origin, Origin::At(_)),
             band: Some(self.band()),
+            proof: self.proof(),
             copy: self
                 .options
                 .copy

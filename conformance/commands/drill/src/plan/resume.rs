@@ -27,7 +27,7 @@ impl Plan {
         // The job is asked first, because its table exists once it has ended.
         let is_copy_found = match &state.job {
             _ if is_given => false,
-            Some(id) if jobs::is_running(&self.copy_service, id).await? => true,
+            Some(id) if jobs::is_own_running(&self.copy_service, id).await? => true,
             _ => {
                 let copy = self.copy_service.table_or_soon(self.name()).await?;
                 copy.is_some_and(|it| it.text("/TableStatus") != "DELETING")
@@ -90,6 +90,7 @@ impl Plan {
                 Origin::Backup(arn) => json!(arn),
             },
             "copy": options.copy,
+            "restore_job": options.restore_job,
             "point_in_time": options.is_copy_of_instant.then_some(true),
             "of_backup": options.is_copy_of_backup.then_some(true),
             "bucket": options.bucket.as_ref().map(|it| format!("{}/{}", it.name, it.prefix)),
@@ -104,7 +105,12 @@ impl Plan {
     pub(super) fn check_subject(&self) -> Result<(), Obstacle> {
         let (state, subject) = (self.checkpoint.get(), self.subject());
         let members = subject.as_object().into_iter().flatten();
-        let members = members.filter(|(name, value)| *name != "table" || !value.is_null());
+        let members = members.filter(|(name, value)| match name.as_str() {
+            "table" => !value.is_null(),
+            // The files of 0.4.0 lack it.
+            "restore_job" => state.subject.get(name).is_some(),
+            _ => true,
+        });
         let mut pairs = Vec::from_iter(members.map(|(name, value)| {
             let earlier = state.subject.get(name).cloned().unwrap_or_default();
             (name.as_str(), earlier, value.clone())

@@ -26,7 +26,7 @@ impl Plan {
             "{}: {}, {:.3} GB, by statistics that may be six hours old",
             self.table,
             counted(source.count("/ItemCount"), "item"),
-            prices::gigabytes(source.count("/TableSizeBytes"))
+            prices::gigabytes(self.expected_copy().count("/TableSizeBytes"))
         );
         let origin = match (self.backup_arn(), &self.point) {
             (Some(arn), Some(point)) => {
@@ -87,7 +87,8 @@ impl Plan {
             ),
             ComparedWith::GivenExport(location) => format!("with the export {location}"),
             ComparedWith::Live(rate) => format!(
-                "with the live table, at {rate} read units per second. Differences are drift; --bucket would judge them"
+                "with the live table, at {rate} read units per second. Differences are drift; to judge them, {}",
+                self.proof().advice()
             ),
             ComparedWith::Nothing if self.point.is_some() => format!(
                 "with nothing: {} no longer exists, or is of another account. --export names an export to compare with",
@@ -115,6 +116,7 @@ impl Plan {
             let findings = self.quotas.findings.iter().map(String::as_str);
             rows.extend(findings.chain([unknown]).map(|it| ("quota", it.to_owned())));
         }
+        rows.extend(self.capacity_of_job().map(|it| ("capacity", it)));
         let costs = cost::line_items(self)
             .into_iter()
             .map(|(label, amount)| format!("{label} {}", Dollars(amount)));
@@ -126,6 +128,21 @@ impl Plan {
         );
         rows.push(("cost on AWS", cost));
         rows.iter().map(|(label, text)| row(label, text)).collect()
+    }
+
+    /// What the estimate assumes about a copy whose capacity the drill cannot choose.
+    fn capacity_of_job(&self) -> Option<String> {
+        if let Some(error) = self.doubt_about_cost() {
+            return Some(format!("not known, so the estimate has today's: {error}"));
+        }
+        let copy = self.expected_copy();
+        let [read, write] = [capacity::READ_UNITS, capacity::WRITE_UNITS].map(|it| copy.count(it));
+        (self.starts_job() && read > 0).then(|| {
+            format!(
+                "the job restores the {read} read and {write} write units of the point. That of a global index is not recorded, \
+                 and is estimated as at least the same"
+            )
+        })
     }
 
     /// In which ways the copy and the exports are less protected than the table.

@@ -3,10 +3,8 @@
 use lookback_command::CommandError;
 use serde_json::json;
 
-use crate::checkpoint::Timing;
 use crate::json::{JsonPointerExt, with_member};
 use crate::plan::{Plan, Point};
-use crate::service::{require_success, unless_over_quota};
 
 const START: &str = "StartRestoreJob";
 
@@ -35,25 +33,12 @@ pub async fn start(plan: &Plan, point: &Point) -> Result<(), CommandError> {
             plan.name(),
             (plan.checkpoint.get().timing.requested_s * 1e3).round()
         );
-        service.target.ledger().note_possible(service.copy());
-        let answer = service
-            .send(
-                START,
-                &with_member(request.clone(), "IdempotencyToken", token),
-            )
-            .await?;
-        Ok(unless_over_quota(answer))
+        let request = with_member(request.clone(), "IdempotencyToken", token);
+        super::settle(plan, START, service.send(START, &request).await)
     };
-    let answer = service
+    let started = service
         .poll("the account's quota to allow the restore job", attempt)
         .await?;
-    // A rejected request has left no job for the clean-up to wait for, unless an earlier invocation had other options.
-    if answer.raw.status == 400 && !answer.is_throttle() && !plan.checkpoint.is_resumed {
-        plan.checkpoint
-            .save(|state| state.timing = Timing::default())?;
-    }
-    let id = require_success(START, answer)?
-        .text("/RestoreJobId")
-        .to_owned();
+    let id = started.text("/RestoreJobId").to_owned();
     plan.checkpoint.save(|state| state.job = Some(id))
 }

@@ -1,7 +1,7 @@
 //! Says what a comparison of the copy's items proves.
 //!
 //! A given copy that lacks an expired item, and has time to live enabled, is unproved: the item may have been deleted after the
-//! restore. A copied recovery point has the band of its original; if that is gone, wrong keys are only undecided. For a table
+//! restore. A copied recovery point has the band of its original; if that is gone, late values are only undecided. For a table
 //! that got its name back, differences are undecided with `--of-backup`, or with an export of another instant. An export with a
 //! filter or a projection neither passes nor fails a copy.
 
@@ -39,7 +39,9 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> Check {
         );
     }
     // A restore that ignores the requested time returns exactly the live table.
-    let is_instant_unproved = data.is_live_comparison() && record.is_instant_requested;
+    let is_instant_named = record.is_instant_requested || record.backup.is_some();
+    let is_instant_unproved = data.is_live_comparison() && is_instant_named;
+    let advice = record.proof.advice();
     if let Some(shard) = shard.filter(|_| data.is_of_empty_shard()) {
         let status = match limits.has_other_keys {
             true => Status::Passed,
@@ -55,7 +57,7 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> Check {
             "data",
             Status::Unproved,
             format!(
-                "{copy} equals {reference}{scope}, which does not show its state at --at; give --bucket to prove that"
+                "{copy} equals {reference}{scope}, which does not show its state at the instant; {advice}"
             ),
         );
     }
@@ -104,7 +106,7 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> Check {
         ),
         _ if is_instant_unproved => (
             Status::Unproved,
-            "; give --bucket to prove its state at --at".to_owned(),
+            format!("; to prove its state at the instant, {advice}"),
         ),
         unproved if unproved <= limits.tolerated => (
             Status::Passed,

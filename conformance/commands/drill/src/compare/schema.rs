@@ -1,0 +1,94 @@
+//! Checks that the copy has the key and the indexes that its table had then (RESTORED-SETTINGS-001, -002).
+//!
+//! Only a backup of DynamoDB records them all. Today's table may have got, lost or replaced a global index since, so a
+//! difference from that leaves the drill unproved. A recovery point names its indexes, but those may have been unfinished.
+
+use std::collections::BTreeSet;
+
+use lookback_client::definition::Definition;
+use serde_json::Value;
+
+use super::indexes::key_type;
+use crate::description::{FEATURES_UNKNOWN, indexes, vectors};
+use crate::json::JsonPointerExt;
+use crate::plan::SettingsThen;
+use crate::record::{Check, Status};
+
+/// What defines a vector index beyond its name and projection.
+fn vector_definition(index: &Value) -> impl PartialEq {
+    let search_schema = index.list("/SearchSchema").iter().map(Value::to_string);
+    let members = ["/VectorAttribute", "/Dimensions", "/DistanceFunction"];
+    (
+        members.map(|it| index.at(it)),
+        BTreeSet::from_iter(search_schema),
+    )
+}
+
+fn is_same(left: &Value, right: &Value) -> bool {
+    Definition::of(left) == Definition::of(right)
+        && vector_definition(left) == vector_definition(right)
+}
+
+fn name(index: &Value) -> &str {
+    index.text("/IndexName")
+}
+
+/// `names_then` are those of the indexes of a recovery point.
+pub fn check(
+    source: &Value,
+    copy: &Value,
+    then: SettingsThen,
+    names_then: Option<&BTreeSet<String>>,
+) -> Check {
+    // `part` is the table or one of its indexes.
+    let retyped = |part: &Value| {
+        let keys = part.list("/KeySchema").iter();
+        let mut names = keys.map(|it| it.text("/AttributeName"));
+        let name = names
+            .find(|it| key_type(source, it).is_some_and(|kind| Some(kind) != key_type(copy, it)))?;
+        Some(format!("the key attribute {name} has another type"))
+    };
+    let mut problems = Vec::from_iter(match is_same(source, copy) {
+        true => retyped(source),
+        false => Some("the key differs".to_owned()),
+    });
+    let mut doubts = Vec::new();
+    let restored = || indexes(copy).chain(vectors(copy));
+    for index in indexes(source)
+        .chain(vectors(source))
+        .filter(|index| !matches!(index.text("/IndexStatus"), "CREATING" | "DELETING"))
+    {
+        let problem = match restored().any(|it| is_same(index, it)) {
+            true => retyped(index),
+            false => Some(format!("the index {} is missing or differs", name(index))),
+        };
+        let Some(problem) = problem else { continue };
+        let is_newer = source.list("/GlobalSecondaryIndexes").contains(index)
+            && names_then.is_some_and(|it| !it.contains(name(index)));
+        if then == SettingsThen::Known || source.list("/LocalSecondaryIndexes").contains(index) {
+            problems.push(problem);
+        } else if !is_newer {
+            doubts.push(problem + ", but the source may have got it after the instant");
+        }
+    }
+    for lost in names_then.into_iter().flatten() {
+        if !restored().chain(indexes(source)).any(|it| name(it) == lost) {
+            doubts.push(format!(
+                "the index {lost} is missing, although the recovery point names it"
+            ));
+        }
+    }
+    let (status, detail) = match problems.is_empty() {
+        false => (Status::Failed, problems.join("; ")),
+        true if !doubts.is_empty() => (Status::Unproved, doubts.join("; ")),
+        true if source.get(FEATURES_UNKNOWN).is_some() => (
+            Status::Passed,
+            "the copy has the key of the source; the backup does not record its indexes".to_owned(),
+        ),
+        true => (
+            Status::Passed,
+            "the copy has the key and the indexes of the source".to_owned(),
+        ),
+    };
+    Check::new("schema", status, detail)
+}
