@@ -11,7 +11,7 @@ use super::job::{Ending, Run};
 use super::lifecycle::Lifecycle;
 use super::page::Page;
 use super::point::{self, Origin, point_arn};
-use super::vault::{self, VAULT_TYPE, vault_arn};
+use super::vault::{self, vault_arn};
 use super::{joined, time};
 use crate::arn::{Arn, table_arn};
 use crate::service::{Call, Service};
@@ -47,7 +47,11 @@ fn check_resource(arn: &str, call: &Call<'_>) -> Result<(), Error> {
 }
 
 pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
-    let (role, resource) = (input.text("IamRoleArn")?, input.text("ResourceArn")?);
+    let role = input.optional_text("IamRoleArn")?;
+    let (role, resource) = (
+        role.ok_or_else(Error::access_denied)?,
+        input.text("ResourceArn")?,
+    );
     let vault = vault::existing(service, call, input, "BackupVaultName")?;
     check_resource(resource, call)?;
     if input
@@ -185,7 +189,6 @@ impl BackupJob {
             "PercentDone": format!("{:.1}", run.percent_done(now_us)),
             "BackupVaultName": self.vault,
             "BackupVaultArn": vault_arn(call.caller, &self.vault),
-            "VaultType": VAULT_TYPE,
             "RecoveryPointArn": self.point_arn,
             "RecoveryPointLifecycle": self.lifecycle.describe(),
             "ResourceArn": run.table_arn,
@@ -206,7 +209,7 @@ pub(super) fn describe(
     let jobs = &service.aws_backup.of(call.caller).backup_jobs;
     let job = jobs.get(input.text("BackupJobId")?);
     Ok(job
-        .ok_or_else(|| Error::not_found("backup job"))?
+        .ok_or_else(|| Error::not_found("Backup job"))?
         .describe(call))
 }
 

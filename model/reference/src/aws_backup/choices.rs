@@ -59,12 +59,17 @@ impl Choices {
         self.choose("listing: order", serial, 0, 0, (0, i64::MAX))
     }
 
-    /// The most entries of the page that begins with this entry. A recorded page had two (rule 6).
+    /// The most entries of the page that begins with this entry. A page may be short (rule 6).
     pub(super) fn page_entries_max(&self, serial: u64) -> i64 {
-        self.choose("listing: page", serial, i64::MAX, 2, (1, 3))
+        self.choose("listing: page", serial, i64::MAX, i64::MAX, (1, 3))
     }
 
-    /// Whether a doubtful request is rejected at once. Otherwise a restore that cannot succeed fails as a job, a used
+    /// Whether MaxResults may exceed its documented limit, as it did for a user (rule 6).
+    pub(super) fn tolerates_large_pages(&self) -> bool {
+        self.choose("job rules: limit", 0, 0, 1, (0, 1)) == 1
+    }
+
+    /// Whether a doubtful request is rejected at once. Otherwise a restore or a copy that cannot succeed fails as a job, a used
     /// token returns its first job, and a second validation result is ignored (rules 4, 35, 37 and 39).
     pub(super) fn rejects_at_once(&self, serial: u64) -> bool {
         self.choose("job rules: rejection", serial, 1, 1, (0, 1)) == 1

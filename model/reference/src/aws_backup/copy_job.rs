@@ -1,4 +1,4 @@
-//! Copy jobs, within an account and a region or across them (rules 43 to 46).
+//! Copy jobs, within an account and a region or across them (rules 43 to 46, 57 and 58).
 
 use serde_json::{Value, json};
 
@@ -43,9 +43,14 @@ fn parse_vault_arn(arn: &str) -> Result<(Caller, String), Error> {
 
 pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
     let role = input.text("IamRoleArn")?;
-    let destination = parse_vault_arn(input.text("DestinationBackupVaultArn")?)?;
+    let destination = input.optional_text("DestinationBackupVaultArn")?;
+    let destination = parse_vault_arn(destination.ok_or_else(|| Error::null("Backup Vault ARN"))?)?;
+    if !input.text("RecoveryPointArn")?.starts_with("arn:") {
+        return Err(Error::invalid_value("Invalid recovery point ARN"));
+    }
     let source = point::existing(service, call, input, "SourceBackupVaultName")?;
-    let lifecycle = Lifecycle::of(input)?.unwrap_or(source.lifecycle);
+    let lifecycle = source.lifecycle.of_copy(Lifecycle::of(input)?);
+    let is_cold = source.is_cold(call.now_us);
     let origin = Origin {
         source_vault_arn: Some(vault_arn(call.caller, &source.vault)),
         ..source.origin.clone()
@@ -61,6 +66,13 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
     let start_us = call.now_us + service.choices.job_wait_us(serial, false);
     let times_us = (start_us, start_us + service.choices.job_run_us(serial));
     let mut run = Run::new(service, call, serial, (role, &origin.table_arn), times_us);
+    if is_cold {
+        let message = "A recovery point in cold storage cannot be copied";
+        match service.choices.rejects_at_once(serial) {
+            true => return Err(Error::invalid_request(message)),
+            false => run.fail(start_us, Ending::invalid(message)),
+        }
+    }
     if let Some(content) = point::share_content(service, call, &source_arn) {
         run.hold(content);
     }
@@ -122,7 +134,7 @@ pub(super) fn describe(
 ) -> Result<Value, Error> {
     let jobs = &service.aws_backup.of(call.caller).copy_jobs;
     let job = jobs.get(input.text("CopyJobId")?);
-    let job = job.ok_or_else(|| Error::not_found("copy job"))?;
+    let job = job.ok_or_else(|| Error::new("ResourceNotFoundException", "Copy job not found"))?;
     let (run, (owner, vault)) = (&job.run, &job.destination);
     let more = json!({
         "CopyJobId": run.id,

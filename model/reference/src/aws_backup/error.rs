@@ -33,6 +33,11 @@ impl Error {
         Self::new("MissingParameterValueException", message)
     }
 
+    /// The same, where the message is on record (rule 56).
+    pub fn null(what: &str) -> Self {
+        Self::new("MissingParameterValueException", format!("{what} is null"))
+    }
+
     /// `what` is `recovery point`, `restore job` and the like (rules 22 and 31).
     pub fn not_found(what: &str) -> Self {
         Self::new("ResourceNotFoundException", format!("Cannot find {what}"))

@@ -44,6 +44,15 @@ impl Input {
             .ok_or_else(|| Error::missing(member))
     }
 
+    /// False if it is absent.
+    pub fn flag(&self, member: &str) -> Result<bool, Error> {
+        let read = |it: &Value| {
+            it.as_bool()
+                .or_else(|| it.as_str()?.to_ascii_lowercase().parse().ok())
+        };
+        Ok(self.get(member, "a boolean", read)?.unwrap_or(false))
+    }
+
     /// An integer within `min..=max`.
     pub fn integer(&self, member: &str, min: i64, max: i64) -> Result<Option<i64>, Error> {
         let read = |it: &Value| it.as_i64().or_else(|| it.as_str()?.parse().ok());

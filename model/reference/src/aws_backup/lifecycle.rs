@@ -21,6 +21,8 @@ const COLD_DAYS_MIN: i64 = 90;
 pub(super) struct Lifecycle {
     cold_after_days: Option<i64>,
     delete_after_days: Option<i64>,
+    /// Whether the request has said [`NEVER`], and not only left the number out.
+    is_endless: bool,
 }
 
 impl Lifecycle {
@@ -42,7 +44,19 @@ impl Lifecycle {
             (cold_after_days, delete_after_days) => Ok(Some(Self {
                 cold_after_days,
                 delete_after_days,
+                is_endless: given.integer(DELETE, NEVER, DAYS_MAX)? == Some(NEVER),
             })),
+        }
+    }
+
+    /// The lifecycle of a copy. One that is asked never to expire does so with its source (rules 44 and 58).
+    pub fn of_copy(self, requested: Option<Self>) -> Self {
+        match requested {
+            Some(requested) if requested.is_endless => Self {
+                delete_after_days: self.delete_after_days,
+                ..requested
+            },
+            requested => requested.unwrap_or(self),
         }
     }
 

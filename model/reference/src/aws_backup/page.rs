@@ -87,7 +87,11 @@ impl<'a> Page<'a> {
                 times_us.push((member, from_us.unwrap_or(0), to_us.unwrap_or(i64::MAX)));
             }
         }
-        let results_max = input.integer("MaxResults", 1, RESULTS_MAX)?;
+        let limit = match service.choices.tolerates_large_pages() {
+            true => i32::MAX.into(),
+            false => RESULTS_MAX,
+        };
+        let results_max = input.integer("MaxResults", 1, limit)?;
         Ok(Self {
             choices: service.choices.clone(),
             member,

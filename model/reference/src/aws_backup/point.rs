@@ -11,6 +11,7 @@ use super::lifecycle::Lifecycle;
 use super::page::Page;
 use super::vault::{self, VAULT_TYPE, vault_arn};
 use super::{RESOURCE_TYPE, arn, joined, time};
+use crate::backup::Backup;
 use crate::caller::Caller;
 use crate::ids::uuid;
 use crate::service::{Call, Service};
@@ -19,7 +20,7 @@ use crate::service::{Call, Service};
 pub(super) const NO_KEY: &str = "Not Applicable";
 
 /// Where a point's content comes from. A copy has the origin of its source, so its lifecycle counts from the first
-/// backup. That is inferred: no copy is on record.
+/// backup (rule 58).
 #[derive(Clone, Debug)]
 pub(super) struct Origin {
     pub table_arn: String,
@@ -117,9 +118,18 @@ pub(super) fn existing<'s>(
     vault_member: &str,
 ) -> Result<&'s Point, Error> {
     let vault = vault::existing(service, call, input, vault_member)?;
+    let arn = input.text("RecoveryPointArn")?;
+    // Rule 56.
+    if arn
+        .split(':')
+        .nth(4)
+        .is_some_and(|it| !it.is_empty() && it != call.caller.account)
+    {
+        return Err(Error::access_denied());
+    }
     let points = &service.aws_backup.of(call.caller).points;
-    let point = points.get(input.text("RecoveryPointArn")?);
-    point
+    points
+        .get(arn)
         .filter(|it| it.vault == vault && it.content.is_some())
         .ok_or_else(|| Error::not_found("recovery point"))
 }
@@ -204,18 +214,17 @@ pub(super) fn delete(
     Ok(json!({}))
 }
 
-fn list(
-    service: &mut Service,
+/// The entries of a listing for [`Page::of`].
+fn listed<'s>(
+    service: &'s mut Service,
     call: &Call<'_>,
-    input: &Input,
-    selects: impl Fn(&Point) -> bool,
-    describe: impl Fn(&Point) -> Value,
-) -> Result<Value, Error> {
-    let page = Page::new(service, input, "RecoveryPoints")?;
-    let points = service.aws_backup.of(call.caller).points.values();
-    let listed = points.filter(|it| it.listed_us <= call.now_us && selects(it));
-    let entries = listed.map(|it| (it.origin.created_us, it.serial, it));
-    Ok(page.of(entries, |it| describe(it)))
+) -> impl Iterator<Item = (i64, u64, &'s Point)> + use<'s> {
+    let (points, now_us) = (
+        service.aws_backup.of(call.caller).points.values(),
+        call.now_us,
+    );
+    let points = points.filter(move |it| it.listed_us <= now_us);
+    points.map(|it| (it.origin.created_us, it.serial, it))
 }
 
 pub(super) fn list_by_vault(
@@ -224,8 +233,26 @@ pub(super) fn list_by_vault(
     input: &Input,
 ) -> Result<Value, Error> {
     let vault = vault::existing(service, call, input, "BackupVaultName")?;
-    let describe = |it: &Point| it.describe(call.caller);
-    list(service, call, input, |it| it.vault == vault, describe)
+    let page = Page::new(service, input, "RecoveryPoints")?;
+    let entries = listed(service, call).filter(|it| it.2.vault == vault);
+    Ok(page.of(entries, |it| it.describe(call.caller)))
+}
+
+/// The entry of a backup that DynamoDB has made (rule 60). No record shows its members.
+fn entry_of_backup(backup: &Backup, now_us: i64) -> (i64, u64, Value) {
+    let entry = json!({
+        "RecoveryPointArn": backup.arn(),
+        "ResourceName": backup.source.name,
+        "CreationDate": time(backup.created_us),
+        "Status": backup.status(now_us),
+        "BackupSizeBytes": backup.size_bytes,
+        "BackupVaultName": null,
+        "IsParent": false,
+    });
+    // The random end of its id keeps its place among those of the same millisecond.
+    let digits = backup.id.rsplit('-').next().unwrap_or_default();
+    let number = u64::from_str_radix(digits, 16).unwrap_or_default();
+    (backup.created_us, number, entry)
 }
 
 pub(super) fn list_by_resource(
@@ -234,14 +261,19 @@ pub(super) fn list_by_resource(
     input: &Input,
 ) -> Result<Value, Error> {
     let table_arn = input.text("ResourceArn")?;
-    let describe = |it: &Point| joined(it.identify(), json!({ "BackupSizeBytes": it.size_bytes }));
-    list(
-        service,
-        call,
-        input,
-        |it| it.origin.table_arn == table_arn,
-        describe,
-    )
+    let page = Page::new(service, input, "RecoveryPoints")?;
+    let mut entries = Vec::new();
+    if !input.flag("ManagedByAWSBackupOnly")? {
+        let backups = service.tenant(call.caller).backups.values();
+        let backups = backups.filter(|it| it.source.arn == table_arn && it.is_visible(call.now_us));
+        entries.extend(backups.map(|it| entry_of_backup(it, call.now_us)));
+    }
+    let points = listed(service, call).filter(|it| it.2.origin.table_arn == table_arn);
+    entries.extend(points.map(|(created_us, serial, point)| {
+        let size = json!({ "BackupSizeBytes": point.size_bytes });
+        (created_us, serial, joined(point.identify(), size))
+    }));
+    Ok(page.of(entries.into_iter(), Value::clone))
 }
 
 /// The keys are on record, but of the values only the table's name and its partition key (rule 32).
@@ -257,7 +289,8 @@ pub(super) fn restore_metadata(
         .ok_or_else(|| Error::not_found("recovery point"))?
         .definition;
     let mut keys = definition.schema.attributes().map(|it| it.name.as_str());
-    let indexes = Value::from_iter(definition.indexes().map(|it| it.name.as_str()));
+    let indexes = definition.indexes().map(|it| it.name.as_str());
+    let indexes = Value::from_iter(indexes.filter(|name| definition.index(name).is_some()));
     let key_arn = definition.encryption.as_ref().map(|it| it.key_arn.as_str());
     let metadata = json!({
         "targetTableName": point.table_name(),

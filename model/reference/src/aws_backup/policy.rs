@@ -42,7 +42,7 @@ impl Policy {
         match !statements.is_empty() && statements.iter().all(has_effect) {
             true => Ok(Self(statements.to_vec())),
             false => Err(Error::invalid_value(
-                "The policy must be JSON, with statements whose Effect is Allow or Deny",
+                "Provided Policy is not valid. Please input a valid policy and retry the request.",
             )),
         }
     }

@@ -13,10 +13,11 @@ use super::vault::vault_arn;
 use super::{RESOURCE_TYPE, joined, time};
 use crate::arn::{is_resource_name, owner_of, table_arn};
 use crate::calendar::iso_8601_millis;
+use crate::caller::Caller;
 use crate::op::{RestorePlan, check_target_name_is_free, start_restore};
 use crate::restore::{Overrides, restored_definition};
 use crate::service::{Call, Service};
-use crate::table::RestoreOrigin;
+use crate::table::{MANAGED_KEY, RestoreOrigin};
 
 /// The one validation status that is no result.
 const VALIDATING: &str = "VALIDATING";
@@ -61,6 +62,24 @@ fn requested_encryption(metadata: &Input) -> Result<Option<SSESpecification>, Er
     Ok(Some(specification(is_kms, key)))
 }
 
+/// Why the new table cannot use the key. That of another account may be shared, unless AWS manages it (rule 59).
+fn key_problem(requested: &SSESpecification, caller: &Caller) -> Option<String> {
+    let key = requested.kms_master_key_id.as_deref()?;
+    let ["arn", _, "kms", region, account, id] = *Vec::from_iter(key.splitn(6, ':')) else {
+        return None;
+    };
+    let place = if region != caller.region {
+        "region"
+    } else if account != caller.account && id == MANAGED_KEY {
+        "account"
+    } else {
+        return None;
+    };
+    Some(format!(
+        "Invalid restore metadata. The key {key} cannot be used in another {place}."
+    ))
+}
+
 /// The name of the new table (rule 30). A program may add its own spelling of the key to the point's metadata, whose
 /// value is the `original` name.
 fn target_name<'a>(metadata: &'a Input, original: &str, arn: &str) -> Result<&'a str, Error> {
@@ -78,6 +97,8 @@ fn target_name<'a>(metadata: &'a Input, original: &str, arn: &str) -> Result<&'a
 }
 
 pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+    let role = input.optional_text("IamRoleArn")?;
+    let role = role.ok_or_else(|| Error::null("IAM Role"))?;
     let arn = input.text("RecoveryPointArn")?;
     let metadata = input.object("Metadata")?;
     let metadata = metadata.ok_or_else(|| Error::missing("Metadata"))?;
@@ -91,7 +112,6 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
         point.vault.clone(),
         point.is_cold(call.now_us),
     );
-    let role = input.text("IamRoleArn")?;
     if input
         .optional_text("ResourceType")?
         .is_some_and(|it| it != RESOURCE_TYPE)
@@ -109,7 +129,7 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
         Ok(()) if requested.is_none() && source.as_ref().is_some_and(|it| it.region != call.caller.region) => Some(
             "Invalid restore metadata. encryptionType must be provided for a restore in another region than the table's.".to_owned(),
         ),
-        Ok(()) => None,
+        Ok(()) => requested.as_ref().and_then(|it| key_problem(it, call.caller)),
     };
     let start_us = call.now_us + service.choices.job_wait_us(serial, is_cold);
     let mut run = Run::new(

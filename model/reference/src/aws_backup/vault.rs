@@ -47,7 +47,7 @@ pub(super) fn existing<'a>(
     input: &'a Input,
     member: &str,
 ) -> Result<&'a str, Error> {
-    let name = checked_name(input.text(member)?)?;
+    let name = input.text(member)?;
     let account = input.optional_text("BackupVaultAccountId")?;
     let exists = service.aws_backup.of(call.caller).vaults.contains_key(name);
     match exists && account.is_none_or(|it| it == call.caller.account) {
@@ -150,21 +150,20 @@ pub(super) fn delete(
 ) -> Result<Value, Error> {
     let name = existing(service, call, input, "BackupVaultName")?;
     let holdings = service.aws_backup.of(call.caller);
-    if holdings.count_points(name) > 0 {
+    // A deleted point counts for as long as it is listed (rule 9).
+    if holdings.points.values().any(|it| it.vault == name) {
         return Err(Error::invalid_request(
             "Backup vault cannot be deleted because it contains recovery points.",
         ));
     }
     holdings.vaults.remove(name);
-    // Listings may still have shown its deleted points.
-    holdings.points.retain(|_, point| point.vault != name);
     Ok(json!({}))
 }
 
 pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
     let page = Page::new(service, input, "BackupVaultList")?;
     // No vault is shared with another account.
-    let wants_shared = input.optional_text("ByShared")? == Some("true");
+    let wants_shared = input.flag("ByShared")?;
     let holdings = &*service.aws_backup.of(call.caller);
     let vaults = holdings.vaults.values().filter(|_| !wants_shared);
     let entries = vaults.map(|it| (it.created_us, it.serial, it));

@@ -9,6 +9,9 @@ use crate::caller::Caller;
 /// The alias of the key that AWS manages for DynamoDB (TABLE-025).
 const MANAGED_KEY_ALIAS: &str = "alias/aws/dynamodb";
 
+/// The end of the ARN of the key that AWS manages for DynamoDB in each account and region.
+pub(crate) const MANAGED_KEY: &str = "key/aws-managed-dynamodb";
+
 /// Validates an SSESpecification and resolves its KMS key. Without `Enabled` the AWS owned key is used, and the result
 /// is `None`. `Enabled` without a key id selects the AWS managed key (TABLE-025).
 pub(crate) fn encryption(
@@ -33,7 +36,7 @@ pub(crate) fn encryption(
     let partition = crate::arn::partition(region);
     let key_arn = match given.kms_master_key_id.as_deref() {
         None | Some(MANAGED_KEY_ALIAS) => {
-            format!("arn:{partition}:kms:{region}:{account}:key/aws-managed-dynamodb")
+            format!("arn:{partition}:kms:{region}:{account}:{MANAGED_KEY}")
         }
         // The model has no KMS. It accepts every key id and treats every user-defined alias as missing.
         Some(key) if key.starts_with("alias/") || key.contains(":alias/") => {

@@ -4,6 +4,7 @@ mod copies;
 mod jobs;
 mod points;
 mod programs;
+mod recorded;
 mod restores;
 
 use serde_json::{Value, json};

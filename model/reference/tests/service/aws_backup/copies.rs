@@ -120,3 +120,76 @@ fn rule_46_another_account_takes_a_copy_only_if_its_policy_allows_it() {
         }
     }
 }
+
+/// Adds the vault `safe` in another region, and returns its owner.
+fn with_a_far_vault(aws: &mut TestService) -> Caller {
+    let there = Caller::new("111122223333", "eu-west-1");
+    as_caller(aws, &there, |aws| {
+        aws.backup_ok("CreateBackupVault", json!({"BackupVaultName": "safe"}))
+    });
+    there
+}
+
+#[test]
+fn rule_57_a_point_is_copied_only_until_it_goes_cold() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    with_a_far_vault(&mut aws);
+    let point = aws.point(json!({"Lifecycle": {"MoveToColdStorageAfterDays": 8}}));
+    for (pause_days, is_copied) in [(7, true), (1, false)] {
+        aws.advance_s(pause_days * 86_400);
+        let started = aws.call_backup("StartCopyJob", copy_input(&point, "eu-west-1:111122223333"));
+        let is_completed =
+            started.is_ok_and(|it| aws.end_of_job("Copy", &it)["State"] == "COMPLETED");
+        assert_eq!(is_completed, is_copied);
+    }
+}
+
+#[test]
+fn rule_58_a_copy_without_an_end_of_its_own_expires_with_its_source() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    let there = with_a_far_vault(&mut aws);
+    for (source_days, copy_days, days) in
+        [(7, 30, json!(30)), (7, -1, json!(7)), (-1, -1, Value::Null)]
+    {
+        let lifecycle = |days| json!({"Lifecycle": {"DeleteAfterDays": days}});
+        let point = aws.point(lifecycle(source_days));
+        let input = merged(
+            copy_input(&point, "eu-west-1:111122223333"),
+            lifecycle(copy_days),
+        );
+        let copy = aws.run_job("Copy", input)["DestinationRecoveryPointArn"].take();
+        let described = as_caller(&mut aws, &there, |aws| {
+            aws.backup_ok(
+                "DescribeRecoveryPoint",
+                json!({"BackupVaultName": "safe", "RecoveryPointArn": copy}),
+            )
+        });
+        assert_eq!(described["Lifecycle"]["DeleteAfterDays"], days);
+    }
+}
+
+#[test]
+fn rule_59_a_restore_needs_a_key_that_it_can_use() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    let there = with_a_far_vault(&mut aws);
+    let point = aws.point(json!({}));
+    let copy = aws.run_job("Copy", copy_input(&point, "eu-west-1:111122223333"));
+    aws.caller = there;
+    for (number, (key, is_usable)) in [
+        ("us-east-1:111122223333:key/aws-managed-dynamodb", false),
+        ("us-east-1:111122223333:key/own", false),
+        ("eu-west-1:444455556666:key/aws-managed-dynamodb", false),
+        ("eu-west-1:444455556666:key/shared", true),
+        ("eu-west-1:111122223333:key/aws-managed-dynamodb", true),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let metadata = json!({"targetTableName": format!("Copy{number}"), "encryptionType": "KMS", "kmsMasterKeyArn": format!("arn:aws:kms:{key}")});
+        let input = restore_input(&text(&copy["DestinationRecoveryPointArn"]), metadata);
+        let started = aws.call_backup("StartRestoreJob", input);
+        let is_completed =
+            started.is_ok_and(|it| aws.end_of_job("Restore", &it)["Status"] == "COMPLETED");
+        assert_eq!(is_completed, is_usable, "{key}");
+    }
+}

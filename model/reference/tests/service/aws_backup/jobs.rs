@@ -78,7 +78,7 @@ fn rules_3_6_11_41_bad_requests_are_rejected_and_start_nothing() {
             json!({"Policy": "{"}),
             INVALID_VALUE,
         ),
-        ("StartBackupJob", json!({"IamRoleArn": ""}), missing),
+        ("StartBackupJob", json!({"ResourceArn": ""}), missing),
         (
             "StartBackupJob",
             json!({"ResourceArn": 7}),

@@ -40,7 +40,7 @@ fn five_points(aws: &mut TestService) -> Vec<String> {
 }
 
 #[test]
-fn rules_6_24_a_typical_listing_has_the_newest_first_and_two_on_a_page() {
+fn rules_6_24_a_typical_listing_has_the_newest_first_and_full_pages() {
     let mut aws = TestService::with_aws_delays().with_vault();
     let points = five_points(&mut aws);
     let pages = aws.pages(
@@ -48,7 +48,8 @@ fn rules_6_24_a_typical_listing_has_the_newest_first_and_two_on_a_page() {
         json!({"ResourceArn": MUSIC}),
         "RecoveryPointArn",
     );
-    assert_eq!(pages, Vec::from_iter(points.chunks(2)));
+    assert_eq!(pages, [points]);
+    assert_eq!(aws.points_of_main(json!({"MaxResults": 2_000})), pages);
     assert_eq!(aws.points_of_main(json!({"MaxResults": "1"})).len(), 5);
 }
 
@@ -164,4 +165,43 @@ fn rules_41_42_a_point_goes_cold_and_expires_within_eight_hours() {
         aws.advance_s(36_500 * day_s);
         assert_eq!(aws.keys_of(&lasting, "Copy"), ["a"]);
     }
+}
+
+#[test]
+fn rule_60_the_listing_of_a_table_has_its_own_backups_too() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    aws.create_table("Music2");
+    aws.backup("Music2");
+    let (point, first, second) = (
+        aws.point(json!({})),
+        aws.backup("Music"),
+        aws.backup("Music"),
+    );
+    for (is_managed_only, listed) in [
+        (Value::Null, vec![second, first, point.clone()]),
+        (json!("true"), vec![point.clone()]),
+        (json!(true), vec![point]),
+    ] {
+        let input = json!({"ResourceArn": MUSIC, "ManagedByAWSBackupOnly": is_managed_only, "MaxResults": 1});
+        let pages = aws.pages("ListRecoveryPointsByResource", input, "RecoveryPointArn");
+        assert_eq!(pages.concat(), listed);
+    }
+}
+
+#[test]
+fn rule_9_an_adversarial_vault_is_not_empty_at_once() {
+    let vault = json!({"BackupVaultName": "main"});
+    let is_deleted_at_once = |aws: TestService| {
+        let mut aws = aws.with_vault();
+        let point = aws.point(json!({}));
+        aws.backup_ok("DeleteRecoveryPoint", in_main(&point));
+        let is_deleted = aws.call_backup("DeleteBackupVault", vault.clone()).is_ok();
+        if !is_deleted {
+            aws.advance_s(120);
+            aws.backup_ok("DeleteBackupVault", vault.clone());
+        }
+        is_deleted
+    };
+    assert!(is_deleted_at_once(TestService::with_aws_delays()));
+    assert!(!(0..4).map(TestService::adversarial).all(is_deleted_at_once));
 }

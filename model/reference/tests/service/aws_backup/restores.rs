@@ -60,7 +60,7 @@ fn rules_29_30_31_35_a_bad_restore_is_rejected_and_leaves_no_job() {
         INVALID_VALUE
     );
     let without_role = json!({"RecoveryPointArn": point, "Metadata": into("Copy")});
-    assert_eq!(error(without_role).message, "IamRoleArn must be provided");
+    assert_eq!(error(without_role).message, "IAM Role is null");
     assert_eq!(
         aws.backup_error("DescribeRestoreJob", json!({"RestoreJobId": "1"})),
         error_response("ResourceNotFoundException", "Cannot find restore job")
