@@ -73,6 +73,9 @@ given, or from --key; without it, items are compared as a whole.
 
 Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
 
+/// AWS rejects the requests of a machine whose clock is further off.
+const CLOCK_SKEW_US_MAX: i64 = 15 * 60 * 1_000_000;
+
 // Headings of the options that only `--help` shows.
 const S3_HEADING: &str = "S3";
 const TABLES_HEADING: &str = "Tables";
@@ -144,7 +147,7 @@ pub struct VerifyExportArgs {
     #[arg(long, value_name = "FILE", help_heading = S3_HEADING)]
     pub ca_bundle: Option<PathBuf>,
     /// The region of the bucket and the tables [default: AWS_REGION, that of the profile, or us-east-1]
-    #[arg(long, value_name = "NAME", default_value = "", hide_default_value = true, help_heading = S3_HEADING)]
+    #[arg(long, value_name = "NAME", value_parser = super::connection::region, default_value = "", hide_default_value = true, help_heading = S3_HEADING)]
     pub region: String,
     /// A profile of ~/.aws/config
     #[arg(long, value_name = "NAME", help_heading = S3_HEADING)]
@@ -289,6 +292,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     let read_shard = args.shard.filter(|_| args.parts.is_some());
     let scanned = scan_progress(tables.clone(), read_shard.unwrap_or_default());
     let bar = progress_bar(!tables.is_empty(), scanned.clone());
+    let now_us = jiff::Timestamp::now().as_microsecond();
     let extras = Extras {
         credentials: provider,
         tables,
@@ -300,12 +304,9 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         is_unfiltered: args.unfiltered,
         end_min: args.max_age.map(|age| {
             let age_us = i64::try_from(age.as_micros()).unwrap_or(i64::MAX);
-            ManifestTime(
-                jiff::Timestamp::now()
-                    .as_microsecond()
-                    .saturating_sub(age_us),
-            )
+            ManifestTime(now_us.saturating_sub(age_us))
         }),
+        end_max: Some(ManifestTime(now_us + CLOCK_SKEW_US_MAX)),
         ..Extras::default()
     };
     // With `--shard` and `--parts`, this run saves what it has read, and a later run compares all shards.

@@ -39,15 +39,22 @@ pub fn report_unfinished(locations: &[String], exports: &[Export], findings: &Fi
     }
 }
 
-/// Adds a finding if the chain ends before `end_min`.
+/// Adds a finding if the chain ends before `end_min`. An end after `end_max` says nothing about its age.
 pub fn check_age(
     chain: &[Export],
-    end_min: ManifestTime,
+    (end_min, end_max): (ManifestTime, Option<ManifestTime>),
     findings: &Findings,
 ) -> Result<(), CommandError> {
     let last = last(chain).ok_or_else(|| {
         CommandError("a table has no age; give --max-age only with an export".to_owned())
     })?;
+    if end_max.is_some_and(|it| !last.is_bare() && last.kind.ends() > it) {
+        findings.unverified(&format!(
+            "{} is dated {}, in the future, so --max-age cannot be checked; correct this machine's clock, or move the export away",
+            last.objects.shown(&last.folder),
+            last.kind.ends()
+        ));
+    }
     // An export without manifests has no time, and is never sound.
     if !last.is_bare() && last.kind.ends() < end_min {
         findings.add(Finding {

@@ -77,6 +77,15 @@ fn search(
             exports.push(folder);
             continue;
         }
+        for link in objects
+            .broken_links(&folder)
+            .iter()
+            .take(LISTED_EXPORTS_MAX)
+        {
+            findings.unverified(&format!(
+                "{link} is a broken link, and may have led to an export; repair or remove it"
+            ));
+        }
         if folder.rsplit('/').next() == Some("AWSDynamoDB") {
             named_as_exports.extend(
                 objects

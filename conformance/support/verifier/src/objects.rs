@@ -126,6 +126,21 @@ impl Objects {
         Ok(folders.map(|path| path.to_string()).collect())
     }
 
+    /// The symbolic links in a folder on disk that lead nowhere. Listings leave them out.
+    pub(crate) fn broken_links(&self, folder: &str) -> Vec<String> {
+        let on_disk = self.place.bucket.is_none().then(|| self.shown(folder));
+        let entries = on_disk
+            .into_iter()
+            .flat_map(std::fs::read_dir)
+            .flatten()
+            .flatten();
+        let broken = entries
+            .filter(|it| it.file_type().is_ok_and(|it| it.is_symlink()) && !it.path().exists());
+        let mut paths = Vec::from_iter(broken.map(|it| it.path().display().to_string()));
+        paths.sort();
+        paths
+    }
+
     /// The folders and the files directly in a folder.
     pub(crate) fn children(&self, folder: &str) -> Result<Vec<String>, CommandError> {
         let prefix = self.path(folder)?;

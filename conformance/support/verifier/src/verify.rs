@@ -77,6 +77,9 @@ pub struct Extras {
     /// Exports that end before this instant are too old. That of [`Options::against`] does not count.
     #[doc(hidden)]
     pub end_min: Option<ManifestTime>,
+    /// With `end_min`: exports that end after this instant are dated in the future.
+    #[doc(hidden)]
+    pub end_max: Option<ManifestTime>,
     /// Whether each request of `repair` holds only while its item is as it was compared.
     #[doc(hidden)]
     pub is_repair_conditional: bool,
@@ -232,7 +235,7 @@ pub fn verify_with(
             Some((_, chain)) if is_against_export => chain,
             _ => &inputs.exports,
         };
-        currency::check_age(chain, end_min, &findings)?;
+        currency::check_age(chain, (end_min, extras.end_max), &findings)?;
     }
     // A table's own statistic is hours old, and that of a new table is 0.
     if let Some(full) = inputs.exports.first().filter(|it| !it.is_bare()) {

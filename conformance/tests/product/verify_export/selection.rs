@@ -151,3 +151,25 @@ fn an_export_that_has_lost_its_manifests_or_is_packed_keeps_the_job_from_passing
     fs::create_dir(&newest).unwrap();
     expect(bucket.path(), &[], 2, name);
 }
+
+#[test]
+fn an_export_of_the_future_is_not_recent() {
+    let bucket = tempdir().unwrap();
+    let (tomorrow, table) = (hour(0) + 24, table_of_size(20));
+    full_export(bucket.path(), 0, Format::DynamoDbJson, tomorrow, &table);
+    expect(bucket.path(), &[], 0, "sound");
+    expect(bucket.path(), RECENT, 2, "in the future");
+}
+
+#[cfg(unix)]
+#[test]
+fn a_broken_link_to_an_export_is_not_skipped() {
+    let (bucket, elsewhere) = (tempdir().unwrap(), tempdir().unwrap());
+    let (_, link) = (full(bucket.path(), 1), changes(bucket.path(), 0));
+    let moved = elsewhere.path().join("export");
+    fs::rename(&link, &moved).unwrap();
+    std::os::unix::fs::symlink(&moved, link).unwrap();
+    expect(bucket.path(), &[], 0, "sound");
+    fs::remove_dir_all(moved).unwrap();
+    expect(bucket.path(), &[], 2, "is a broken link");
+}
