@@ -36,6 +36,7 @@ mod import_advice;
 mod limits;
 mod named_target;
 mod no_tables;
+mod option_pairs;
 mod orders;
 mod output_files;
 #[cfg(unix)]

@@ -1,0 +1,84 @@
+//! clap waives what an option requires if another option conflicts with that. The first would then be accepted and ignored.
+
+use std::collections::BTreeSet;
+
+use clap::builder::Resettable;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Arg, Command};
+use lookback_conformance::cli::args::Cli;
+
+/// The shortest lines of the commands that leave every requirement to clap.
+const LINES: [&str; 10] = [
+    "bench",
+    "compare x x",
+    "drill --endpoint=x --table=x",
+    "drill --aws --table=x",
+    "rehearse",
+    "serve",
+    "sweep --endpoint=x",
+    "sweep --aws",
+    "table",
+    "verify-export x",
+];
+
+/// What is missing beside these options. `None` if they are rejected for another reason.
+fn missing(command: &mut Command, line: &str, options: &[&String]) -> Option<BTreeSet<String>> {
+    let words = line.split(' ').chain(options.iter().map(|it| it.as_str()));
+    match command.try_get_matches_from_mut(words) {
+        Ok(_) => Some(BTreeSet::new()),
+        Err(error) if error.kind() != ErrorKind::MissingRequiredArgument => None,
+        Err(error) => match error.get(ContextKind::InvalidArg) {
+            Some(ContextValue::Strings(names)) => Some(names.iter().cloned().collect()),
+            _ => None,
+        },
+    }
+}
+
+/// The pairs of options in which the second makes clap forget what the first requires.
+fn waived(parser: &Command, line: &str) -> Vec<String> {
+    let command = parser
+        .find_subcommand(line.split(' ').next().unwrap())
+        .unwrap();
+    let with_any_value = |option: Arg| match option.get_action().takes_values() {
+        true => option.value_parser(clap::value_parser!(String)),
+        false => option,
+    };
+    let mut real = command.clone().mut_args(with_any_value);
+    let mut strict = real
+        .clone()
+        .mut_args(|it| it.conflicts_with(Resettable::Reset));
+    let options = Vec::from_iter(command.get_arguments().filter_map(|it| {
+        let value = if it.get_action().takes_values() {
+            "=x"
+        } else {
+            ""
+        };
+        Some(format!("--{}{value}", it.get_long()?))
+    }));
+    assert_eq!(
+        missing(&mut strict, line, &[]),
+        Some(BTreeSet::new()),
+        "{line}"
+    );
+    let mut pairs = Vec::new();
+    for first in &options {
+        let needed = missing(&mut strict, line, &[first]).unwrap_or_default();
+        for second in options.iter().filter(|_| !needed.is_empty()) {
+            let found = [&mut strict, &mut real].map(|it| missing(it, line, &[first, second]));
+            if let [Some(strictly), Some(really)] = found
+                && really.is_empty()
+                && !strictly.is_disjoint(&needed)
+            {
+                pairs.push(format!("{line} {first} {second}"));
+            }
+        }
+    }
+    pairs
+}
+
+#[test]
+fn no_option_is_accepted_without_the_one_that_it_needs() {
+    let parser = Cli::parser();
+    let pairs = Vec::from_iter(LINES.into_iter().flat_map(|line| waived(&parser, line)));
+    assert!(pairs.is_empty(), "add conflicts_with: {pairs:#?}");
+}
