@@ -76,7 +76,7 @@ pub struct Plan {
     pub(crate) planned_at_s: f64,
     pub(crate) compared_with: ComparedWith,
     /// The description of the table that [`Options::copy`] names.
-    given_copy: Option<Value>,
+    pub(crate) given_copy: Option<Value>,
     /// The job of [`Options::restore_job`], which has created that table.
     pub(crate) job: Option<Job>,
     /// Whether that table has taken the name of its source, of which only an export is left. The descriptions of the source

@@ -42,8 +42,11 @@ pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
         };
         report.not_proved.push(limitation.to_owned());
         let copy = wait_for_given_copy(work).await?;
-        // A job completes when its table is ACTIVE (rule 34 in `corpus/aws-backup.md`).
-        if let Some(job) = plan.job {
+        // A job completes when its table is ACTIVE (rule 34 in `corpus/aws-backup.md`), but an index may take longer.
+        if let Some(job) = plan
+            .job
+            .filter(|_| !plan.given_copy.iter().any(is_building))
+        {
             let time_s = Some(seconds(job.completed_us - job.created_us));
             let times = &mut report.times;
             (times.active_s, times.indexes_ready_s, times.unready_s) = (time_s, time_s, time_s);

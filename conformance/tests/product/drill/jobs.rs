@@ -182,3 +182,19 @@ async fn the_dates_of_a_job_are_the_time_of_its_restore() {
         assert_report(&service.drill(options).await, verdict, phrase);
     }
 }
+
+#[tokio::test]
+async fn a_point_whose_metadata_is_denied_is_drilled_without_a_firm_estimate() {
+    let (service, options) = scene(Caller::Own).await;
+    let is_in_doubt = async || {
+        let plan = Plan::new(service.target(), options.clone()).await.unwrap();
+        plan.doubt_about_cost().is_some()
+    };
+    assert!(!is_in_doubt().await);
+    service.set_hook(|operation, _| match operation {
+        "GetRecoveryPointRestoreMetadata" => HookAction::Deny,
+        _ => HookAction::Forward,
+    });
+    assert!(is_in_doubt().await);
+    assert_eq!(service.drill(options).await.verdict(), Status::Passed);
+}

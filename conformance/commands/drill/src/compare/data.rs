@@ -169,8 +169,10 @@ async fn doubt_about_given_export(plan: &Plan, verified: &Verified) -> Option<St
     let table = export.export_arn.split('/').nth(1);
     if let Some(table) = table.filter(|it| *it != plan.table) {
         let advice = match plan.options.copy {
-            Some(_) => format!("; for a copy of that table, give --table {table} and --at"),
-            None => String::new(),
+            Some(_) if plan.backup_arn().is_none() => {
+                format!("; for a copy of that table, give --table {table} and --at")
+            }
+            _ => String::new(),
         };
         return Some(format!("that is an export of the table {table}{advice}"));
     }

@@ -236,25 +236,3 @@ async fn scan_checksum(
         .await?;
     Ok(checksum.get())
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn key_attributes_may_be_listed_in_either_order_but_keep_their_roles() {
-        let table = |key: [(&str, &str); 2]| {
-            let key = key.map(|(name, role)| json!({ "AttributeName": name, "KeyType": role }));
-            json!({ "KeySchema": key, "GlobalSecondaryIndexes": [{ "IndexName": "by-a", "KeySchema": key }] })
-        };
-        let source = table([("a", "HASH"), ("b", "RANGE")]);
-        let reordered = check_schema(&source, &table([("b", "RANGE"), ("a", "HASH")]), false);
-        assert_eq!(reordered.status, Status::Passed, "{reordered:?}");
-        let swapped = check_schema(&source, &table([("b", "HASH"), ("a", "RANGE")]), false);
-        assert_eq!(swapped.status, Status::Failed);
-        assert_eq!(
-            swapped.detail,
-            "the key differs; the index by-a is missing or differs"
-        );
-    }
-}

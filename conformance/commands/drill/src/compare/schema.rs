@@ -92,3 +92,37 @@ pub fn check(
     };
     Check::new("schema", status, detail)
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn key_attributes_may_be_listed_in_either_order_but_keep_their_roles() {
+        let table = |key: [(&str, &str); 2]| {
+            let key = key.map(|(name, role)| json!({ "AttributeName": name, "KeyType": role }));
+            json!({ "KeySchema": key, "GlobalSecondaryIndexes": [{ "IndexName": "by-a", "KeySchema": key }] })
+        };
+        let source = table([("a", "HASH"), ("b", "RANGE")]);
+        let reordered = check(
+            &source,
+            &table([("b", "RANGE"), ("a", "HASH")]),
+            SettingsThen::Known,
+            None,
+        );
+        assert_eq!(reordered.status, Status::Passed, "{reordered:?}");
+        let swapped = check(
+            &source,
+            &table([("b", "HASH"), ("a", "RANGE")]),
+            SettingsThen::Known,
+            None,
+        );
+        assert_eq!(swapped.status, Status::Failed);
+        assert_eq!(
+            swapped.detail,
+            "the key differs; the index by-a is missing or differs"
+        );
+    }
+}
