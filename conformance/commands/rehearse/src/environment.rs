@@ -1,7 +1,7 @@
 //! Sets up the environment of the user's command, so that its AWS clients find the local test server and no real
 //! credentials.
 //!
-//! `AWS_ENDPOINT_URL` and its variants for DynamoDB, S3, STS and tagging name the server, which is also added to `NO_PROXY`.
+//! `AWS_ENDPOINT_URL` and its variants for DynamoDB, S3, STS, tagging and AWS Backup name the server, which is also added to `NO_PROXY`.
 //! The fixtures find the rehearsal in `LOOKBACK_REHEARSAL_ENDPOINT`, and then ignore their own options for `serve`. The command
 //! has no instance metadata and no standard input, and naming an AWS profile is an error. The region, `AWS_MAX_ATTEMPTS` and
 //! `AWS_RETRY_MODE` are kept, and all other `AWS_*`, `AMAZON_*` and `BOTO_*` variables are removed. An SDK that ignores
@@ -51,6 +51,8 @@ pub(crate) fn isolate(command: &mut Command, endpoint: &str) {
         ("AWS_ENDPOINT_URL_DYNAMODB", endpoint),
         ("AWS_ENDPOINT_URL_S3", endpoint),
         ("AWS_ENDPOINT_URL_STS", endpoint),
+        // The packages of the fixtures remove this one, because their tests may give AWS Backup to another emulator.
+        ("AWS_ENDPOINT_URL_BACKUP", endpoint),
         ("AWS_ENDPOINT_URL_RESOURCE_GROUPS_TAGGING_API", endpoint),
         ("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "false"),
         ("AWS_ACCESS_KEY_ID", ACCOUNT),

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::process::{ExitStatus, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use lookback_command::{GroupSignal, ProcessGroup};
 use tokio::io::{AsyncRead, AsyncReadExt};
@@ -29,10 +29,11 @@ pub enum Ending {
 }
 
 /// Returns how the process ended, and the last bytes of standard output and standard error if they
-/// are piped.
+/// are piped. `excused` gives the time so far that does not count towards the limit.
 pub(crate) async fn run(
     mut command: Command,
     limit: Duration,
+    excused: impl Fn() -> Duration,
     cancelled: impl Future<Output = ()>,
 ) -> io::Result<(Ending, [String; 2])> {
     ProcessGroup::separate(command.as_std_mut());
@@ -43,7 +44,7 @@ pub(crate) async fn run(
     let ending = {
         let reading =
             futures::future::join(read_tail(stdout, &mut out), read_tail(stderr, &mut err));
-        let supervising = supervise(child, strays, limit, cancelled);
+        let supervising = supervise(child, strays, limit, excused, cancelled);
         tokio::pin!(reading, supervising);
         tokio::select! {
             _ = &mut reading => supervising.await,
@@ -64,15 +65,22 @@ async fn supervise(
     mut child: Child,
     _strays: Strays,
     limit: Duration,
+    excused: impl Fn() -> Duration,
     cancelled: impl Future<Output = ()>,
 ) -> io::Result<Ending> {
     // A surviving process could call a later server that gets the same port.
     let group = ProcessGroup::new(child.id(), GroupSignal::Kill);
+    let began = Instant::now();
+    let time_out = async {
+        while let Some(rest) = limit.saturating_add(excused()).checked_sub(began.elapsed()) {
+            sleep(rest).await;
+        }
+    };
     let ending = tokio::select! {
         biased;
         () = cancelled => Ending::Cancelled,
         status = child.wait() => return status.map(Ending::Exited),
-        () = sleep(limit) => Ending::TimedOut(limit),
+        () = time_out => Ending::TimedOut(limit),
     };
     group.signal(GroupSignal::Terminate);
     let _ = timeout(GRACE, child.wait()).await;
@@ -86,5 +94,22 @@ async fn read_tail(pipe: Option<impl AsyncRead + Unpin>, tail: &mut Vec<u8>) {
     tail.reserve(16 * TAIL_BYTES);
     while let Ok(1..) = pipe.read_buf(tail).await {
         tail.drain(..tail.len().saturating_sub(TAIL_BYTES));
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn excused_time_does_not_count_towards_the_limit() {
+        let limit = Duration::from_millis(1);
+        for (sleep_s, excused_s, is_timed_out) in [("0.1", 3_600, false), ("3600", 0, true)] {
+            let mut command = Command::new("sleep");
+            command.arg(sleep_s);
+            let excused = || Duration::from_secs(excused_s);
+            let ended = run(command, limit, excused, std::future::pending()).await;
+            assert_eq!(ended.unwrap().0 == Ending::TimedOut(limit), is_timed_out);
+        }
     }
 }

@@ -209,7 +209,7 @@ fn hints_without_faults(run: &Run) -> impl Iterator<Item = &'static str> {
     let hints = [
         (
             !activity.has_created_table,
-            "each run gets an empty server: the command must create its own tables",
+            "each run gets an empty server: the command must create its own tables, or follow a script that does (`Set-ups` in docs/rehearse.md)",
         ),
         // A client that was never built leaves no rejection behind.
         (

@@ -114,7 +114,7 @@ impl Runner {
         }
         let mut interrupted = self.interrupted.subscribe();
         let cancelled = async move { drop(interrupted.wait_for(|is_set| *is_set).await) };
-        let (ending, output) = process::run(command, self.timeout, cancelled).await.map_err(|error| {
+        let (ending, output) = process::run(command, self.timeout, || session.polling_time(), cancelled).await.map_err(|error| {
             CommandError(format!("cannot run {program:?}: {error}; give a program and its arguments as separate words, or use `sh -c`"))
         })?;
         Ok(Run {

@@ -10,7 +10,7 @@ from ..shell import Shell
 from .server import require_lost_answer
 
 RUNBOOKS = "conformance/tests/clients/runbook"
-# The two steps of the page's loop. The first fails at any fault.
+# The steps of the page's scripts. The first fails at any fault.
 STEP = """#!/usr/bin/env -S python -S
 import os, sys
 sys.path.insert(0, ".")
@@ -26,6 +26,8 @@ if sys.argv[0].endswith("create_and_fill"):
     for item in {items}:
         db.call("PutItem", TableName=table, Item=item)
     transport.advance_clock(3600)
+elif sys.argv[0].endswith("check_items"):
+    assert len(scan(table)) == len({items})
 else:
     names = {{"SourceTableName": table, "TargetTableName": table + "-copy"}}
     create("RestoreTableToPointInTime", table + "-copy", UseLatestRestorableTime=True, **names)
@@ -82,6 +84,21 @@ def set_ups(shell: Shell, function: Part, loop: Part) -> None:
     shell.run(rehearse, 0, "PASS  8 seeds")
     shell.script("loop.sh", re.sub("faults (start|stop);", "", script))
     shell.run(rehearse, 1, "create_and_fill")
+
+
+@example("rehearse", "# rehearsal.sh", "bash rehearsal.sh")
+def runbook_for_production(
+    shell: Shell, strict: Part, stop: Part, fill: Part, start: Part, run: Part, end: Part, check: Part, rehearse: Part
+) -> None:
+    """The runbook alone is not judged, and is told why."""
+    runbook(shell)
+    step = STEP.format(schema=tables.SCHEMA, recovery=tables.RECOVERY, items=tables.ORDERS)
+    for name in ("bin/create_and_fill", "bin/check_items", "runbook.sh"):
+        shell.script(name, step)
+    commands = map(shell.command, (stop, fill, start, run, end, check))
+    shell.script("rehearsal.sh", "\n".join([shell.text(strict), *commands]))
+    shell.run(rehearse, 0, "PASS  8 seeds")
+    shell.run("lookback rehearse -- ./runbook.sh orders", 3, "or follow a script that does")
 
 
 @example("rehearse", "get_waiter")

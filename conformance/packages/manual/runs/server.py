@@ -36,6 +36,7 @@ def test_with_the_fixture(lookback):
 
 if __name__ == "__main__":
     probe()
+    assert boto3.client("backup").meta.endpoint_url == boto3.client("dynamodb").meta.endpoint_url
 """
 
 
@@ -72,7 +73,7 @@ def accounts(shell: Shell, snippet: Part) -> None:
 
 @example("server", "moto_server", "lookback rehearse")
 def beside_moto(shell: Shell, moto: Part, serve: Part, export: Part, loop: Part, test: Part, rehearse: Part) -> None:
-    """The fixture and `rehearse` come first, while the shell does not have the four variables."""
+    """The fixture and `rehearse` come first, while the shell does not have the five variables."""
     shell.peer("moto", "moto_server")
     probe = PROBE.format(moto=shell.start(moto, 5000))
     shell.pytest("test_services.py", probe)

@@ -26,6 +26,12 @@ const configuredHosts = new Set<string>();
 /** The agents that have called each server. Another program may get its port later, so the host alone is no proof. */
 const agentsByHost = new Map<string, WeakSet<http.Agent>>();
 let undo: (() => void)[] = [];
+let hasWarnedOfJobs = false;
+
+// `lookback rehearse` sets this for scripts. A test sends AWS Backup where it does outside a rehearsal.
+if (process.env.AWS_ENDPOINT_URL_BACKUP === process.env.LOOKBACK_REHEARSAL_ENDPOINT) {
+  delete process.env.AWS_ENDPOINT_URL_BACKUP;
+}
 
 function readConfiguredHosts(): void {
   const urls = Object.entries(process.env).flatMap(([name, url]) => (name.startsWith("AWS_ENDPOINT_URL") ? [url] : []));
@@ -67,8 +73,19 @@ function isServed(header: (name: string) => unknown, host: string): boolean {
   );
 }
 
+function warnOfJobsElsewhere(request: http.ClientRequest, host: string): void {
+  const isOfAwsBackup = String(request.getHeader("authorization")).includes("/backup/aws4_request");
+  if (hasWarnedOfJobs || !isOfAwsBackup || takesAwsBackup(host) || !/-jobs|recovery-points/.test(request.path)) return;
+  hasWarnedOfJobs = true;
+  console.warn(
+    `AWS Backup went to ${host}, which does not see Lookback's tables. To send it to Lookback, create its client ` +
+      "with the fixture's configuration: new BackupClient(lookback.client).",
+  );
+}
+
 function routeFor(agent: http.Agent, request: http.ClientRequest): (typeof routes)[number] | undefined {
   const host = String(request.getHeader("host"));
+  if (agent !== directAgent) warnOfJobsElsewhere(request, host);
   if (agent === directAgent || !isServed((name) => request.getHeader(name), host)) return undefined;
   const addressed = routes.find((route) => route.host === host);
   if (String(request.getHeader("user-agent")).includes(EXPLICIT_CLIENT)) return addressed;

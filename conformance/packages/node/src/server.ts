@@ -77,7 +77,8 @@ export class Server {
   }
 
   private static async join(rehearsal: string, options: Options): Promise<Server> {
-    const { endpoint } = await control(rehearsal, "POST", "server", { test: options.name ?? "a Server" });
+    const accounts = { account: options.account, single_account: Boolean(options.singleAccount) };
+    const { endpoint } = await control(rehearsal, "POST", "server", { test: options.name ?? "a Server", accounts });
     const server = new Server(options, endpoint ?? rehearsal);
     server.rehearsal = endpoint ? "own" : "shared";
     return server;

@@ -65,13 +65,15 @@ test("other services are left alone", async () => {
   assert.equal(response.resume().statusCode, 418);
 });
 
-test("AWS Backup goes to the server, unless the environment names another emulator", async () => {
+test("AWS Backup goes to the server, unless the environment names another emulator", async (context) => {
+  const warn = context.mock.method(console, "warn", () => {});
   const authorization = signedFor("backup").headers.authorization;
   const status = async (host) => {
-    const request = http.get(`${process.env.AWS_ENDPOINT_URL}/backup-vaults/`, { headers: { authorization, host } });
+    const request = http.get(`${process.env.AWS_ENDPOINT_URL}/backup-jobs/`, { headers: { authorization, host } });
     return (await once(request, "response"))[0].resume().statusCode;
   };
   assert.deepEqual([await status("backup.us-east-1.amazonaws.com"), await status(shellHost)], [200, 418]);
+  assert.match(warn.mock.calls[0].arguments[0], /AWS Backup went to localhost/);
 });
 
 test("a call by fetch is blocked", async () => {

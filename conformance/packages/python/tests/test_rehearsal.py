@@ -50,3 +50,40 @@ def test_each_set_up_on_a_shared_server_is_spared(tmp_path):
     ended = rehearse(tmp_path, SHARING, "--seeds", "3")
     assert ended.returncode == 0, ended.stdout
     assert "not tried" not in ended.stdout
+
+
+DOORS = """
+import os, boto3, pytest
+
+def account_of_a_role():
+    sts = boto3.client("sts", endpoint_url=os.environ["AWS_ENDPOINT_URL_STS"])
+    keys = sts.assume_role(RoleArn="arn:aws:iam::444455556666:role/vault", RoleSessionName="copy")["Credentials"]
+    return keys["AccessKeyId"]
+
+def test_a_role_has_its_own_account(lookback):
+    assert account_of_a_role() == "444455556666"
+    assert lookback.client("sts", aws_access_key_id="alice", aws_secret_access_key="x").get_caller_identity()[
+        "Account"
+    ] != "111122223333"
+
+@pytest.mark.lookback(account="123456789012")
+def test_unless_the_fixture_has_named_one(lookback):
+    assert account_of_a_role() == "123456789012"
+
+def test_aws_backup_stays_with_the_other_emulator(lookback):
+    backup = boto3.client("backup")
+    assert backup.meta.endpoint_url == os.environ["OTHER"]
+    lookback.client().list_tables()
+    backup.describe_restore_job(RestoreJobId="unknown")
+"""
+
+
+def test_a_test_has_the_same_accounts_and_services_in_a_rehearsal(tmp_path, shell):
+    (tmp_path / "test_doors.py").write_text(DOORS, encoding="utf-8")
+    (tmp_path / "calm.json").write_text('{"version": 2, "seed": 1, "choices": [], "faults": []}')
+    other = [f"{name}={shell.endpoint_url}" for name in ("AWS_ENDPOINT_URL", "OTHER")]
+    for door in ([], [program(), "rehearse", "--replay", "calm.json", "--"]):
+        command = [*door, "env", *other, *PYTEST, "--tb=short", "test_doors.py"]
+        printed = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True).stdout
+        assert "1 failed, 2 passed" in printed and "Cannot find restore job" in printed, printed
+        assert "AWS Backup went to another emulator" in printed, printed

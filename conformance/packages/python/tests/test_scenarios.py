@@ -167,3 +167,6 @@ def test_aws_backup_goes_to_the_server_unless_the_test_gives_it_to_another(lookb
     for variable in ("AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_BACKUP"):
         monkeypatch.setenv(variable, shell.endpoint_url)
         assert names(SESSION.client("backup")) == []
+    monkeypatch.setenv("AWS_ENDPOINT_URL_BACKUP", lookback.endpoint_url)
+    with mock_aws(config={"core": {"reset_boto3_session": False}}):
+        assert names(SESSION.client("backup")) == ["ours"]

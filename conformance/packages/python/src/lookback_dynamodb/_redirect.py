@@ -43,6 +43,8 @@ class Route:
     """The environment before the activation."""
     after_call: Callable[[], None]
     yields_to_moto: bool = False
+    has_missed_a_job: bool = False
+    """Whether another emulator was asked about a job or a recovery point of AWS Backup."""
 
 
 routes: list[Route] = []
@@ -106,7 +108,9 @@ class _Handlers:
         self._url = client.meta.endpoint_url
         builtins = getattr(client._ruleset_resolver, "_builtins", {})
         self._is_explicit = isinstance(builtins.get("SDK::Endpoint"), _ExplicitUrl)
-        if self._service == _BACKUP:
+        # Only AWS_ENDPOINT_URL_BACKUP names a server here, because `_configured_url` hides the general variable.
+        self._insists = self._service == _BACKUP and builtins.get("SDK::Endpoint") in {route.url for route in routes}
+        if self._service == _BACKUP and not self._insists:
             # A test may have given AWS Backup to another emulator, by the environment or the configuration file.
             own = (None, "", os.environ.get("LOOKBACK_REHEARSAL_ENDPOINT"))
             self._is_explicit |= builtins.get("SDK::Endpoint") not in own
@@ -117,6 +121,8 @@ class _Handlers:
         self._events = events = client.meta.events
         if self._service == _TAGGING:
             events.register_last("before-parameter-build", self._note_resources)
+        elif self._service == _BACKUP:
+            events.register_last("before-parameter-build", self._note_job)
         events.register_last("before-endpoint-resolution", self._set_endpoint)
         events.register_first("before-send", self._check_destination)
         events.register_last("after-call", self._after_call)
@@ -126,7 +132,7 @@ class _Handlers:
         if self._is_explicit or not routes:
             return None
         is_shared = self._service in {"sts", _BACKUP} or (self._service == _TAGGING and not _names_dynamodb.get())
-        yields = is_shared or routes[-1].yields_to_moto
+        yields = (is_shared or routes[-1].yields_to_moto) and not self._insists
         return None if yields and self._is_mocked_by_moto() else routes[-1]
 
     def _note_resources(self, params: Mapping[str, Any], **_: object) -> None:
@@ -175,6 +181,11 @@ class _Handlers:
                 f"Lookback blocked a {self._service} call to {request.url.partition('?')[0]}: the test's server is "
                 f"{route.url}. Create the client with endpoint_url if it should reach another one."
             )
+
+    def _note_job(self, model: Any, **_: object) -> None:
+        is_elsewhere = not self.route() and all(route.url != self._url for route in routes)
+        if routes and is_elsewhere and re.search("Job|RecoveryPoint", model.name):
+            routes[-1].has_missed_a_job = True
 
     def _after_call(self, parsed: Mapping[str, Any] | None = None, **_: object) -> None:
         redirected = self.route()
@@ -235,6 +246,9 @@ def _reported_url(meta: Any) -> Any:
 @functools.cache
 def install() -> str | None:
     """Hook into botocore, if it is installed. Return an error message if its clients cannot be redirected."""
+    # `lookback rehearse` sets this for scripts. A test sends AWS Backup where it does outside a rehearsal.
+    if os.environ.get("AWS_ENDPOINT_URL_BACKUP", "") == os.environ.get("LOOKBACK_REHEARSAL_ENDPOINT"):
+        os.environ.pop("AWS_ENDPOINT_URL_BACKUP", None)
     may_have_clients = "botocore.client" in sys.modules
     try:
         from botocore import __version__, args, client, configprovider, httpsession, session

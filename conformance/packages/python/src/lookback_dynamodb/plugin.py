@@ -13,6 +13,10 @@ from .server import Server
 _SESSION_ROUTE = pytest.StashKey[_redirect.Route]()
 _SESSION_SERVER = pytest.StashKey[Server]()
 _HAS_PASSED = pytest.StashKey[bool]()
+_MISSED_JOB = (
+    "AWS Backup went to another emulator, which does not see Lookback's tables. To send it to Lookback, call "
+    'monkeypatch.setenv("AWS_ENDPOINT_URL_BACKUP", lookback.endpoint_url) before its client is created.'
+)
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -32,10 +36,15 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
             item.config.stash[_SESSION_SERVER]._begin_test()
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> None:
     """Note that a test has passed. One that failed or was skipped need not have reached the faults of its `replay`."""
     if call.when == "call":
         item.stash[_HAS_PASSED] = call.excinfo is None
+        for route in _redirect.routes:
+            if route.has_missed_a_job and call.excinfo:
+                item.add_report_section("call", "lookback", _MISSED_JOB)
+            route.has_missed_a_job = False
         for name in ("lookback", "lookback_session"):
             if isinstance(server := getattr(item, "funcargs", {}).get(name), Server):
                 server._end_test()

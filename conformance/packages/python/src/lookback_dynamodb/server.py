@@ -86,7 +86,9 @@ class Server:
         self._has_started_faults = False
         if self._is_rehearsal:
             test = name or os.environ.get("PYTEST_CURRENT_TEST", "").rpartition(" ")[0] or "a Server"
-            if endpoint := self._control("POST", "server", {"test": test})["endpoint"]:
+            account = self._account if options.get("account") else None
+            accounts = {"account": account, "single_account": bool(options.get("single_account"))}
+            if endpoint := self._control("POST", "server", {"test": test, "accounts": accounts})["endpoint"]:
                 self.endpoint_url, self._has_test_server = endpoint, True
         self._start()
 

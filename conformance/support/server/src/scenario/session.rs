@@ -20,7 +20,7 @@ use super::{ACCOUNT, Choice, Exclusion, Scenario};
 use crate::server::clock::ClockKind;
 use crate::server::patience::{Patience, is_read, request_hash};
 use crate::server::scheduler::Model;
-use crate::server::{Config, Error, Running, Server, new_service};
+use crate::server::{Accounts, Config, Error, Running, Server, new_service};
 use test_servers::TestServer;
 use time::Time;
 pub(crate) use time::skip_to_awaited_event;
@@ -163,15 +163,21 @@ impl Session {
     /// No port can be opened.
     pub async fn serve(self: &Arc<Self>, clock: ClockKind) -> Result<Running, Error> {
         self.state().rehearsal_clock = Some(clock);
-        self.start_server(clock).await
+        self.start_server(clock, None).await
     }
 
-    async fn start_server(self: &Arc<Self>, clock: ClockKind) -> Result<Running, Error> {
+    /// `accounts` are those of a fixture.
+    async fn start_server(
+        self: &Arc<Self>,
+        clock: ClockKind,
+        accounts: Option<Accounts>,
+    ) -> Result<Running, Error> {
         let mut config = Config {
             clock,
             ..Config::default()
         };
         self.configure(&mut config);
+        config.accounts = accounts.unwrap_or(config.accounts);
         let service = Box::new(new_service(config.settings.clone()));
         Server::start_on(None, config, service, Some(Arc::clone(self))).await
     }
@@ -182,10 +188,10 @@ impl Session {
         let scenario = self.state().activity.scenario.clone();
         config.settings.choices = scenario.model_choices();
         config.has_long_waits = scenario.has_long_waits();
-        config
-            .accounts
-            .account
-            .get_or_insert_with(|| ACCOUNT.to_owned());
+        if config.accounts.account.is_none() {
+            config.accounts.account = Some(ACCOUNT.to_owned());
+            config.accounts.is_default = true;
+        }
         if config.clock != ClockKind::Real {
             config
                 .start_us
@@ -219,6 +225,13 @@ impl Session {
             activity.remarks.push(remark.to_owned());
         }
         activity
+    }
+
+    /// The real time that the client has spent on polls between skipped sleeps, which is no hang.
+    #[doc(hidden)]
+    pub fn polling_time(&self) -> Duration {
+        let tests = &self.state().tests;
+        self.patience.polling_time() + tests.iter().map(TestServer::polling_time).sum::<Duration>()
     }
 
     /// The faults of a replay that no call has reached yet.

@@ -22,6 +22,9 @@ pub struct Accounts {
     /// The account of assumed roles and of all access keys that are not account numbers [default: one for each key]
     #[arg(long, value_name = "NUMBER", value_parser = account_number, help_heading = HEADING)]
     pub account: Option<String>,
+    /// Whether `account` is only a rehearsal's default for made-up keys, which leaves a role in its own account.
+    #[arg(skip)]
+    pub(crate) is_default: bool,
 }
 
 /// Parses an account number, which has twelve digits.
@@ -37,6 +40,12 @@ impl Accounts {
     pub(super) fn shared(&self) -> Option<&str> {
         let default = self.single_account.then_some(DEFAULT_ACCOUNT);
         self.account.as_deref().or(default)
+    }
+
+    /// The account in which every assumed role acts, if there is one.
+    pub(super) fn of_roles(&self) -> Option<&str> {
+        self.shared()
+            .filter(|_| self.single_account || !self.is_default)
     }
 
     /// Records the shared account as the request's [`Signer`], if the request's access key belongs to that account. A key that

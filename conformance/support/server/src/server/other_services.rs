@@ -44,7 +44,7 @@ pub fn action(form: &[u8]) -> Option<String> {
 pub fn message(service: &str, operation: &str) -> String {
     format!(
         "Lookback does not serve {operation:.NAME_CHARS_MAX$} of {service:.NAME_CHARS_MAX$}. Stub this call, or set \
-         AWS_ENDPOINT_URL to another emulator such as moto, and keep Lookback in AWS_ENDPOINT_URL_DYNAMODB, _S3, _STS and \
+         AWS_ENDPOINT_URL to another emulator such as moto, and keep Lookback in AWS_ENDPOINT_URL_DYNAMODB, _S3, _STS, _BACKUP and \
          _RESOURCE_GROUPS_TAGGING_API (`Beside moto` in docs/server.md)"
     )
 }

@@ -6,9 +6,9 @@
 //!
 //! The report says `not tried` where it is not known whether the command would wait long enough:
 //!
-//! - The command sleeps in a way that is not skipped, as in Java, Go, asyncio, other threads and some sleeps of Node.js; or
-//!   polls for more than 30 real seconds. The next poll moves the clock to the end of the wait, and later seeds leave out
-//!   `long_waits`.
+//! - The command sleeps in a way that is not skipped, as in Java, Go, asyncio, other threads and some sleeps of Node.js; or it
+//!   has slept more than 250 times in one wait, which has taken more than 30 real seconds. The next poll moves the clock to the
+//!   end of the wait, and later seeds leave out `long_waits`.
 //! - The command sends the same request ten times without a sleep. The tenth request moves the clock to the end of the wait,
 //!   because the command is evidently not going to sleep.
 //! - The command runs under `timeout`, `alarm` or `setitimer`, and its skipped sleeps add up to more than that limit. The limit
@@ -39,8 +39,11 @@ const REHEARSAL_BUSY_CALLS: u32 = 10;
 const BUSY_TIME_MAX: Duration = Duration::from_secs(1);
 /// A longer silence after a poll is a sleep in real time. Test runners end a test after five seconds.
 const SILENCE_MAX: Duration = Duration::from_secs(4);
-/// The real time that the polls of one wait may take.
+/// The real time that one wait may take, apart from its first polls after a sleep.
 const WAIT_MAX: Duration = Duration::from_secs(30);
+/// So many of those polls may take any time, so that a slow machine judges a script as a fast one does. They last for an hour
+/// at one in 15 s.
+const UNTIMED_POLLS: u32 = 250;
 /// How many different requests are counted.
 const REQUESTS_MAX: usize = 10_000;
 
@@ -57,6 +60,8 @@ struct State {
     is_rehearsal: bool,
     /// Whether a client that was not going to sleep has been spared a long wait.
     has_skipped_a_wait: bool,
+    /// The real time of the untimed polls of all waits.
+    polling_time: Duration,
 }
 
 /// Lasts from the first read while something long is pending until nothing is.
@@ -64,7 +69,22 @@ struct State {
 struct Wait {
     began: Instant,
     last_call: Instant,
-    has_slept: bool,
+    /// How many calls have followed a sleep, and whether the next one does.
+    polls: u32,
+    is_after_sleep: bool,
+    /// How many calls have come since the last sleep.
+    calls: u32,
+}
+
+impl Wait {
+    fn has_slept(self) -> bool {
+        self.polls > 0 || self.is_after_sleep
+    }
+
+    /// Whether the client is in a loop that sleeps, and has not used up its untimed polls.
+    fn is_untimed(self) -> bool {
+        self.has_slept() && self.polls <= UNTIMED_POLLS && self.calls < REHEARSAL_BUSY_CALLS
+    }
 }
 
 /// What matters about a call.
@@ -87,6 +107,10 @@ impl Patience {
 
     pub fn has_skipped_a_wait(&self) -> bool {
         self.state().has_skipped_a_wait
+    }
+
+    pub fn polling_time(&self) -> Duration {
+        self.state().polling_time
     }
 
     /// Notes that the client has left, so that its further silence is no sleep.
@@ -133,15 +157,15 @@ impl State {
     fn note_sleep(&mut self) {
         self.requests.clear();
         if let Some(wait) = &mut self.wait {
-            wait.has_slept = true;
+            wait.is_after_sleep = true;
         }
     }
 
     fn is_cut_short(&self, now: Instant) -> bool {
         self.is_cut_short
             || self.wait.is_some_and(|wait| {
-                now - wait.began > WAIT_MAX
-                    || (!wait.has_slept && now - wait.last_call > SILENCE_MAX)
+                (now - wait.began > WAIT_MAX && !wait.is_untimed())
+                    || (!wait.has_slept() && now - wait.last_call > SILENCE_MAX)
             })
     }
 
@@ -150,11 +174,23 @@ impl State {
         let new_wait = Wait {
             began: now,
             last_call: now,
-            has_slept: false,
+            polls: 0,
+            is_after_sleep: false,
+            calls: 0,
         };
+        if let Some(wait) = self.wait.filter(|it| it.is_untimed()) {
+            self.polling_time += now - wait.last_call;
+        }
         let wait = self.wait.or(call.is_read.then_some(new_wait));
         self.wait = wait.filter(|_| call.is_long_pending).map(|wait| Wait {
             last_call: now,
+            polls: wait.polls.saturating_add(wait.is_after_sleep.into()),
+            is_after_sleep: false,
+            calls: if wait.is_after_sleep {
+                1
+            } else {
+                wait.calls.saturating_add(1)
+            },
             ..wait
         });
         let mut is_busy = false;
@@ -173,6 +209,7 @@ impl State {
             self.has_skipped_a_wait |= is_busy && call.is_long_pending;
             self.is_cut_short |= (BUSY_CALLS..=busy_calls).contains(count)
                 && call.is_long_pending
+                && !self.wait.is_some_and(Wait::is_untimed)
                 && now - *first > BUSY_TIME_MAX * *count / BUSY_CALLS;
         }
         if is_busy || self.is_cut_short {
@@ -235,6 +272,27 @@ mod tests {
         assert_eq!(first_jump(2_000, false), (Some(2), true));
         assert_eq!(first_jump(20_000, false), (Some(1), true));
         // Each poll starts a slow program.
-        assert_eq!(first_jump(7_000, true), (Some(5), true));
+        assert_eq!(first_jump(7_000, true), (None, false));
+    }
+
+    #[test]
+    fn a_slow_client_is_spared_the_rest_of_a_wait_after_a_fixed_number_of_polls() {
+        for poll_s in [1, 5] {
+            let (mut state, start) = (State::default(), Instant::now());
+            let poll = Call {
+                request: Some(1),
+                is_read: true,
+                is_long_pending: true,
+            };
+            let first = (0..1_000).find(|number| {
+                state.note_sleep();
+                state.jump_us_max(poll, start + Duration::from_secs(number * poll_s)) == JUMP_US_MAX
+            });
+            let untimed = u64::from(UNTIMED_POLLS) + 1;
+            assert_eq!(
+                (first, state.polling_time.as_secs()),
+                (Some(untimed + 1), untimed * poll_s)
+            );
+        }
     }
 }

@@ -5,10 +5,11 @@
 //! they find those tables.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::{Activity, FaultSource, Session};
 use crate::scenario::set_ups::Mark;
-use crate::server::Error;
+use crate::server::{Accounts, Error};
 
 /// Dropping it stops the server, which holds the session too.
 #[derive(Debug)]
@@ -25,6 +26,10 @@ impl Drop for TestServer {
 }
 
 impl TestServer {
+    pub fn polling_time(&self) -> Duration {
+        self.session.polling_time()
+    }
+
     pub fn add_to(&self, all: &mut Activity) {
         let (mut own, name) = (self.session.activity(), Some(self.name.clone()));
         for mut fault in own.scenario.faults {
@@ -52,7 +57,11 @@ impl TestServer {
 impl Session {
     /// Starts a server for the test of this name, and returns its URL. Returns `None` if the test has to use this server: because
     /// the command has prepared tables here, or a saved failure has counted the calls of all tests together.
-    pub(crate) async fn start_test_server(&self, name: &str) -> Result<Option<String>, Error> {
+    pub(crate) async fn start_test_server(
+        &self,
+        name: &str,
+        accounts: Option<Accounts>,
+    ) -> Result<Option<String>, Error> {
         let (session, clock) = {
             let state = &mut *self.state();
             state.time.release_client();
@@ -79,7 +88,7 @@ impl Session {
             });
             (session, clock)
         };
-        let server = session.start_server(clock).await?;
+        let server = session.start_server(clock, accounts).await?;
         let url = server.url();
         session.state().server = Some(server);
         Ok(Some(url))

@@ -3,7 +3,7 @@
 //! | request | response |
 //! |---|---|
 //! | `POST /_lookback/faults/start`, `/stop` or `/test` | that of `GET /_lookback/faults` |
-//! | `POST /_lookback/server` with `{"test": NAME}` | `{"endpoint": URL}` of an empty server, or `null` for this one |
+//! | `POST /_lookback/server` with `{"test": NAME}`, and perhaps `accounts` | `{"endpoint": URL}` of an empty server, or `null` for this one |
 //! | `DELETE /_lookback/server` at that URL | `{}`, and that server stops |
 
 use axum::body::Body;
@@ -13,6 +13,7 @@ use serde_json::json;
 
 use super::State;
 use super::reply::{Reply, json_reply};
+use crate::server::accounts::{Accounts, account_number};
 use crate::server::body::read;
 use crate::server::{control, faults};
 
@@ -22,6 +23,15 @@ const SERVER_PATH: &str = "/_lookback/server";
 #[serde(deny_unknown_fields)]
 struct ServerRequest {
     test: String,
+    /// The fixture's options, so that its test has the same accounts as outside a rehearsal.
+    accounts: Option<FixtureAccounts>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FixtureAccounts {
+    account: Option<String>,
+    single_account: bool,
 }
 
 /// Returns `None` for any other path.
@@ -64,6 +74,14 @@ async fn start_server(state: &State, body: Body) -> Result<Option<String>, Strin
     let Some(session) = &state.session else {
         return Ok(None);
     };
-    let started = session.start_test_server(&request.test).await;
+    let mut accounts = None;
+    if let Some(given) = request.accounts {
+        accounts = Some(Accounts {
+            account: given.account.as_deref().map(account_number).transpose()?,
+            single_account: given.single_account,
+            is_default: false,
+        });
+    }
+    let started = session.start_test_server(&request.test, accounts).await;
     started.map_err(|error| error.to_string())
 }

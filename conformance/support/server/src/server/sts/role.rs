@@ -30,7 +30,7 @@ pub fn assume(form: &[u8], accounts: &Accounts, now_us: i64) -> Option<(StatusCo
         );
         return Some((StatusCode::BAD_REQUEST, error));
     };
-    let account = accounts.shared().unwrap_or(&account);
+    let account = accounts.of_roles().unwrap_or(&account);
     // SDKs reject expired credentials, and the client may follow either the server's clock or the system clock.
     let issued = UNIX_EPOCH + Duration::from_micros(now_us.max(machine_us()).unsigned_abs());
     let mut expiration = Vec::new();

@@ -10,6 +10,7 @@ async fn start(single_account: bool, account: Option<&str>) -> Running {
     let accounts = Accounts {
         single_account,
         account: account.map(str::to_owned),
+        is_default: false,
     };
     Server::start(Config {
         accounts,
