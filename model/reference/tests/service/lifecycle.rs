@@ -346,4 +346,6 @@ fn deletion_protection_and_on_demand_limits_change_at_once() {
         json!({"TableName": "Busy", "StreamSpecification": stream}),
     );
     assert_eq!(protect(&mut aws, "Busy", true), "UPDATING");
+    let error = aws.expect_error("DeleteTable", json!({"TableName": "Busy"}));
+    assert!(error.message.ends_with("Table is being updated: Busy"));
 }
