@@ -284,12 +284,11 @@ async fn create_and_back_up_source(
     let description =
         call_and_wait(target, "DescribeTable", json!({ "TableName": "orders" })).await;
     if mechanism == "system-backup" {
-        call_and_wait(
-            target,
-            "ExportTableToPointInTime",
-            json!({ "TableArn": description["Table"]["TableArn"], "S3Bucket": "drills" }),
-        )
-        .await;
+        // Only an export of the last minute before the deletion can prove its backup.
+        let export = json!({ "TableArn": description["Table"]["TableArn"], "S3Bucket": "drills" });
+        let export = Request::of("ExportTableToPointInTime", &export);
+        assert_eq!(target.call(&export).await.unwrap().status, 200);
+        target.wait(Duration::from_secs(30)).await.unwrap();
     }
     back_up(target, "orders", mechanism).await
 }
