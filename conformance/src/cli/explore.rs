@@ -30,7 +30,7 @@ use crate::explore::known::{KnownCauses, Matchers};
 use crate::explore::message::EquivalentMessages;
 use crate::explore::recovery::{Explorer, Settings, Summary, load_regressions};
 use crate::explore::report::{Report, RunInfo};
-use crate::explore::save::{Event, Saver};
+use crate::explore::save::{Drafts, Event, Saver};
 use crate::explore::sdk::SdkCheck;
 use crate::explore::{corpus, table};
 use args::{ExploreArgs, Focus};
@@ -166,6 +166,7 @@ impl Session<'_> {
         Arc::new(CampaignControl {
             wait_max: Some(Duration::from_secs(settings.wait_s_max)),
             searches_until: budget.map(|it| self.started + it.for_search),
+            drafts: settings.drafts.clone(),
             ..CampaignControl::default()
         })
     }
@@ -211,7 +212,16 @@ impl Session<'_> {
     ) -> Result<u8, CommandError> {
         let (args, focus) = (self.args, self.args.focus()?);
         let (pair, plan) = self.plan_item_programs(target, reference, matchers, seed)?;
-        let settings = self.recovery_settings(seed, target)?;
+        let (mut settings, mut options) =
+            (self.recovery_settings(seed, target)?, args.save_options());
+        let folder = args
+            .regressions
+            .clone()
+            .filter(|_| options.findings_max > 0);
+        let drafts =
+            folder.map(|it| Drafts::new(it, args.target.as_deref(), args.repeat_command(seed)));
+        options.drafts = drafts.map(Arc::new);
+        settings.drafts.clone_from(&options.drafts);
         let sdk = SdkCheck::default();
         let explorer = if args.sdk {
             let factory = sdk.wrap(target.factory.clone()).ok_or_else(|| {
@@ -263,7 +273,6 @@ impl Session<'_> {
         let owned = target.owned.as_ref();
         let status = self.report(&mut run, owned.and_then(|it| it.location.as_ref()))?;
         if !run.items.interrupted {
-            let options = args.save_options();
             let saver = Saver::new(&options, &self.corpus_source, &run);
             let saving = saver.save(&explorer, &pair, &plan, &control.ended, |event| {
                 print_save_event(args, event)
@@ -279,9 +288,18 @@ impl Session<'_> {
             if let more @ 1.. = saver.unselected_count() {
                 let (causes, all) = (counted(more, "further cause"), more as u64 + saver.total());
                 print(&format!(
-                    "\nnot shrunk: {causes}; --shrink {all} saves a case for each\n"
+                    "\nnot shrunk: {causes}; --shrink {all} shrinks each\n"
                 ));
             }
+        }
+        if let (Some(count @ 1..), Some(folder)) =
+            (options.drafts.map(|it| it.count()), &args.regressions)
+        {
+            let cases = counted(count, "case");
+            print(&format!(
+                "\nsaved as found, without shrinking: {cases} in {}\n",
+                folder.display()
+            ));
         }
         let first = target
             .started

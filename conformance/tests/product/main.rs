@@ -24,6 +24,7 @@ mod drill;
 mod explore;
 #[cfg(unix)]
 mod explore_baseline;
+mod explore_drafts;
 mod explore_interrupted;
 mod explore_recovery;
 mod faulty_cases;

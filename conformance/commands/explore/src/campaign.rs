@@ -111,6 +111,8 @@ pub struct CampaignControl {
     /// No program starts after this time (`--minutes`).
     #[doc(hidden)]
     pub searches_until: Option<Instant>,
+    #[doc(hidden)]
+    pub drafts: Option<Arc<crate::save::Drafts>>,
 }
 
 impl CampaignControl {
@@ -211,6 +213,13 @@ pub async fn explore_shard(
             }
         };
         result.add(pair, number, program_result);
+        if let Some(drafts) = &control.drafts {
+            let new = result.unjudged().map(|(_, it)| it);
+            for it in new.filter(|it| it.examples.first().is_some_and(|it| it.program == number)) {
+                let program = program(plan.programs, plan.seed, number).current();
+                drafts.add_items(&crate::shrink::Shrunk::up_to(it.first.clone(), program, 0));
+            }
+        }
         control.steps.store(result.steps, Ordering::Relaxed);
         // If a supervisor restarts a crashed service, the campaign continues.
         if result.lost.is_some() && pair.reconnects().await {

@@ -69,6 +69,8 @@ pub struct Settings {
     /// No attempt to shrink starts after this time.
     #[doc(hidden)]
     pub ends_at: Option<Instant>,
+    #[doc(hidden)]
+    pub drafts: Option<Arc<crate::save::Drafts>>,
 }
 
 impl Default for Settings {
@@ -86,6 +88,7 @@ impl Default for Settings {
             is_guided: false,
             searches_until: None,
             ends_at: None,
+            drafts: None,
         }
     }
 }

@@ -1,7 +1,10 @@
 //! Shrinks the programs that showed new differences, and saves each as a test case.
 
+mod drafts;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use futures::StreamExt as _;
@@ -16,6 +19,10 @@ use crate::exploration::Exploration;
 use crate::recovery::{Explorer, Finding};
 use crate::report::CauseReport;
 use crate::shrink::{Shrunk, shrink_until};
+#[doc(hidden)]
+pub use drafts::Drafts;
+
+const DEFAULT_TARGET: &str = "explored";
 
 /// Which findings are saved, and where.
 #[derive(Clone, Debug, Default)]
@@ -34,6 +41,8 @@ pub struct Options {
     pub keeps_going: bool,
     /// The maximum number of attempts to shrink one program.
     pub tries_max: u32,
+    #[doc(hidden)]
+    pub drafts: Option<Arc<Drafts>>,
 }
 
 impl Options {
@@ -211,7 +220,10 @@ impl<'a> Saver<'a> {
         steps: usize,
         observe: impl Fn(Event<'_>),
     ) -> Result<(), CommandError> {
-        let path = write_case(&self.folder, name, text)?;
+        let path = match self.options.drafts.as_ref().and_then(|it| it.take(name)) {
+            Some(draft) => lookback_command::write(&draft, text).map(|()| draft)?,
+            None => write_case(&self.folder, name, text)?,
+        };
         self.done.fetch_add(1, Ordering::Relaxed);
         observe(Event::Saved {
             cause,
@@ -230,7 +242,7 @@ pub(crate) async fn item_case(
     target: &str,
     command: &str,
 ) -> (String, String, &'static str) {
-    let name = case_file::name(options.target.as_deref().unwrap_or("explored"), shrunk);
+    let name = case_file::name(options.target.as_deref().unwrap_or(DEFAULT_TARGET), shrunk);
     match asserting_case(pair, shrunk, command).await {
         Some(text) => (name, text, ""),
         None => (

@@ -19,6 +19,20 @@ pub struct Shrunk {
     pub tries: u32,
 }
 
+impl Shrunk {
+    /// The steps after the difference are irrelevant.
+    pub(crate) fn up_to(difference: Difference, mut program: Program, tries: u32) -> Self {
+        // `difference.step` also counts one CreateTable request per table.
+        let count = (difference.step + 1).saturating_sub(program.tables.len());
+        program.steps.truncate(count);
+        Self {
+            program,
+            difference,
+            tries,
+        }
+    }
+}
+
 /// Regenerates the failing program from its number, and tries up to `tries_max` smaller ones. Returns `None` if no
 /// difference of the class `cause` occurs again. `pair` holds the two services, and `plan` the generator's settings.
 pub async fn shrink(
@@ -77,13 +91,5 @@ pub(crate) async fn shrink_by<T, F: Future<Output = Option<(Difference, T)>>>(
             None => tree.complicate(),
         };
     }
-    // The steps after the difference are irrelevant. `difference.step` also counts one CreateTable request per table.
-    best.steps
-        .truncate((difference.step + 1).saturating_sub(best.tables.len()));
-    let shrunk = Shrunk {
-        program: best,
-        difference,
-        tries,
-    };
-    Some((shrunk, more))
+    Some((Shrunk::up_to(difference, best, tries), more))
 }

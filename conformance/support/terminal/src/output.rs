@@ -23,8 +23,16 @@ pub fn print_verbatim(text: &str) {
 /// # Errors
 /// It cannot be read, or is not in UTF-8.
 pub fn read(path: &Path) -> io::Result<String> {
-    lookback_files::text(fs::read(path)?)
-        .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+    let bytes = fs::read(path)?;
+    // A CI system hands out its reports in such archives.
+    if [&b"PK\x03\x04"[..], b"\x1f\x8b"]
+        .iter()
+        .any(|it| bytes.starts_with(it))
+    {
+        let why = "this is a zip or gzip archive; unpack it first";
+        return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+    }
+    lookback_files::text(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
 /// Writes a file, with the folders it needs. A failure or a kill leaves the old content: see [`replace`](crate::replace).

@@ -44,22 +44,25 @@ impl ReportFile {
     pub fn read(path: &Path) -> Result<Self, ReportFileError> {
         let invalid = |reason: String| ReportFileError::Invalid(path.to_owned(), reason);
         let text = lookback_command::read(path).map_err(|error| invalid(error.to_string()))?;
+        let members: serde_json::Value = text.parse().unwrap_or_default();
+        // Each kind of file counts its own versions, so the kind is checked first.
+        match members.get("format").and_then(|it| it.as_str()) {
+            Some("lookback-report") => {}
+            Some(format) => return Err(invalid(format!("this is {format}, not lookback-report"))),
+            None if members.get("version").is_some() => {
+                return Err(invalid("this is the file of another command".to_owned()));
+            }
+            None => {}
+        }
         let report: Report =
             lookback_files::read(&text, 1).map_err(|error| invalid(error.to_string()))?;
-        if report.format != "lookback-report" {
-            return Err(invalid(format!(
-                "this is {}, not lookback-report",
-                report.format
-            )));
-        }
-        // Only releases that list every difference write an `outcome` member.
-        let members: serde_json::Value = text.parse().unwrap_or_default();
         // Findings of a kind that only a later release knows are read from their `failure`.
         let found = members
             .get("found")
             .and_then(|it| serde::Deserialize::deserialize(it).ok());
         Ok(Self {
             report,
+            // Only releases that list every difference write an `outcome` member.
             is_complete: members.get("outcome").is_some(),
             found: found.unwrap_or_default(),
         })

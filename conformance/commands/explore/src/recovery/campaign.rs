@@ -266,6 +266,10 @@ impl Explorer {
                     seen.insert((it.step, it.cause.clone(), it.former_cause.clone(), it.tier))
                 })
                 .for_each(|finding| summary.add(finding, &self.settings.gate));
+            if let Some(drafts) = &self.settings.drafts {
+                let new = summary.findings.iter().filter(|it| it.is_new);
+                new.for_each(|it| drafts.add_recovery(it));
+            }
         }
     }
 }

@@ -31,6 +31,17 @@ pub struct Reproduction {
     pub tries: u32,
 }
 
+impl Finding {
+    /// The text of the case of a program that shows this finding. It cites the finding's clause.
+    pub(crate) fn case_file(&self, program: &Program, detail: &str, command: &str) -> String {
+        let (title, why) = (
+            self.title.as_ref().unwrap_or(&self.cause),
+            format!("Found by `{command}`: {detail}"),
+        );
+        program.script().case_file(title, &self.clause, &why)
+    }
+}
+
 impl Explorer {
     /// Shrinks the program behind a finding; `None` if the finding has no program. `command` is the command line that found
     /// it, which the case file quotes.
@@ -52,12 +63,7 @@ impl Explorer {
                 Some((same.program?, same.detail))
             })
             .await;
-        // The case cites `finding.clause`: the id of the documented promise that the service broke, if there is one.
-        let case_file = program.script().case_file(
-            finding.title.as_ref().unwrap_or(&finding.cause),
-            &finding.clause,
-            &format!("Found by `{command}`: {detail}"),
-        );
+        let case_file = finding.case_file(&program, &detail, command);
         let fails_alike = |case: Case| async move {
             let (cases, wait_s_max) = ([case], self.settings.wait_s_max);
             let run = self

@@ -1,0 +1,100 @@
+//! `explore --regressions` saves each cause when it is found.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use lookback_conformance::explore::campaign::{
+    CampaignControl, Pair, Plan, TargetFactory, explore,
+};
+use lookback_conformance::explore::known::{KnownCauses, Matchers};
+use lookback_conformance::explore::recovery::{Explorer, Settings, Summary, load_regressions};
+use lookback_conformance::explore::save::Drafts;
+use lookback_conformance::target::model::Model;
+use lookback_reference::Service;
+use serde_json::json;
+
+use crate::hooks::modified_backend::{ModifiedBackend, response};
+use crate::program::{program, run_to_end};
+
+fn rejecting(operations: &'static [&str]) -> TargetFactory {
+    Arc::new(move || {
+        let backend =
+            ModifiedBackend::new(
+                Service::new(Default::default()),
+                move |call| match operations.contains(&call.operation) {
+                    true => response(400, &json!({ "__type": "x#ValidationException" })),
+                    false => call.forward(),
+                },
+            );
+        Arc::new(Model::with(Box::new(backend)))
+    })
+}
+
+#[tokio::test]
+async fn a_cause_is_a_case_before_anything_is_shrunk() {
+    let folder = tempfile::tempdir().unwrap();
+    let drafts = Some(Arc::new(Drafts::new(
+        folder.path().to_owned(),
+        None,
+        "test".to_owned(),
+    )));
+    let (mut settings, mut summary) = (Settings::default(), Summary::default());
+    (settings.steps, settings.drafts) = (20, drafts.clone());
+    let explorer = Explorer::new(rejecting(&["RestoreTableFromBackup"]), settings);
+    explorer.explore(&mut summary).await;
+    let (cases, mut replayed) = (load_regressions(folder.path()).unwrap(), Summary::default());
+    explorer.replay(&cases, &mut replayed).await;
+    assert!(
+        replayed.has_new_findings() && cases.len() == summary.findings.len(),
+        "{summary:?}"
+    );
+
+    let pair = Pair {
+        target: rejecting(&["GetItem"]),
+        reference: rejecting(&[]),
+        permitted: Arc::default(),
+        matchers: Arc::new(Matchers::new(&KnownCauses::default()).unwrap()),
+        prefix: "lb-test".to_owned(),
+        tears_down: false,
+    };
+    let plan = Plan {
+        seed: 7,
+        steps: 300,
+        jobs: 1,
+        keeps_going: false,
+        programs: Default::default(),
+    };
+    let control = CampaignControl {
+        drafts,
+        ..CampaignControl::default()
+    };
+    explore(&pair, &plan, &control).await;
+    assert!(control.steps.load(Ordering::Relaxed) > 0);
+    assert!(load_regressions(folder.path()).unwrap().len() > cases.len());
+}
+
+#[test]
+fn failed_says_what_a_file_is_that_is_no_report_of_check() {
+    let folder = tempfile::tempdir().unwrap();
+    for (content, cause) in [
+        (&br#"{ "version": 2, "seed": 1 }"#[..], "another command"),
+        (
+            br#"{ "version": 2, "format": "lookback-other" }"#,
+            "this is lookback-other",
+        ),
+        (b"PK\x03\x04\x14\x00\xff", "unpack it first"),
+    ] {
+        std::fs::write(folder.path().join("report"), content).unwrap();
+        let ran = run_to_end(program().current_dir(&folder).args([
+            "check",
+            "--in-process",
+            "--failed",
+            "report",
+        ]));
+        assert!(
+            ran.status == Some(2) && ran.err.contains(cause),
+            "{}",
+            ran.err
+        );
+    }
+}
