@@ -306,7 +306,7 @@ impl<'a> Builds<'a> {
         let is_needed = !has_compared && !self.control.ended.load(Ordering::Relaxed);
         let samples = Vec::from_iter(table_probe().filter(|_| is_needed).map(Sample::saved));
         Ok(match self.baseline.run(&samples).await?.pop() {
-            Some(Run::Case(it)) if !it.run.trail.has_created_table => Some(it.run),
+            Some(Run::Case(it)) if !it.run.trail.has_created_table() => Some(it.run),
             _ => None,
         })
     }

@@ -76,7 +76,7 @@ impl Builds<'_> {
 
     /// Rejects a baseline that cannot create a table, beside which every change would pass.
     async fn require_tables(&self, of_baseline: &BuildRun) -> Result<(), CommandError> {
-        let has_table = |run: &BuildRun| run.results.iter().any(|it| it.trail.has_created_table);
+        let has_table = |run: &BuildRun| run.results.iter().any(|it| it.trail.has_created_table());
         let Some(probe) = table_probe().filter(|_| !has_table(of_baseline)) else {
             return Ok(());
         };
@@ -90,7 +90,7 @@ impl Builds<'_> {
         let failed = run
             .results
             .into_iter()
-            .find(|it| !it.trail.has_created_table);
+            .find(|it| !it.trail.has_created_table());
         failed.map_or(Ok(()), |it| Err(creates_no_table(it)))
     }
 

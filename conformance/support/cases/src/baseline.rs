@@ -112,9 +112,13 @@ impl Examined {
         for job in &trail.jobs {
             jobs::note_loss(job, &mut checks);
         }
-        let omitted = trail.omitted_indexes.clone();
+        let (omitted, successes) = (trail.omitted_indexes.clone(), trail.successes.clone());
         Self {
-            results: Results { checks, omitted },
+            results: Results {
+                checks,
+                omitted,
+                successes,
+            },
             run,
         }
     }

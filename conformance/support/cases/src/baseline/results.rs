@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_gate::baseline::{Badness, Standing};
 
 use crate::finding::Tier;
-use crate::verdict::trail::CheckId;
+use crate::verdict::trail::{CheckId, Subject};
 
 /// A place within a result, from the whole to its part. The empty address is the whole result.
 pub type Address = Vec<String>;
@@ -123,6 +123,8 @@ pub struct Results<D> {
     pub checks: BTreeMap<CheckId, Checked<D>>,
     /// What the run has left out of its requests, because the service rejects it.
     pub(super) omitted: Vec<&'static str>,
+    /// See [`crate::verdict::Trail::successes`].
+    pub(super) successes: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl<D> Default for Results<D> {
@@ -130,6 +132,7 @@ impl<D> Default for Results<D> {
         Self {
             checks: BTreeMap::new(),
             omitted: Vec::new(),
+            successes: BTreeMap::new(),
         }
     }
 }
@@ -158,8 +161,20 @@ impl<D> Results<D> {
     /// This run's result of the check that `other` has made, if it has done the same work.
     fn result<'a>(&'a self, id: &CheckId, other: &Self) -> Option<&'a Checked<D>> {
         let is_same_work = self.omitted == other.omitted || id.position.is_empty();
-        let has_passed =
-            || id.is_incidental() && !self.checks.is_empty() && self.has_come_as_far_as(other);
+        // A response that this run has not got is not right about anything.
+        let has_same_responses = || match &id.subject {
+            Subject::Calls(operation) => {
+                let [own, other] = [self, other].map(|it| it.successes.get(operation));
+                other.is_none_or(|other| own.is_some_and(|own| own.is_superset(other)))
+            }
+            _ => true,
+        };
+        let has_passed = || {
+            id.is_incidental()
+                && !self.checks.is_empty()
+                && self.has_come_as_far_as(other)
+                && has_same_responses()
+        };
         let own = self.checks.get(id);
         own.or_else(|| has_passed().then_some(const { &Checked::RIGHT }))
             .filter(|_| is_same_work)

@@ -152,6 +152,30 @@ fn what_the_baseline_has_not_checked_is_not_right() {
 }
 
 #[test]
+fn a_relation_holds_only_in_responses_that_the_baseline_has_got() {
+    let run = |has_succeeded: bool, is_broken: bool| {
+        run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
+            let steps = BTreeSet::from(["steps/0".to_owned()]);
+            trail
+                .successes
+                .extend(has_succeeded.then(|| ("Scan".to_owned(), steps)));
+            trail.further_findings.extend(is_broken.then(|| Finding {
+                step: StepId::of_any_call("steps/any", "Scan"),
+                ..Finding::at("/Count", Wanted::Absent, Got::Nothing)
+            }));
+        })
+    };
+    assert_eq!(
+        standings(&run(true, false), &run(true, true)),
+        [Standing::Worse]
+    );
+    assert_eq!(
+        standings(&run(false, false), &run(true, true)),
+        [Standing::NewlyVisible]
+    );
+}
+
+#[test]
 fn a_job_that_completes_without_its_items_is_no_better_than_one_that_fails() {
     let expectation = json!({ "body": { "Status": "COMPLETED", "Format": "ION" } });
     let job = |description: Value, found: Option<&str>| {

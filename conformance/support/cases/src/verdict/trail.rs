@@ -109,7 +109,8 @@ pub struct Trail {
     pub blocking_steps: BTreeSet<String>,
     /// The kinds of index that the case has run without.
     pub omitted_indexes: Vec<&'static str>,
-    pub has_created_table: bool,
+    /// For each operation, the positions of the steps at which it has succeeded.
+    pub successes: BTreeMap<String, BTreeSet<String>>,
     pub ending: Option<Ending>,
 }
 
@@ -117,6 +118,10 @@ impl Trail {
     /// Whether the case has gone on after this step.
     pub fn has_passed(&self, position: &str) -> bool {
         self.checks.contains_key(&CheckId::of_step(position))
+    }
+
+    pub fn has_created_table(&self) -> bool {
+        self.successes.contains_key("CreateTable")
     }
 
     /// Notes that a check was made, which says nothing about these keys and the diverged ones.
@@ -146,6 +151,12 @@ impl Trail {
         }
         for (position, response) in later.responses {
             self.responses.entry(position).or_insert(response);
+        }
+        for (operation, positions) in later.successes {
+            self.successes
+                .entry(operation)
+                .or_default()
+                .extend(positions);
         }
         self.blocking_steps.extend(later.blocking_steps);
         (self.jobs, self.ending) = (later.jobs, later.ending);

@@ -71,7 +71,7 @@ impl Session<'_> {
                 self.detours.unsupported.get_or_insert(why);
             }
             // A service may leave the same writes of a batch unprocessed each time.
-            Stop::StateNotReached(_)
+            Stop::StateNotReached(_) | Stop::StatusMissed(_)
                 if self.case.is_story() && self.write_plainly(call).await? => {}
             Stop::Fail(findings)
                 if findings

@@ -188,7 +188,10 @@ impl Session<'_> {
         }
         if answer.is_ok() {
             self.options.shared.lacks.note_accepted(request);
-            self.trail.has_created_table |= request.operation == "CreateTable";
+            if self.controls.aside.is_none() {
+                let positions = self.trail.successes.entry(request.operation.clone());
+                positions.or_default().insert(self.step_location.join("/"));
+            }
             if propagation::starts_delay(&request.operation) {
                 let now_s = self.clock_s().await?;
                 self.last_success_s.insert(request.operation.clone(), now_s);

@@ -47,17 +47,47 @@ fn steady_regressions_take_one_round_of_six_turns_and_are_all_listed() {
     assert_eq!((ended.round_count, ended.turn_counts), (1, [6, 0]));
 }
 
+/// The probability that the turns of equal builds become a proof, if each turn is one of these with its probability.
+fn exact_risk(risk: f64, outcomes: [([usize; 2], f64); 3]) -> f64 {
+    // A turn that favours the change ends the suspect, so it is left out.
+    let (mut open, mut proven) = (vec![(Turns::default(), 1.0)], 0.0);
+    for _ in 0..TURNS_MAX {
+        let mut next = BTreeMap::new();
+        for ((mut turns, before), (pair, share)) in open
+            .iter()
+            .flat_map(|it| outcomes.map(|outcome| (*it, outcome)))
+        {
+            turns.note(Some(pair.map(|it| Badness([it, 0, 0]))));
+            match turns.are_proof(risk) {
+                true => proven += before * share,
+                false => {
+                    next.entry((turns.worse, turns.is_steady()))
+                        .or_insert((turns, 0.0))
+                        .1 += before * share
+                }
+            }
+        }
+        open = next.into_values().collect();
+    }
+    proven
+}
+
 #[test]
 fn equal_builds_are_called_worse_less_than_once_in_a_thousand_trials() {
-    let builds: [Build; 3] = [
-        |_, draw| usize::from(draw < 50),
-        |_, draw| usize::from(draw < 10),
-        |_, draw| draw as usize,
-    ];
-    for (build, suspect_count) in builds.into_iter().flat_map(|it| [(it, 1), (it, 5)]) {
-        let trials = (0..5_000).map(|seed| tried(Charge::Grave, [build; 2], suspect_count, seed));
-        let red = trials.filter(|it| it.standings.contains(&Standing::Worse));
-        assert!(red.count() < 5);
+    let mut trial = Trial::default();
+    for (key, scope) in (0..40).zip([Scope::Alone, Scope::WholeRun].into_iter().cycle()) {
+        trial.raise(key, Charge::Grave, scope);
+    }
+    assert!(trial.suspects.values().map(Suspect::risk).sum::<f64>() < 0.001);
+    for risk in trial.suspects.values().take(6).map(Suspect::risk) {
+        for wrong in (1..20).map(|it| f64::from(it) / 20.0) {
+            let right = 1.0 - wrong;
+            // Two wrong runs are equally bad, or else the change's is the worse in half of the turns.
+            for both_wrong in [([1, 1], wrong * wrong), ([1, 2], wrong * wrong / 2.0)] {
+                let outcomes = [([0, 0], right * right), ([0, 1], right * wrong), both_wrong];
+                assert!(exact_risk(risk, outcomes) <= risk, "{risk} {wrong}");
+            }
+        }
     }
 }
 
