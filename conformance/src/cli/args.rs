@@ -180,12 +180,16 @@ const EXPECTED: &str = "Expectations";
 const REPORTS: &str = "Reports";
 const MODEL: &str = "Reference model, where no endpoint is given";
 
+/// The options of `check` that choose a model or a recording in place of a service.
+const NO_SERVICE: [&str; 4] = ["replay", "in_process", "choices", "seed"];
+
 /// The options of `lookback check`.
 #[derive(Clone, Debug, Default, Args)]
 #[command(group(ArgGroup::new("without_baseline").multiple(true).conflicts_with("baseline_build").args([
     "expectations", "update_expectations", "target", "baseline", "gate_on_level", "aws", "resume", "record", "replay",
     "strict", "verbose",
 ])))]
+#[command(group(super::aws::args::never_beside(&NO_SERVICE).conflicts_with("persistent")), group(super::connection::never_beside(&NO_SERVICE)))]
 pub struct CheckArgs {
     /// Where the target listens
     #[command(flatten)]
@@ -255,6 +259,7 @@ pub struct CheckArgs {
     pub failed: Option<PathBuf>,
     /// The service of --start-cmd keeps its data through a crash: kill and start it again within the cases (docs/services.md)
     #[arg(long, requires = "start_cmd", help_heading = CASES)]
+    #[arg(conflicts_with_all = NO_SERVICE, conflicts_with_all = ["endpoint", "clock_url", "resume", "aws"])]
     pub persistent: bool,
     /// Run the cases of a level: accepts, restores, rewinds, exports or survives (docs/reports.md)
     #[arg(long, value_name = "NAME", value_parser = level, help_heading = CASES)]

@@ -187,6 +187,14 @@ impl At {
     }
 }
 
+/// Rejects the options of a connection beside those that make none, where clap would waive their need for one.
+pub(super) fn never_beside(options: &[&'static str]) -> clap::ArgGroup {
+    let group = clap::ArgGroup::new("needs_connection").multiple(true);
+    group
+        .args(["clock_url", "s3_endpoint", "access_key", "secret_key"])
+        .conflicts_with_all(options)
+}
+
 /// Parses a region. An emulator may take any word, but a misspelt region of AWS would be blamed on the keys.
 pub(super) fn region(text: &str) -> Result<String, String> {
     let meant = text.trim().trim_matches(['"', '\'']).to_ascii_lowercase();

@@ -8,13 +8,16 @@ use clap::{Arg, Command};
 use lookback_conformance::cli::args::Cli;
 
 /// The shortest lines of the commands that leave every requirement to clap.
-const LINES: [&str; 10] = [
+const LINES: [&str; 13] = [
     "bench",
+    "check",
     "compare x x",
     "drill --endpoint=x --table=x",
     "drill --aws --table=x",
+    "explore",
     "rehearse",
     "serve",
+    "soak",
     "sweep --endpoint=x",
     "sweep --aws",
     "table",
@@ -79,6 +82,15 @@ fn waived(parser: &Command, line: &str) -> Vec<String> {
 #[test]
 fn no_option_is_accepted_without_the_one_that_it_needs() {
     let parser = Cli::parser();
-    let pairs = Vec::from_iter(LINES.into_iter().flat_map(|line| waived(&parser, line)));
+    let mut pairs = Vec::from_iter(LINES.into_iter().flat_map(|line| waived(&parser, line)));
+    // A started service takes the place of --endpoint for these options.
+    let of_started =
+        ["s3-endpoint", "access-key", "secret-key"].map(|it| format!("--{it}=x --start-cmd=x"));
+    // `soak` itself rejects these without --sql, which its own tests show.
+    let of_sql = ["soak --url=", "soak --dry-run "];
+    pairs.retain(|pair| {
+        !of_started.iter().any(|it| pair.ends_with(it))
+            && !of_sql.iter().any(|it| pair.starts_with(it))
+    });
     assert!(pairs.is_empty(), "add conflicts_with: {pairs:#?}");
 }

@@ -42,6 +42,8 @@ const MODEL_HEADING: &str = "Reference model, where no endpoint is given";
 #[group(skip)]
 #[command(mut_arg("aws", |arg| arg.conflicts_with_all(["sql", "faults", "restart_cmd", "choices"])))]
 #[command(mut_group("baseline_build", |group| group.conflicts_with_all(["aws", "sql", "choices", "expectations", "update_expectations", "regressions", "restart_cmd"])))]
+#[command(group(crate::cli::aws::args::never_beside(&["sql", "faults", "choices", "restart_cmd", "persistent"])))]
+#[command(group(crate::cli::connection::never_beside(&["sql", "choices"])))]
 pub struct SoakArgs {
     /// Where the target listens
     #[command(flatten)]
@@ -95,7 +97,7 @@ pub struct SoakArgs {
     /// A shell command that kills the service and starts it again; it runs in the middle of the load
     ///
     /// The command has --max-wait, or at least a minute, to exit with 0. The service then has another minute to respond.
-    #[arg(long, value_name = "CMD", requires = "endpoint", help_heading = RESTART_HEADING)]
+    #[arg(long, value_name = "CMD", requires = "endpoint", conflicts_with_all = ["sql", "choices"], help_heading = RESTART_HEADING)]
     pub restart_cmd: Option<String>,
     /// What the service promises: dynamodb, dynamodb-observed, dynamodb-exclusive, snapshot, log-prefix, statement, postgresql,
     /// yugabytedb, or a file [default: dynamodb with --endpoint or --aws; with --sql what the store profile names; else
