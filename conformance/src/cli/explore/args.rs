@@ -107,7 +107,7 @@ pub struct ExploreArgs {
     /// Which programs run [default: all; items with --against URL; recovery with --choices]
     #[arg(long, value_enum)]
     pub focus: Option<Focus>,
-    /// Replay the cases in this folder first, and save each new cause there as soon as it is found
+    /// Replay the cases in this folder first, and save new findings there
     #[arg(long, value_name = "DIR", conflicts_with = "traces")]
     pub regressions: Option<PathBuf>,
     /// What it is compared with: a URL, or model

@@ -227,9 +227,10 @@ async fn a_baseline_that_shows_nothing_passes_no_wreck() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn running_builds_that_wear_out_alike_are_equal() {
+    // The proof of the clock takes six tables.
     let wears_out: Habit = |operation, _, count| {
         rejected("no room")
-            .filter(|_| operation == "CreateTable" && count.fetch_add(1, Ordering::Relaxed) >= 6)
+            .filter(|_| operation == "CreateTable" && count.fetch_add(1, Ordering::Relaxed) >= 12)
     };
     let text = gate([wears_out; 2], "--filter backup-delete/*", 0).await;
     assert!(text.contains("that neither build has reached"), "{text}");

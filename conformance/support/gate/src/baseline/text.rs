@@ -1,6 +1,6 @@
 //! A comparison for the terminal.
 
-use super::{Comparison, Entry};
+use super::{Comparison, Entry, Standing};
 use crate::lines::{Lines, wrapped};
 
 /// How many entries are printed of a standing that passes.
@@ -9,10 +9,14 @@ const ENTRIES_MAX: usize = 10;
 impl Entry {
     /// The title, and where to see it.
     pub(super) fn outline(&self) -> String {
+        let title = match self.standing {
+            Standing::Better => format!("on the baseline, {}", self.title),
+            _ => self.title.clone(),
+        };
         match self.cases.as_slice() {
-            [] => self.title.clone(),
-            [id] => format!("{} ({id})", self.title),
-            [id, others @ ..] => format!("{} ({id}, and {} more)", self.title, others.len()),
+            [] => title,
+            [id] => format!("{title} ({id})"),
+            [id, others @ ..] => format!("{title} ({id}, and {} more)", others.len()),
         }
     }
 
@@ -55,6 +59,13 @@ impl Comparison {
         for (standing, entries) in self.passing() {
             for entry in entries.iter().take(ENTRIES_MAX) {
                 lines.line(standing.label(), &entry.outline());
+                // It passes, but this place was right before.
+                if let (Standing::Different, Some(sides)) = (standing, &entry.sides) {
+                    lines.line(
+                        "",
+                        &format!("expected {}, now {}", sides.expected, sides.change),
+                    );
+                }
             }
             if let Some(count @ 1..) = entries.len().checked_sub(ENTRIES_MAX) {
                 lines.line(standing.label(), &more(count));

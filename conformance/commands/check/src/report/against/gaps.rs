@@ -7,8 +7,8 @@ use lookback_gate::baseline::{Entry, Standing};
 
 use super::Sources;
 use crate::case::{Case, Step};
-use crate::check::{Pair, Suspect};
-use crate::finding::{RecoveryPath, Tier, mask_volatile};
+use crate::check::{Pair, Sighting, Suspect};
+use crate::finding::{RecoveryPath, StepKind, Tier, mask_volatile};
 use crate::run::Verdict;
 
 /// How many reasons the entry about unreached steps gives.
@@ -80,6 +80,14 @@ impl Sources<'_> {
 
     fn crashes(&self, command: &str) -> Option<Entry> {
         let (trial, [baseline, change]) = (&self.suspects.trial, self.suspects.crash_counts);
+        let is_red_crash = |it: &Sighting<'_>| {
+            let mut steps = it.difference.defects.iter().map(|it| &it.finding.step.kind);
+            it.standing == Standing::Worse && steps.any(|it| matches!(it, StepKind::Crash(_)))
+        };
+        // That entry names the request.
+        if trial.has(&Suspect::Crashes) && self.suspects.sightings().iter().any(is_red_crash) {
+            return None;
+        }
         let entry = Entry {
             repeat: Some(command.to_owned()),
             ..Entry::new(

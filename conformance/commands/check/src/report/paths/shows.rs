@@ -168,6 +168,12 @@ pub(super) fn of_path(
             true => Shows::NotRun,
             false => Shows::NotCompared,
         }
+    } else if entries
+        .iter()
+        .any(|it| matches!(it.step.kind, StepKind::Crash(_)))
+    {
+        // A crash takes the place of all other findings.
+        Shows::NotCompared
     } else if uncompared.is_empty() {
         Shows::RightData
     } else if (entries.iter()).any(|it| it.kind == Kind::EarlyEnd(Verdict::Unsupported)) {
@@ -176,5 +182,40 @@ pub(super) fn of_path(
         Shows::NotRun
     } else {
         Shows::NotCompared
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::corpus::Source;
+    use crate::finding::{Finding, Got, Place, Wanted};
+
+    #[test]
+    fn a_restore_that_crashes_the_service_shows_no_right_data() {
+        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let case = corpus
+            .cases
+            .iter()
+            .find(|it| it.id == "data-pitr/story-short");
+        let operation = "RestoreTableToPointInTime";
+        let step = StepId {
+            kind: StepKind::Crash(operation.to_owned()),
+            ..StepId::of_any_call("crash", operation)
+        };
+        let crash = Finding::new(
+            Place::Status,
+            Wanted::words("a response"),
+            Got::NoResponse { has_crashed: true },
+        );
+        let findings = Findings(vec![crash]).in_step(&step);
+        let ending = Ending::of_run(Verdict::Fail, "", Some(&findings));
+        let shows = of_path(
+            &corpus,
+            case.unwrap(),
+            Some(RecoveryPath::PointInTime),
+            &ending,
+        );
+        assert_eq!(shows, Shows::NotCompared);
     }
 }
