@@ -90,12 +90,12 @@ pub(crate) fn export_table_to_point_in_time(
                 truncate_to_seconds(created_us)..=call.now_us,
                 earliest_us..=latest_us,
             )?;
-            let snapshot = match window.clamp_to_enabling_time_us(instant_us) {
-                instant_us if instant_us < call.now_us => Snapshot::At { instant_us },
+            let snapshot = match window.snapshot_at(instant_us) {
                 // On a clock that stands still, later writes have this instant too.
-                _ => Snapshot::Before {
+                Snapshot::At { .. } if instant_us >= call.now_us => Snapshot::Before {
                     first_excluded: service.allocate_commit_position(),
                 },
+                snapshot => snapshot,
             };
             (ExportContent::Full(snapshot), instant_us, request_time_us)
         }

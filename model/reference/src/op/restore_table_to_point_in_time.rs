@@ -12,7 +12,6 @@ use crate::calendar::{iso_8601_shortest, iso_8601_shortest_ns};
 use crate::caller::Caller;
 use crate::restore::{Overrides, restored_definition};
 use crate::service::{Call, Service};
-use crate::storage::Snapshot;
 use crate::table::{Billing, RestoreOrigin, Window};
 use crate::tenant::table_not_found;
 
@@ -108,9 +107,7 @@ pub(crate) fn restore_table_to_point_in_time(
     let plan = RestorePlan {
         definition: restored_definition(&table.definition, &overrides, call.caller)?,
         source: table.store,
-        snapshot: Snapshot::At {
-            instant_us: window.clamp_to_enabling_time_us(restored_to_us),
-        },
+        snapshot: window.snapshot_at(restored_to_us),
         origin: RestoreOrigin {
             source_backup_arn: None,
             source_table_arn: table.arn.clone(),

@@ -81,23 +81,22 @@ impl Window {
             .max(truncate_to_milliseconds(now_us - kept_us))
     }
 
-    /// The instant that a restore actually reads, which is never before recovery was enabled.
-    pub fn clamp_to_enabling_time_us(&self, restored_to_us: i64) -> i64 {
-        restored_to_us.max(self.enabled_at.instant_us)
+    /// The snapshot that a restore or a full export reads, with the writes of this very instant. An instant before recovery
+    /// was enabled gives the items at the enabling, without any write that followed it within the same microsecond.
+    pub fn snapshot_at(&self, instant_us: i64) -> Snapshot {
+        if instant_us < self.enabled_at.instant_us {
+            Snapshot::Before {
+                first_excluded: self.enabled_at,
+            }
+        } else {
+            Snapshot::At { instant_us }
+        }
     }
 
     /// The snapshot that excludes writes at or after this instant, for the bounds of an incremental export
     /// (EXPORT-INCR-003). The snapshot is never from before recovery was enabled.
     pub fn snapshot_before(&self, instant_us: i64) -> Snapshot {
-        if instant_us <= self.enabled_at.instant_us {
-            Snapshot::Before {
-                first_excluded: self.enabled_at,
-            }
-        } else {
-            Snapshot::At {
-                instant_us: instant_us - 1,
-            }
-        }
+        self.snapshot_at(instant_us.saturating_sub(1))
     }
 
     /// LatestRestorableDateTime, in whole milliseconds: the current time minus the lag, but not before the window's
@@ -190,6 +189,8 @@ mod tests {
             instant_us: 1_000_700_000,
         };
         assert_eq!(window.snapshot_before(1_000_700_001), later);
+        assert_eq!(window.snapshot_at(1_000_699_999), at_enabling);
+        assert_eq!(window.snapshot_at(1_000_700_000), later);
     }
 
     #[test]

@@ -246,3 +246,17 @@ fn the_generated_periods_contain_changes() {
         assert!(changes.values().any(|change| change.get("new").is_none()));
     }
 }
+
+/// The window begins with the whole second, so its first instant precedes the enabling of recovery.
+#[test]
+fn a_write_in_the_microsecond_of_the_enabling_is_later_than_the_start_of_the_window() {
+    let fixture = || build_fixture(Choices::exact(), &[(0, 2, 0)], (0, 0));
+    let Fixture {
+        mut aws,
+        instants_us: [first_us, ..],
+    } = fixture();
+    let exported = aws.run_export(TABLE, export_time(first_us));
+    assert!(exported.records.is_empty());
+    check_replay_equals_later_export(fixture());
+    check_restore_equals_full_export(fixture());
+}
