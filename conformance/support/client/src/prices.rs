@@ -73,12 +73,34 @@ pub fn source() -> String {
 #[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd)]
 pub struct Dollars(pub f64);
 
+impl Dollars {
+    fn cents(self) -> f64 {
+        // The tolerance keeps 0.07, whose binary value is slightly larger, at 7 cents.
+        (self.0 * 100.0 - 1e-9).ceil().abs()
+    }
+}
+
 impl fmt::Display for Dollars {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The tolerance keeps 0.07, whose binary value is slightly larger, at 7 cents.
-        let cents = (self.0 * 100.0 - 1e-9).ceil().abs();
-        formatter.pad(&format!("${:.2}", cents / 100.0))
+        formatter.pad(&cents_text(self.cents()))
     }
+}
+
+fn cents_text(cents: f64) -> String {
+    format!("${:.2}", cents / 100.0)
+}
+
+/// Formats the parts of a sum so that they add up to the sum as [`Dollars`] shows it. Each is less than a cent off.
+#[doc(hidden)]
+#[must_use]
+pub fn itemised(parts: &[(String, f64)]) -> String {
+    let mut sum = Dollars(0.0);
+    let texts = parts.iter().map(|(label, amount)| {
+        let cents_before = sum.cents();
+        sum.0 += amount;
+        format!("{label} {}", cents_text(sum.cents() - cents_before))
+    });
+    Vec::from_iter(texts).join(", ")
 }
 
 impl FromStr for Dollars {
@@ -100,6 +122,18 @@ mod tests {
     fn amounts_are_rounded_up_to_a_cent() {
         let formatted = [0.0, 0.000_01, 0.07, 12.341].map(|amount| Dollars(amount).to_string());
         assert_eq!(formatted, ["$0.00", "$0.01", "$0.07", "$12.35"]);
+    }
+
+    #[test]
+    fn the_parts_of_a_sum_add_up_to_it() {
+        for (amounts, parts, total) in [
+            ([0.001, 0.001, 0.001], "a $0.01, a $0.00, a $0.00", "$0.01"),
+            ([0.0, 1.504, 31.204], "a $0.00, a $1.51, a $31.20", "$32.71"),
+            ([0.07, 0.02, 0.01], "a $0.07, a $0.02, a $0.01", "$0.10"),
+        ] {
+            assert_eq!(itemised(&amounts.map(|it| ("a".to_owned(), it))), parts);
+            assert_eq!(Dollars(amounts.iter().sum()).to_string(), total);
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The plan of a drill as text for the terminal.
 
-use lookback_client::prices::{self, Dollars};
+use lookback_client::prices;
 use lookback_command::counted;
 use lookback_formats::manifest::ManifestTime;
 
@@ -117,13 +117,10 @@ impl Plan {
             rows.extend(findings.chain([unknown]).map(|it| ("quota", it.to_owned())));
         }
         rows.extend(self.capacity_of_job().map(|it| ("capacity", it)));
-        let costs = cost::line_items(self)
-            .into_iter()
-            .map(|(label, amount)| format!("{label} {}", Dollars(amount)));
         let cost = format!(
-            "about {} ({}; each rounded up, {})",
+            "about {} ({}; {})",
             self.cost(),
-            Vec::from_iter(costs).join(", "),
+            prices::itemised(&cost::line_items(self)),
             prices::source()
         );
         rows.push(("cost on AWS", cost));
