@@ -1,5 +1,6 @@
 //! A table's identity and settings, and the timestamps that determine its status.
 
+mod background;
 mod capacity;
 mod create;
 mod definition;
@@ -20,6 +21,7 @@ use std::sync::Arc;
 
 use lookback_protocol::item_op::ItemRules;
 
+use background::BackgroundChanges;
 pub(crate) use capacity::{
     TABLE_UNITS_MAX, check_throughput_limit, index_throughput, on_demand_limits, table_throughput,
 };
@@ -117,6 +119,8 @@ pub(crate) struct Table {
     pub backed_up_until_us: i64,
     /// The table is UPDATING until this time.
     pub updating_until_us: i64,
+    /// The changes that leave it ACTIVE.
+    pub background: BackgroundChanges,
     /// The source of the restore that created the table, if any.
     pub restored: Option<RestoreOrigin>,
     /// Whether an import created it. No response reveals this (IMPORT-049).
@@ -229,6 +233,7 @@ impl Table {
             backups_ready_us: init.backups_ready_us,
             backed_up_until_us: i64::MIN,
             updating_until_us: init.active_us,
+            background: BackgroundChanges::default(),
             restored: init.restored,
             imported: false,
             deletion: None,

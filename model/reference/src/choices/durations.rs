@@ -64,6 +64,24 @@ impl Choices {
         )
     }
 
+    /// How long the SSEDescription is UPDATING: 21 to 23 s, and 82 s beside a change of warm throughput (record 20.14).
+    pub(crate) fn encryption_change_us(&self, serial: u64) -> i64 {
+        let (exact_us, permitted_us) = (50 * MILLISECOND_US, (0, 82 * SECOND_US));
+        self.choose("encryption", serial, exact_us, 22 * SECOND_US, permitted_us)
+    }
+
+    /// How long a global index is UPDATING after a change of its capacity: 2 to 4 s (record 20.15).
+    pub(crate) fn index_update_us(&self, serial: u64) -> i64 {
+        let (exact_us, permitted_us) = (50 * MILLISECOND_US, (0, 4 * SECOND_US));
+        self.choose(
+            "index update",
+            serial,
+            exact_us,
+            2 * SECOND_US,
+            permitted_us,
+        )
+    }
+
     /// The time from UpdateTable until a table has the warm throughput that was asked for: 2 to 608 s (record 10.24).
     pub(crate) fn warm_throughput_change_us(&self, serial: u64) -> i64 {
         let permitted_us = (0, 610 * SECOND_US);

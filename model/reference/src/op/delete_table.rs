@@ -34,13 +34,22 @@ pub(crate) fn delete_table(
     let state = match table.status(call.now_us) {
         Status::Creating => Some("created"),
         Status::Active | Status::Updating
-            if table.index_being_created_or_deleted(call.now_us).is_some() =>
+            if table.index_being_created_or_deleted(call.now_us).is_some()
+                || table.background.is_changing_any_index(call.now_us) =>
         {
             return Err(in_use_error(
                 "Cannot delete table while indexes are being created, updated, or deleted.",
             ));
         }
         Status::Updating => Some("updated"),
+        Status::Active
+            if table.background.is_changing_encryption(call.now_us)
+                || table.warm.is_changing(call.now_us) =>
+        {
+            return Err(in_use_error(&format!(
+                "Table: {name} is in the process of being updated."
+            )));
+        }
         Status::Deleting => Some("deleted"),
         Status::Active if call.now_us < table.backed_up_until_us => Some("backed up"),
         Status::Active => None,

@@ -1,6 +1,7 @@
 //! UpdateTable (TABLE-009, -010, -011, -015, -020, -024).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
+use lookback_protocol::wire::index::UpdateGlobalSecondaryIndexAction;
 use lookback_protocol::wire::table::{UpdateTableInput, UpdateTableOutput};
 
 use super::describe_table::description;
@@ -59,6 +60,8 @@ pub(crate) fn update_table(
         updated_us,
         warm_us: call.now_us + service.choices.warm_throughput_change_us(serial),
     };
+    let encrypted_us = call.now_us + service.choices.encryption_change_us(serial);
+    let index_updated_us = call.now_us + service.choices.index_update_us(serial);
     let throttling = service.throttling();
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
     let table = service
@@ -71,7 +74,7 @@ pub(crate) fn update_table(
             None
         }
         Status::Active => None,
-        Status::Updating if input.deletion_protection_enabled.is_some() => None,
+        Status::Updating if is_accepted_while_updating(input) => None,
         Status::Updating if input.provisioned_throughput.is_some() => Some(format!(
             "Table IOPS are currently being updated. Table: {name}"
         )),
@@ -82,6 +85,12 @@ pub(crate) fn update_table(
     if let Some(reason) = in_use_reason {
         return Err(in_use_error(&reason));
     }
+    let is_busy = |index: &&str| table.background.is_changing_index(index, call.now_us);
+    if let Some(index) = indexes_with_new_capacity(input).find(is_busy) {
+        return Err(in_use_error(&format!(
+            "Index is being updated. Table: {name} Index: {index}"
+        )));
+    }
     quota_check?;
     reject_replica_updates(input.replica_updates.as_deref(), &call.caller.region)?;
     let store = table.store;
@@ -90,6 +99,13 @@ pub(crate) fn update_table(
     change_stream(&mut definition, input, name)?;
     if input.sse_specification.is_some() {
         definition.encryption = encryption(input.sse_specification.as_ref(), call.caller)?;
+        if definition.encryption != table.definition.encryption
+            && table.background.is_changing_encryption(call.now_us)
+        {
+            return Err(in_use_error(
+                "Server-Side Encryption is still being updated",
+            ));
+        }
     }
     if let Some(protection) = input.deletion_protection_enabled {
         definition.deletion_protection = protection;
@@ -113,9 +129,24 @@ pub(crate) fn update_table(
             .as_ref()
             .is_none_or(|name| !removed_indexes.contains(name))
     });
+    let mut due_times_us = Vec::new();
+    if input.sse_specification.is_some() {
+        let before = table.definition.encryption.clone();
+        table
+            .background
+            .change_encryption(before, call.now_us, encrypted_us);
+        due_times_us.push(encrypted_us);
+    }
     table.set_definition(definition);
     table.warm = warm_throughput;
-    if !is_immediate(input) {
+    if keeps_table_status(input) {
+        for index in indexes_with_new_capacity(input) {
+            table
+                .background
+                .change_index(index, call.now_us, index_updated_us);
+            due_times_us.push(index_updated_us);
+        }
+    } else {
         table.updating_until_us = if !added_indexes.is_empty() {
             index_times.backfill_us
         } else if !removed_indexes.is_empty() {
@@ -123,14 +154,18 @@ pub(crate) fn update_table(
         } else {
             updated_us
         };
-        let due_us = table.updating_until_us;
-        service.schedule_status_change(due_us);
+        due_times_us.push(table.updating_until_us);
     }
     if !added_indexes.is_empty() {
-        service.schedule_status_change(index_times.active_us);
+        due_times_us.push(index_times.active_us);
     }
-    if input.warm_throughput.is_some() {
-        service.schedule_status_change(warm_times.warm_us);
+    if input.warm_throughput.is_some()
+        || index_changes(input).any(|it| it.warm_throughput.is_some())
+    {
+        due_times_us.push(warm_times.warm_us);
+    }
+    for due_us in due_times_us {
+        service.schedule_status_change(due_us);
     }
     let store = service.storage.store_mut(store);
     for index in added_indexes {
@@ -160,12 +195,43 @@ fn changes_nothing(input: &UpdateTableInput) -> bool {
 }
 
 /// Whether a request changes only what leaves the table's status as it is (TABLE-009).
-fn is_immediate(input: &UpdateTableInput) -> bool {
-    changes_nothing(&UpdateTableInput {
+fn keeps_table_status(input: &UpdateTableInput) -> bool {
+    let mut rest = UpdateTableInput {
         deletion_protection_enabled: None,
         on_demand_throughput: None,
+        sse_specification: None,
+        warm_throughput: None,
+        ..input.clone()
+    };
+    if let Some(updates) = &mut rest.global_secondary_index_updates {
+        updates.retain(|it| it.update.is_none());
+    }
+    changes_nothing(&rest)
+}
+
+/// Whether a request changes only what an UPDATING table lets change (TABLE-009).
+fn is_accepted_while_updating(input: &UpdateTableInput) -> bool {
+    changes_nothing(&UpdateTableInput {
+        deletion_protection_enabled: None,
+        sse_specification: None,
+        warm_throughput: None,
         ..input.clone()
     })
+}
+
+/// The changes of existing global indexes, without creations and deletions.
+fn index_changes(
+    input: &UpdateTableInput,
+) -> impl Iterator<Item = &UpdateGlobalSecondaryIndexAction> {
+    let updates = input.global_secondary_index_updates.iter().flatten();
+    updates.filter_map(|it| it.update.as_ref())
+}
+
+/// The names of the global indexes that get another capacity or other on-demand maxima.
+fn indexes_with_new_capacity(input: &UpdateTableInput) -> impl Iterator<Item = &str> {
+    index_changes(input)
+        .filter(|it| it.provisioned_throughput.is_some() || it.on_demand_throughput.is_some())
+        .map(|it| it.index_name.as_str())
 }
 
 /// The ResourceInUseException for a request to change or delete a table that is busy.

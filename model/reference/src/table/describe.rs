@@ -60,7 +60,9 @@ impl Table {
                 })
                 .collect(),
         );
-        description.sse_description = definition.encryption.as_ref().map(Encryption::describe);
+        let changing = self.background.describe_encryption(now_us);
+        description.sse_description =
+            changing.or_else(|| definition.encryption.as_ref().map(Encryption::describe));
         description.on_demand_throughput = definition.on_demand.clone();
         description.warm_throughput = self.warm.describe(status != Status::Creating, now_us);
         if let Some(stream) = &definition.stream {
@@ -179,6 +181,11 @@ impl Table {
             "DELETING"
         } else if now_us < global.active_us.max(self.active_us) {
             "CREATING"
+        } else if self
+            .background
+            .is_changing_index(&global.index.name, now_us)
+        {
+            "UPDATING"
         } else {
             "ACTIVE"
         }

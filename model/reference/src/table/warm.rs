@@ -132,6 +132,11 @@ impl WarmThroughputState {
         Ok(warm)
     }
 
+    /// Whether the table has yet to reach the warm throughput that UpdateTable has asked for.
+    pub fn is_changing(&self, now_us: i64) -> bool {
+        self.table.is_changing(now_us)
+    }
+
     /// The table's WarmThroughput description. `active` is false while the table is CREATING.
     pub fn describe(&self, active: bool, now_us: i64) -> Option<TableWarmThroughputDescription> {
         let (units, status) = self.table.visible_state(active, now_us)?;
@@ -239,9 +244,13 @@ impl WarmSetting {
             })
     }
 
+    fn is_changing(&self, now_us: i64) -> bool {
+        self.requested.is_some_and(|(_, due_us)| now_us < due_us)
+    }
+
     /// The units and status to report. Before the table is ACTIVE, only explicit values are reported.
     fn visible_state(&self, active: bool, now_us: i64) -> Option<(Throughput, &'static str)> {
-        let changing = !active || self.requested.is_some_and(|(_, due_us)| now_us < due_us);
+        let changing = !active || self.is_changing(now_us);
         let status = if changing { "UPDATING" } else { "ACTIVE" };
         (active || self.is_explicit).then(|| (self.units_at(now_us), status))
     }

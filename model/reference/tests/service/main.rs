@@ -34,6 +34,7 @@ mod statistics;
 mod throttling;
 mod transaction_atomicity;
 mod unspecified_responses;
+mod update_status;
 mod warm_throughput;
 mod wire_backup;
 mod wire_exports;
