@@ -16,6 +16,7 @@ mod connection;
 mod drill;
 mod explore;
 mod history;
+mod modes;
 mod more_commands;
 mod overview;
 mod owned;
@@ -56,7 +57,13 @@ pub fn main() -> ExitCode {
 }
 
 fn parse_and_run() -> Result<ExitCode, clap::Error> {
-    let mut matches = Cli::parser().try_get_matches()?;
+    let mut parser = Cli::parser();
+    let mut matches = parser.try_get_matches_from_mut(std::env::args_os())?;
+    if let Err(error) = lookback_command::modes::check(modes::MODES, &parser, &matches) {
+        return Ok(report_error(&error));
+    }
+    // The commands have no use for it, and `serve` runs for long.
+    drop(parser);
     let serve_args = match matches.subcommand() {
         Some((name, _)) if MoreCommands::has_subcommand(name) => {
             return Ok(block_on(MoreCommands::from_arg_matches(&matches)?.run()));

@@ -7,6 +7,8 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command};
 use lookback_conformance::cli::args::Cli;
 
+use crate::program::{program, run_to_end};
+
 /// The shortest lines of the commands that leave every requirement to clap.
 const LINES: [&str; 13] = [
     "bench",
@@ -93,4 +95,22 @@ fn no_option_is_accepted_without_the_one_that_it_needs() {
             && !of_sql.iter().any(|it| pair.starts_with(it))
     });
     assert!(pairs.is_empty(), "add conflicts_with: {pairs:#?}");
+}
+
+/// The pairs themselves are tested beside the table of modes.
+#[test]
+fn an_option_that_a_mode_does_not_read_is_refused_or_named() {
+    for (options, status, message) in [
+        (["--json", "r.json"], 2, "error: --json has no effect with"),
+        (["--jobs", "2"], 0, "warning: --jobs has no effect with"),
+    ] {
+        let output = run_to_end(
+            program()
+                .args(["check", "--explain", "TABLE-009"])
+                .args(options),
+        );
+        assert_eq!(output.status, Some(status), "{}", output.err);
+        assert!(output.err.starts_with(message), "{}", output.err);
+        assert_eq!(output.out.is_empty(), status == 2);
+    }
 }

@@ -11,6 +11,7 @@ mod determinism;
 mod failing;
 mod interrupt;
 mod merge;
+mod modes;
 mod page;
 mod planted_bugs;
 mod pool;
@@ -59,12 +60,17 @@ enum Command {
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let parsed = with_short_help(Cli::command()).try_get_matches();
-    let parsed = parsed.and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches));
-    let cli = match parsed {
-        Ok(cli) => cli,
+    let mut parser = with_short_help(Cli::command());
+    let parsed = parser.try_get_matches_from_mut(std::env::args_os());
+    let parsed =
+        parsed.and_then(|matches| Cli::from_arg_matches(&matches).map(|cli| (cli, matches)));
+    let (cli, matches) = match parsed {
+        Ok(parsed) => parsed,
         Err(error) => return report_usage_error(&error),
     };
+    if let Err(error) = lookback_command::modes::check(modes::MODES, &parser, &matches) {
+        return report_error(&error);
+    }
     // Tokio only handles signals here. Simulations run on madsim.
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)

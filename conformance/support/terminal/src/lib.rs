@@ -10,6 +10,8 @@ mod compat;
 mod error;
 mod help;
 mod log;
+#[doc(hidden)]
+pub mod modes;
 mod output;
 mod plural;
 mod process_group;

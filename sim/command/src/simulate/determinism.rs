@@ -103,7 +103,7 @@ fn log_from_child_process(
     seed: u64,
 ) -> Result<String, CommandError> {
     let mut command = Command::new(program);
-    command.args(["simulate", "--trace", "--shrink-runs", "0"]);
+    command.args(["simulate", "--trace"]);
     match replay {
         Replay::Plan(path, _) => {
             command.arg("--plan").arg(path);
