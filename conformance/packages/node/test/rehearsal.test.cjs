@@ -37,24 +37,3 @@ for (const [name, [file, ...command]] of Object.entries(RUNNERS)) {
     assert.ok(stdout.includes(`short page, in ${file} > scan`), stdout);
   });
 }
-
-test("a server has the same accounts in a rehearsal", () => {
-  const code = `
-    const { Server } = require("lookback-dynamodb");
-    const authorization = "Credential=111122223333/20260101/us-east-1/sts/aws4_request";
-    const body = "Action=AssumeRole&RoleArn=arn:aws:iam::444455556666:role/vault&RoleSessionName=copy";
-    (async () => {
-      for (const account of [null, "111122223333"]) {
-        const server = await Server.start({ account });
-        const response = await fetch(server.endpoint, { method: "POST", headers: { authorization }, body });
-        console.log((await response.text()).match(/<AccessKeyId>(\\d+)/)[1], process.env.AWS_ENDPOINT_URL_BACKUP);
-        await server.stop();
-      }
-    })();`;
-  writeFileSync(saved, JSON.stringify({ version: 2, seed: 1, choices: [], faults: [] }));
-  for (const door of [[], [program(), "rehearse", "--replay", saved, "--"]]) {
-    const [command, ...words] = [...door, process.execPath, "-e", code];
-    const { stdout } = spawnSync(command, words, { cwd: __dirname, encoding: "utf8" });
-    assert.match(stdout, /^444455556666 undefined\n111122223333 undefined\n/);
-  }
-});

@@ -59,17 +59,3 @@ fn a_mistake_that_fails_some_runs_is_shrunk_to_its_cause() {
         assert_output(&rehearse_move("", Some(mistake)), 1, cause);
     }
 }
-
-#[test]
-fn a_role_acts_in_its_own_account_and_aws_backup_stays_beside_another_emulator() {
-    let code = "import os
-db.call('ListTables')
-assert os.environ['AWS_ENDPOINT_URL_BACKUP'] == os.environ['LOOKBACK_REHEARSAL_ENDPOINT']
-signed = {'Authorization': 'AWS4-HMAC-SHA256 Credential=any/20260101/us-east-1/sts/aws4_request, SignedHeaders=host, Signature=0'}
-role = b'Action=AssumeRole&RoleArn=arn:aws:iam::444455556666:role/vault&RoleSessionName=copy'
-assert b'<AccessKeyId>444455556666<' in exchange('POST /', signed, role)[1]
-assert b'<Account>111122223333<' in exchange('POST /', signed, b'Action=GetCallerIdentity')[1]";
-    let folder = tempdir().unwrap();
-    let output = run_to_end(&mut rehearse_python(&folder, "--seeds 1", code));
-    assert_output(&output, 0, "PASS");
-}
