@@ -106,7 +106,7 @@ fn errors_say_what_to_do() {
         ),
         (&["--max-slowdown", "0.1"], "such as 10%"),
         (
-            &["--max-slowdown", "10%", "--only", "Scan"],
+            &["--max-slowdown", "10%", "--only", "ListTables"],
             "selects no operation",
         ),
         (
@@ -270,4 +270,39 @@ async fn a_gate_fails_on_more_errors_and_leaves_out_what_the_baseline_cannot_do(
             assert!(out.out.contains(text), "{}", out.out);
         }
     }
+}
+
+/// The limit is so high that only errors decide.
+#[tokio::test]
+async fn a_gate_reads_pages_of_an_index_and_of_a_scan_and_needs_no_index_in_the_baseline() {
+    let service = async |has_indexes: bool| {
+        let hook = |state: Arc<(bool, AtomicUsize)>, request: Incoming| async move {
+            let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+            if body.get("GlobalSecondaryIndexes").is_some() && !state.0 {
+                let refusal = Response::builder().status(400);
+                return refusal.body("no indexes".into()).unwrap();
+            }
+            if body.get("IndexName").is_some() {
+                state.1.fetch_add(1, Ordering::Relaxed);
+            }
+            proxy::relay(request.forward(request.headers()).await.unwrap())
+        };
+        let state = Arc::new((has_indexes, AtomicUsize::new(0)));
+        (
+            proxy::start(Config::default(), state.clone(), hook).await,
+            state,
+        )
+    };
+    let ((baseline, _), (candidate, seen)) = (service(false).await, service(true).await);
+    let words = format!(
+        "--baseline-endpoint {} --endpoint {} --max-slowdown 1e9% --only index --only Scan",
+        baseline.1, candidate.1
+    );
+    let run = move || bench(&Vec::from_iter(words.split(' ')));
+    let out = tokio::task::spawn_blocking(run).await.unwrap();
+    assert_eq!(out.status, Some(0), "{}{}", out.out, out.err);
+    for text in ["Query of an index", "no indexes", "Scan, 25 items"] {
+        assert!(out.out.contains(text), "{}", out.out);
+    }
+    assert!(seen.1.load(Ordering::Relaxed) > 0);
 }

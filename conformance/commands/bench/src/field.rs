@@ -32,6 +32,8 @@ pub const ACCESS_KEY: &str = "lookback";
 pub const POLL: Duration = Duration::from_millis(2);
 /// The number of connections that fill a table.
 const FILL_CONNECTIONS: usize = 8;
+/// How long it may take to fill a table that every service has to hold whole.
+pub(crate) const SMALL_FILL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A service under comparison, with the tables created in it.
 #[derive(Debug)]
@@ -47,6 +49,8 @@ pub struct Participant {
     pub sizes: BTreeMap<usize, usize>,
     /// Why filling a table failed, by its intended item count.
     pub(crate) fill_failures: BTreeMap<usize, Failure>,
+    /// Why the table with an index is not ready.
+    pub(crate) index_failure: Option<Failure>,
     /// The operations that timed out, with the number of connections at which they did.
     pub(crate) timed_out_workloads: BTreeMap<&'static str, usize>,
     /// The prefix of its table names.
@@ -77,6 +81,7 @@ impl Participant {
             recovers: false,
             sizes: BTreeMap::new(),
             fill_failures: BTreeMap::new(),
+            index_failure: None,
             timed_out_workloads: BTreeMap::new(),
             prefix: prefix.to_owned(),
             ledger: Ledger::new(prefix),
@@ -109,8 +114,12 @@ impl Participant {
     /// # Errors
     /// The creation fails or times out.
     pub async fn create(&mut self, name: &str) -> Result<(), Failure> {
+        let definition = match name {
+            item::INDEXED_TABLE => item::indexed_table,
+            _ => item::table,
+        };
         let name = self.table(name);
-        self.call_creating("CreateTable", &item::table(&name))
+        self.call_creating("CreateTable", &definition(&name))
             .await?;
         self.wait_until_active(&name).await
     }
@@ -187,6 +196,17 @@ impl Participant {
             next_item = end;
         }
         Ok(next_item - from)
+    }
+
+    /// Writes all items of a table, or fails.
+    pub(crate) async fn fill_whole(&mut self, name: &str, size: usize) -> Result<(), Failure> {
+        match self.fill(name, (0, size), 0, SMALL_FILL_TIMEOUT).await? {
+            items if items == size => Ok(()),
+            items => Err(Failure::Other(format!(
+                "only {items} of {size} items were written in {} s",
+                SMALL_FILL_TIMEOUT.as_secs()
+            ))),
+        }
     }
 
     /// Switches point-in-time recovery on.

@@ -24,6 +24,31 @@ pub fn table(name: &str) -> Value {
     })
 }
 
+/// The name of the table that has an index, without the run's prefix.
+pub(crate) const INDEXED_TABLE: &str = "indexed";
+/// Its global index, in which each partition has one item of each of the table's.
+pub(crate) const INDEX: &str = "by-track";
+
+/// Like [`table`], with [`INDEX`].
+pub(crate) fn indexed_table(name: &str) -> Value {
+    let mut table = table(name);
+    if let Some(Value::Array(definitions)) = table.get_mut("AttributeDefinitions") {
+        definitions.push(json!({"AttributeName": "Year", "AttributeType": "N"}));
+    }
+    let index = json!({
+        "IndexName": INDEX,
+        "KeySchema": [
+            {"AttributeName": "Track", "KeyType": "HASH"},
+            {"AttributeName": "Year", "KeyType": "RANGE"},
+        ],
+        "Projection": {"ProjectionType": "ALL"},
+    });
+    if let Value::Object(members) = &mut table {
+        members.insert("GlobalSecondaryIndexes".to_owned(), json!([index]));
+    }
+    table
+}
+
 /// The key of the item with this number.
 pub fn key(number: usize) -> Value {
     json!({"Album": {"S": album(number / GROUP)}, "Track": {"S": track(number)}})
@@ -35,7 +60,7 @@ pub fn album(group: usize) -> String {
 }
 
 /// The sort key of the item with this number.
-fn track(number: usize) -> String {
+pub(crate) fn track(number: usize) -> String {
     format!("track-{:02}", number % GROUP)
 }
 

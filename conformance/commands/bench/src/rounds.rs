@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use crate::call::Failure;
 use crate::field::Participant;
+use crate::item::INDEXED_TABLE;
 use crate::load::{self, Slice};
 use crate::ratio::{PAIRS_MIN, Ratio, median};
 use crate::report::{Cell, Row};
@@ -211,6 +212,9 @@ pub(crate) async fn requests(
     participant: &mut Participant,
     workload: &Workload,
 ) -> Result<Vec<Vec<u8>>, Failure> {
+    if let (INDEXED_TABLE, Some(failure)) = (workload.table(), &participant.index_failure) {
+        return Err(failure.clone());
+    }
     let (table, host) = (
         participant.table(workload.table()),
         participant.service.host(),

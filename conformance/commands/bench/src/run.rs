@@ -6,7 +6,8 @@ use lookback_command::counted;
 
 use crate::artefacts::{self, Kind, summarize};
 use crate::call::Failure;
-use crate::field::Participant;
+use crate::field::{Participant, SMALL_FILL_TIMEOUT};
+use crate::item::INDEXED_TABLE;
 use crate::report::{Curve, Memory, Point, Row, ServiceSummary};
 use crate::rounds;
 use crate::service::Service;
@@ -31,7 +32,6 @@ const REPEAT_BELOW_MS: f64 = 1_000.0;
 const FILL_SHARE: f64 = 0.35;
 /// The share of the time budget for backups, restores and exports.
 const BACKUP_SHARE: f64 = 0.25;
-pub(crate) const SMALL_FILL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The scope of a comparison.
 #[derive(Clone, Debug)]
@@ -74,15 +74,9 @@ impl Plan {
 
     /// Each selected workload, paired with each number of connections.
     pub(crate) fn workloads(&self) -> Vec<(Workload, usize)> {
-        let workloads = work::ALL
-            .iter()
-            .filter(|workload| self.selects(workload.name));
+        let workloads = work::every().filter(|workload| self.selects(workload.name));
         workloads
-            .flat_map(|workload| {
-                self.connections
-                    .iter()
-                    .map(|connections| (*workload, *connections))
-            })
+            .flat_map(|workload| self.connections.iter().map(move |it| (workload, *it)))
             .collect()
     }
 
@@ -143,8 +137,23 @@ pub async fn measure(
                 .push(measure_by_versions(&mut participants, backup_deadline, progress).await);
         }
     }
-    let meter = CpuMeter::start(&participants);
     let workloads = plan.workloads();
+    if workloads.iter().any(|(it, _)| it.table() == INDEXED_TABLE) {
+        for participant in &mut participants {
+            progress(&format!(
+                "{}: filling the table with an index",
+                participant.service.name
+            ));
+            participant.index_failure = match participant.create(INDEXED_TABLE).await {
+                Ok(()) => participant
+                    .fill_whole(INDEXED_TABLE, work::ITEMS)
+                    .await
+                    .err(),
+                Err(failure) => Some(failure),
+            };
+        }
+    }
+    let meter = CpuMeter::start(&participants);
     for (index, (workload, connections)) in workloads.iter().enumerate() {
         progress(&format!(
             "{}, {} ({} of {})",

@@ -3,7 +3,7 @@
 use oorandom::Rand64;
 use serde_json::{Value, json};
 
-use crate::item::{GROUP, album, item, key};
+use crate::item::{GROUP, INDEX, INDEXED_TABLE, album, item, key, track};
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]
@@ -13,7 +13,7 @@ pub use crate::compat::Work;
 pub const ITEMS: usize = 10_000;
 /// The random seed. It is fixed, so that all services and all runs get the same requests.
 const SEED: u128 = 19;
-/// The number of items in a Query page.
+/// The number of items in a page of a Query or a Scan.
 const PAGE_ITEMS: usize = 25;
 const TRANSACTION_WRITES: usize = 10;
 /// The number of writes in a BatchWriteItem request.
@@ -34,7 +34,7 @@ pub struct Workload {
     body: fn(&mut Rand64, &str, usize) -> Value,
 }
 
-/// All workloads, in report order.
+/// The workloads on single items and partitions, in report order.
 pub const ALL: [Workload; 7] = [
     Workload {
         name: "PutItem",
@@ -87,10 +87,39 @@ pub const ALL: [Workload; 7] = [
     },
 ];
 
+/// The workloads that are slow where the work follows the size of the table, and not that of the page.
+const PAGES: [Workload; 2] = [
+    Workload {
+        name: INDEX_QUERY,
+        operation: "Query",
+        requests: 1024,
+        recovers: false,
+        body: query_index,
+    },
+    Workload {
+        name: "Scan, 25 items",
+        operation: "Scan",
+        requests: 1024,
+        recovers: false,
+        body: scan,
+    },
+];
+const INDEX_QUERY: &str = "Query of an index, 25 items";
+
+/// Every workload, in report order.
+pub(crate) fn every() -> impl Iterator<Item = Workload> {
+    ALL.into_iter().chain(PAGES)
+}
+
 impl Workload {
-    /// The name of its table, without the run's prefix. Both hold [`ITEMS`] items, and only one has point-in-time recovery.
+    /// The name of its table, without the run's prefix. Each holds [`ITEMS`] items. One has point-in-time recovery, and
+    /// another an index, so that neither slows the other workloads.
     pub(crate) fn table(&self) -> &'static str {
-        if self.recovers { "10000" } else { "items" }
+        match self.name {
+            INDEX_QUERY => INDEXED_TABLE,
+            _ if self.recovers => "10000",
+            _ => "items",
+        }
     }
 
     /// The bodies of its requests on this table.
@@ -141,6 +170,21 @@ fn query(rng: &mut Rand64, table: &str, _: usize) -> Value {
     })
 }
 
+fn query_index(rng: &mut Rand64, table: &str, _: usize) -> Value {
+    json!({
+        "TableName": table,
+        "IndexName": INDEX,
+        "KeyConditionExpression": "Track = :track",
+        "ExpressionAttributeValues": {":track": {"S": track(random_item_number(rng))}},
+        "Limit": PAGE_ITEMS,
+    })
+}
+
+/// Reads the page after a random item.
+fn scan(rng: &mut Rand64, table: &str, _: usize) -> Value {
+    json!({"TableName": table, "ExclusiveStartKey": key(random_item_number(rng)), "Limit": PAGE_ITEMS})
+}
+
 /// Transactions use disjoint items, because conflicting ones would be rejected.
 fn transact(_: &mut Rand64, table: &str, number: usize) -> Value {
     let from = number * TRANSACTION_WRITES;
@@ -162,7 +206,7 @@ mod tests {
 
     #[test]
     fn requests_are_the_same_for_every_service() {
-        for workload in ALL {
+        for workload in every() {
             assert_eq!(
                 workload.bodies("t"),
                 workload.bodies("t"),

@@ -12,8 +12,9 @@ use super::{Gate, Totals};
 use crate::artefacts::Kind;
 use crate::call::Failure;
 use crate::field::Participant;
+use crate::item::INDEXED_TABLE;
 use crate::report::ServiceSummary;
-use crate::run::{CpuMeter, Measurements, Plan, SMALL_FILL_TIMEOUT};
+use crate::run::{CpuMeter, Measurements, Plan};
 use crate::service::Service;
 use crate::work::{self, Workload};
 use crate::{load, rounds};
@@ -105,10 +106,15 @@ impl<'p> Side<'p> {
         for operation in operations {
             let (table, _) = operation.table();
             let recovery = recovering.get(table).filter(|_| operation.needs_recovery());
+            // A service may lack indexes.
+            let without_table = match table {
+                INDEXED_TABLE => Unready::Fails,
+                _ => Unready::NoTable,
+            };
             let unready = filled
                 .get(table)
                 .and_then(|it| it.clone().err())
-                .map(Unready::NoTable);
+                .map(without_table);
             let unready = unready.or(recovery.and_then(|it| it.clone().err()).map(Unready::Fails));
             prepared.push(match unready {
                 Some(unready) => Err(unready),
@@ -196,25 +202,8 @@ async fn retried<T>(mut step: impl AsyncFnMut() -> Result<T, Failure>) -> Result
 async fn fill(participant: &mut Participant, name: &str, size: usize) -> Result<(), Failure> {
     let created = retried(async || participant.create(name).await).await;
     // A try that failed may have created the table, and then the later ones fail too.
-    let filled = retried(async || write_items(participant, name, size).await).await;
+    let filled = retried(async || participant.fill_whole(name, size).await).await;
     filled.map_err(|failure| created.err().unwrap_or(failure))
-}
-
-async fn write_items(
-    participant: &mut Participant,
-    name: &str,
-    size: usize,
-) -> Result<(), Failure> {
-    match participant
-        .fill(name, (0, size), 0, SMALL_FILL_TIMEOUT)
-        .await?
-    {
-        items if items == size => Ok(()),
-        items => Err(Failure::Other(format!(
-            "only {items} of {size} items were written in {} s",
-            SMALL_FILL_TIMEOUT.as_secs()
-        ))),
-    }
 }
 
 /// Returns the requests of a load.
