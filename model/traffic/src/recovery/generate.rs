@@ -148,6 +148,14 @@ impl Programs {
         generator.finish()
     }
 
+    /// A short program that restores a backup after this change of its table.
+    #[doc(hidden)]
+    pub fn draw_later_change(&self, seed: u64, number: u64, change: super::Change) -> Program {
+        let mut generator = Generator::new(SeededRng::new(seed, number), self.wait_s_max);
+        generator.take_before_change(Path::Backup, change);
+        generator.finish()
+    }
+
     /// A program that consists of one pair. It is empty if that would wait too long.
     #[doc(hidden)]
     pub fn draw_pair(&self, seed: u64, number: u64, pair: Pair) -> Program {

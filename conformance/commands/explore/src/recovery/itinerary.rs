@@ -203,9 +203,38 @@ mod tests {
     fn the_default_steps_reach_every_pair_and_those_of_backups_and_points_in_time_first() {
         let programs = programs(&settings(true, 10_000), &[]);
         assert_eq!(pairs(&programs), Pair::all().collect());
-        let early = pairs(&programs[..81]);
+        let early = pairs(&programs[..85]);
         let is_early = |it: &Pair| [Path::Backup, Path::PointInTime].contains(&it.path);
         assert!(Pair::all().filter(is_early).all(|it| early.contains(&it)));
+    }
+
+    #[test]
+    fn an_early_program_restores_one_backup_after_its_table_has_got_an_index() {
+        use lookback_traffic::recovery::Change::ToggleIndex;
+        for seed in 0..20 {
+            let settings = Settings {
+                seed,
+                ..settings(true, 300)
+            };
+            let has_it = programs(&settings, &[]).iter().take(10).any(|it| {
+                matches!(
+                    it.steps(),
+                    [
+                        Step::CreateTable {
+                            has_indexes: false,
+                            ..
+                        },
+                        ..,
+                        Step::Change {
+                            change: ToggleIndex(_),
+                            ..
+                        },
+                        Step::RestoreBackup { .. }
+                    ]
+                )
+            });
+            assert!(has_it, "seed {seed}");
+        }
     }
 
     #[test]

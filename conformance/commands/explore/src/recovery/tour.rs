@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 
 use lookback_traffic::dataset::{Activity, Kind};
 use lookback_traffic::recovery::situation::{Pair, Path};
-use lookback_traffic::recovery::{Program, Programs, Step, pairs_from};
+use lookback_traffic::recovery::{Change, Program, Programs, Step, pairs_from};
 
 /// The kinds of data that are cheap enough to take through every path.
 const KINDS: [Kind; 5] = [
@@ -26,6 +26,12 @@ const PATHS_OF_DATA: [Path; 6] = [
     Path::Export,
     Path::SystemBackup,
 ];
+/// What a backup must not notice.
+const LATER_CHANGES: [Change; 3] = [
+    Change::ToggleIndex(0),
+    Change::ToggleStream,
+    Change::ToggleTimeToLive,
+];
 /// Data takes more requests than a situation, so it gets one program after so many pairs.
 const PAIRS_BETWEEN_DATA: usize = 4;
 
@@ -36,6 +42,8 @@ pub(super) enum Visit {
     Data(Kind, Path),
     /// One of [`Activity::NOTATIONS`], which a service may forget to log.
     Notation(Activity),
+    /// One of [`LATER_CHANGES`]. Nothing else goes on, so that no other defect ends the program before its restore.
+    LaterChange(Change),
 }
 
 /// Every visit once. Small data leaves out the kinds.
@@ -59,7 +67,7 @@ pub(super) fn tour(seed: u64, has_small_data: bool) -> VecDeque<Visit> {
         *count += 1;
         *count
     });
-    let mut visits = VecDeque::new();
+    let mut visits = VecDeque::from(LATER_CHANGES.map(Visit::LaterChange));
     for pairs in [first, later].concat().chunks(PAIRS_BETWEEN_DATA) {
         visits.extend(data.next());
         visits.extend(pairs.iter().copied().map(Visit::Pair));
@@ -73,6 +81,7 @@ impl Visit {
         match self {
             Self::Pair(Pair { path, .. }) | Self::Data(_, path) => path,
             Self::Notation(_) => Path::PointInTime,
+            Self::LaterChange(_) => Path::Backup,
         }
     }
 
@@ -87,6 +96,7 @@ impl Visit {
             Self::Pair(pair) => programs.draw_pair(seed, number, pair),
             Self::Data(kind, path) => programs.draw_data(seed, number, kind, path),
             Self::Notation(notation) => programs.draw_notation(seed, number, notation, self.path()),
+            Self::LaterChange(change) => programs.draw_later_change(seed, number, change),
         }
     }
 

@@ -75,6 +75,24 @@ impl Generator {
         crossing.bring_back_undisturbed()
     }
 
+    /// Like [`Self::take`], for a table without indexes whose settings change between the capture and the recovery. The position
+    /// of an index that it gets is chosen here.
+    pub(super) fn take_before_change(&mut self, path: Path, change: Change) -> Option<()> {
+        let (data, index) = self.dataset_with_global_index();
+        // Only the table of this situation is used.
+        let situation = WrittenDuringBackfill;
+        let mut crossing =
+            Crossing::new(self, Pair { situation, path }, Data::Plain, (data, index));
+        crossing.prepare()?;
+        let capture = crossing.capture_undisturbed(crossing.table)?;
+        crossing.add(crossing.change(match change {
+            Change::ToggleIndex(_) => Change::ToggleIndex(index),
+            other => other,
+        }))?;
+        crossing.wait_for_lag()?;
+        crossing.bring_back(capture).map(drop)
+    }
+
     /// Adds the steps that import files, and then restore that table to a time at which no write has touched its items.
     pub(super) fn import_and_restore(&mut self, data: Dataset) -> Option<()> {
         let mut crossing =
