@@ -15,6 +15,8 @@ from .search import NOT_WORSE, SHORT_EXPLORE, SHORT_SOAK
 from .speed import RESTORES, builds
 
 ACTION = ".github/actions/check"
+# A case that a server with a single account fails.
+OTHER_ACCOUNT = "table/namesakes-in-two-accounts-keep-their-backups"
 CONTAINERFILE = "conformance/packages/container/Containerfile"
 # A build backend that needs nothing from a registry. Its wheel has the script `emulator`.
 BACKEND = """
@@ -43,6 +45,25 @@ def any_job(shell: Shell, check: Part, explore: Part, soak: Part, bench: Part) -
     shell.run(explore, 0, NOT_WORSE, options=SHORT_EXPLORE)
     shell.run(soak, 0, NOT_WORSE, options=SHORT_SOAK)
     shell.run(bench, 0, NOT_WORSE, options=RESTORES)
+
+
+@example("ci", "make || exit 125", "git bisect start")
+def bisection(shell: Shell, script: Part, start: Part, run: Part) -> None:
+    """The commit in the middle does not start, and a later one has the defect."""
+    builds(shell, main_restore_ms=50, change_restore_ms=50)
+    git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", "-c", "commit.gpgsign=false"]
+    options = ["", "", "--no-such-option", "", "--single-account", "--single-account"]
+    for number, option in enumerate(options):
+        shell.emulator("emulator", f"--seed {number} {option}")
+        tag = ["tag v1.0"] if number == 0 else []
+        for words in ("init --initial-branch trunk", "add emulator", f"commit --message number-{number}", *tag):
+            subprocess.run([*git, *words.split()], cwd=shell.folder, check=True, capture_output=True)
+    shell.script("bin/make", "#!/bin/sh\n")
+    shell.write("bisect.sh", re.sub(r"--case \S+", f"--case {OTHER_ACCOUNT}", shell.text(script)))
+    shell.replace("../bisect.sh", "bisect.sh")
+    shell.own.programs.add("git")
+    shell.run(start, 0, "number-2")
+    shell.run(run, 0, "is the first bad commit…number-4")
 
 
 @example("action-and-container", "baseline-ref", caveat="GitHub's runner; the action's script gets the inputs directly")
