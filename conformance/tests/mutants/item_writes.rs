@@ -59,6 +59,20 @@ pub fn mutants() -> Vec<Mutant> {
                     body["UpdateExpression"] = json!(format!("SET {}", sets.join(", ")));
                 }
             }),
+        mutant("two-members-of-one-map-overlap", "ITEM-047")
+            .does("SET of two members of one map is rejected if a placeholder names the map.")
+            .when(|_, call| call.text("UpdateExpression").matches("#doc.").count() == 2)
+            .rejects("ValidationException"),
+        mutant("conjunction-in-parentheses-is-redundant", "ITEM-046")
+            .does("Parentheses around AND are rejected after OR.")
+            .when(|_, call| {
+                let after_or = call.text("ConditionExpression").split_once(" OR (");
+                after_or.is_some_and(|(_, it)| it.contains(" AND "))
+            })
+            .rejects("ValidationException"),
+        mutant("second-path-of-a-list-is-not-projected", "ITEM-048")
+            .does("Of two projected elements of a list, only the first is returned.")
+            .replaces_in_request("seq[0], seq[2]", "seq[0]"),
         mutant("old-values-are-not-returned", "ITEM-015")
             .does("ReturnValues is ignored.")
             .on(ITEM_WRITES)

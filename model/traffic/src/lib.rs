@@ -19,6 +19,8 @@ pub mod artefact;
 mod client;
 mod compat;
 pub mod dataset;
+#[doc(hidden)]
+pub mod expressions;
 mod item;
 mod key_values;
 mod keys;

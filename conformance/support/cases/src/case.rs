@@ -11,6 +11,7 @@ mod datasets;
 pub mod dimension;
 pub mod error;
 pub mod expectation;
+mod expressions;
 pub mod files;
 pub(crate) mod generated;
 pub mod lint;

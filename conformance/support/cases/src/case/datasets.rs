@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::dimension::REPLACES;
 use super::generated::{self, Indexes};
 use super::walk::{Problem, deserialize_at};
-use super::{programs, stories};
+use super::{expressions, programs, stories};
 
 const DATASETS_MEMBER: &str = "datasets";
 /// The JSON member that, if false, leaves a slow dataset out of runs with `--profile quick`. It is copied into the source of
@@ -28,6 +28,11 @@ pub(super) fn expand(mut file: Value) -> Result<Vec<(String, Value)>, Problem> {
         && let Some(listed) = members.remove(programs::MEMBER)
     {
         return programs::expand(listed, members);
+    }
+    if let Value::Object(members) = &mut file
+        && let Some(kind) = members.remove(expressions::MEMBER)
+    {
+        return expressions::expand(&kind, members);
     }
     let Some(listed) = file
         .as_object_mut()

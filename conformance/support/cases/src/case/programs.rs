@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::datasets::QUICK;
-use super::walk::{Problem, deserialize_at};
+use super::walk::{Problem, deserialize_at, reject_generated_members};
 
 pub(super) const MEMBER: &str = "programs";
 
@@ -42,17 +42,7 @@ pub(super) fn expand(
         ));
     }
     let generated_members = ["steps", "tables", "buckets", "needs", "datasets", "why"];
-    if let Some(member) = generated_members
-        .into_iter()
-        .find(|it| file.contains_key(*it))
-    {
-        let message = format!("a file with `programs` has no `{member}`");
-        return Err(Problem::new(
-            format!("/{member}"),
-            message,
-            "remove one of the two",
-        ));
-    }
+    reject_generated_members(MEMBER, &generated_members, file)?;
     let case = |(topic, situations): &(&str, &[Situation])| {
         let script = Program::crossing(path, situations, seed).catalogue_script();
         let ends = script.origins().iter().enumerate();

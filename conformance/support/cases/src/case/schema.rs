@@ -1,5 +1,7 @@
 //! The JSON Schema of a case file.
 
+use serde_json::{Value, json};
+
 use super::{Case, load};
 
 /// The schema as text, as it is checked in at `corpus/case.schema.json`.
@@ -9,11 +11,22 @@ pub fn text() -> String {
     super::dimension::add_to_schema(&mut schema);
     super::programs::add_to_schema(&mut schema);
     super::stories::add_to_schema(&mut schema);
+    super::expressions::add_to_schema(&mut schema);
     // Adds the `version` member of the file format.
     lookback_files::describe(schema.ensure_object(), load::VERSION);
     let mut text = serde_json::to_string_pretty(&schema).unwrap_or_default();
     text.push('\n');
     text
+}
+
+/// Adds a member that a file may have instead of `steps`.
+pub(super) fn add_alternative_to_steps(schema: &mut schemars::Schema, name: &str, member: Value) {
+    if let Some(Value::Object(properties)) = schema.get_mut("properties") {
+        properties.insert(name.to_owned(), member);
+    }
+    if let Some(Value::Array(alternatives)) = schema.get_mut("oneOf") {
+        alternatives.push(json!({ "required": [name] }));
+    }
 }
 
 #[cfg(test)]

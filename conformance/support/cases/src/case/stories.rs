@@ -7,7 +7,7 @@ use lookback_traffic::story;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::walk::Problem;
+use super::walk::{Problem, reject_generated_members};
 
 pub(super) const MEMBER: &str = "story";
 
@@ -16,11 +16,7 @@ pub(super) fn expand(name: &Value, file: &Map<String, Value>) -> Result<Value, P
     let generated_members = [
         "steps", "tables", "buckets", "needs", "datasets", "programs",
     ];
-    if let Some(member) = generated_members.iter().find(|it| file.contains_key(**it)) {
-        let message = format!("a file with `story` has no `{member}`");
-        let help = "remove one of the two";
-        return Err(Problem::new(format!("/{member}"), message, help));
-    }
+    reject_generated_members(MEMBER, &generated_members, file)?;
     let members = name
         .as_str()
         .and_then(|it| story::case_members(it, ion_line));
@@ -56,12 +52,7 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
         "description": "Generated tables and steps, in which every key stands for how and when it was written, and what it holds.",
         "enum": Vec::from_iter(story::names()),
     });
-    if let Some(Value::Object(properties)) = schema.get_mut("properties") {
-        properties.insert(MEMBER.to_owned(), member);
-    }
-    if let Some(Value::Array(alternatives)) = schema.get_mut("oneOf") {
-        alternatives.push(json!({ "required": [MEMBER] }));
-    }
+    super::schema::add_alternative_to_steps(schema, MEMBER, member);
 }
 
 #[cfg(test)]

@@ -117,3 +117,19 @@ pub fn deserialize_at<T: DeserializeOwned>(pointer: &str, value: Value) -> Resul
 fn verb_help() -> String {
     format!("give it exactly one of: {}", VERBS.join(", "))
 }
+
+/// Rejects a file that has one of the members that its `generator` provides.
+pub(super) fn reject_generated_members(
+    generator: &str,
+    generated: &[&str],
+    file: &serde_json::Map<String, Value>,
+) -> Result<(), Problem> {
+    match generated.iter().find(|it| file.contains_key(**it)) {
+        Some(member) => Err(Problem::new(
+            format!("/{member}"),
+            format!("a file with `{generator}` has no `{member}`"),
+            "remove one of the two",
+        )),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,64 @@
+//! Expands a case file with an `expressions` member into one case for each place that takes that kind of expression.
+
+use lookback_traffic::expressions;
+use serde_json::{Map, Value, json};
+
+use super::walk::{Problem, reject_generated_members};
+
+pub(super) const MEMBER: &str = "expressions";
+
+/// The cases of a file, each with the suffix of its id. `file` has the other members.
+pub(super) fn expand(
+    kind: &Value,
+    file: &Map<String, Value>,
+) -> Result<Vec<(String, Value)>, Problem> {
+    reject_generated_members(MEMBER, &["steps", "tables", "datasets"], file)?;
+    let places = kind.as_str().and_then(expressions::places).ok_or_else(|| {
+        let help = format!("the kinds are {}", expressions::kinds().join(", "));
+        let message = format!("there are no expressions of the kind {kind}");
+        Problem::new("/expressions", message, help)
+    })?;
+    let case = |(place, mut generated): expressions::Place| {
+        let mut case = file.clone();
+        case.extend(
+            generated
+                .as_object_mut()
+                .map(std::mem::take)
+                .unwrap_or_default(),
+        );
+        if let Some(Value::String(title)) = case.get_mut("title") {
+            *title = format!("{title}: {}", place.replace('-', " "));
+        }
+        (format!("-{place}"), case.into())
+    };
+    Ok(places.into_iter().map(case).collect())
+}
+
+/// Adds the `expressions` member to the JSON Schema of a case, as a further alternative to `steps`.
+pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
+    let member = json!({
+        "description": "Generated steps that send each production of a grammar, and each pair of nested or neighbouring ones; or with `faults`, invalid expressions. The file stands for one case for each place that takes this kind of expression.",
+        "enum": expressions::kinds(),
+    });
+    super::schema::add_alternative_to_steps(schema, MEMBER, member);
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::case::load::parse_all;
+
+    #[test]
+    fn errors_name_their_line() {
+        for (members, message) in [
+            (r#""expressions": "sql""#, "of the kind \"sql\""),
+            (r#""expressions": "updates", "steps": []"#, "no `steps`"),
+        ] {
+            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{members}}}");
+            let error = parse_all("g/n", "n.json", &text).unwrap_err().to_string();
+            assert!(
+                error.starts_with("n.json:2:") && error.contains(message),
+                "{error}"
+            );
+        }
+    }
+}
