@@ -77,6 +77,36 @@ fn every_recorded_aws_observation_is_cited_by_a_case_or_exempted() {
 }
 
 #[test]
+fn every_operation_that_takes_the_arn_of_a_table_is_sent_one() {
+    let api: serde_json::Value = serde_json::from_str(&page("corpus/api/shapes.json")).unwrap();
+    let corpus = corpus();
+    let steps = corpus
+        .cases
+        .iter()
+        .filter_map(|it| it.source["steps"].as_array());
+    let names_arn = |it: &&serde_json::Value| {
+        it["in"]["TableName"]
+            .as_str()
+            .is_some_and(|it| it.contains("arn"))
+    };
+    let sent = Vec::from_iter(steps.flatten().filter(names_arn));
+    let operations = api["operations"].as_object().unwrap().iter();
+    let unsent = operations.filter(|(name, it)| {
+        let shape =
+            &api["shapes"][it["input"].as_str().unwrap_or_default()]["members"]["TableName"];
+        shape.as_str().is_some_and(|it| it.starts_with("TableArn"))
+            && !sent
+                .iter()
+                .any(|it| it["call"] == **name || it["pages"] == **name)
+    });
+    // No record tells the name of a table that is created by its ARN, and the other needs a stream that exists.
+    assert_eq!(
+        Vec::from_iter(unsent.map(|(name, _)| name)),
+        ["CreateTable", "UpdateKinesisStreamingDestination"]
+    );
+}
+
+#[test]
 fn the_embedded_corpus_matches_the_folder() {
     for folder in [
         "cases", "clauses", "paths", "profiles", "records", "targets",
