@@ -89,6 +89,21 @@ async fn an_invalid_write_that_both_accept_hides_no_later_row_and_a_red_can_be_a
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_server_error_of_both_hides_no_later_row_and_each_lost_check_is_an_entry() {
+    fn crashes(request: &Value) -> Option<(u16, Value)> {
+        (request["UpdateExpression"] == "REMOVE seq[a]").then(|| (500, json!({})))
+    }
+    let old: Habit = |_, request, _| crashes(request);
+    let both: Habit = |_, request, _| {
+        crashes(request).or(accepts(request, &["SET num = size(txt)", "REMOVE pk"]))
+    };
+    let text = gate([old, both], "--case item/invalid-expressions-update", 1).await;
+    assert!(text.starts_with("WORSE: 2 worse"), "{text}");
+    let title = "got worse: UpdateItem succeeds instead of ValidationException: One or more parameter values";
+    assert!(text.contains(title), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn what_an_accepted_invalid_write_has_done_spoils_no_later_row() {
     // The repair rejects it, and has the further defect.
     let destroys: Habit = |_, request, _| {

@@ -85,8 +85,8 @@ pub struct Job {
 /// Why a run has not come to the end of its case.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Ending {
-    /// The service has accepted the invalid request at this position.
-    Accepted(String),
+    /// The invalid request at this position was accepted, or has got a server error.
+    NotRejected(String),
     /// A transient status was over before it could be tested. That depends on latency.
     StatusMissed,
     /// A time-out, a throttle or a broken connection.

@@ -59,6 +59,11 @@ impl Comparison {
         for (standing, entries) in self.passing() {
             for entry in entries.iter().take(ENTRIES_MAX) {
                 lines.line(standing.label(), &entry.outline());
+                if let (Standing::LeftOut, [], Some((count, why))) =
+                    (standing, entry.cases.as_slice(), entry.facts.first())
+                {
+                    lines.line("", &format!("{count}: {why}"));
+                }
                 // It passes, but this place was right before.
                 if let (Standing::Different, Some(sides)) = (standing, &entry.sides) {
                     lines.line(

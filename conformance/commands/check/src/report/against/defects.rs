@@ -18,6 +18,8 @@ use crate::words;
 const SHOWN_CHARS_MAX: usize = 420;
 /// How many words of an error's message tell it from others. Its end often quotes the request.
 const MESSAGE_WORDS: usize = 14;
+/// The length limit of a message in a title, in characters.
+const TITLE_MESSAGE_CHARS_MAX: usize = 120;
 /// How many further steps of its case an entry names.
 const STEPS_MAX: usize = 3;
 
@@ -26,6 +28,8 @@ const STEPS_MAX: usize = 3;
 enum Cause {
     /// A valid request of any operation is rejected with these words.
     Message(String),
+    /// An invalid request of any operation is accepted, which the other build rejects with these words.
+    Unchecked(String),
     /// The response of any operation is wrong at this pointer.
     Member(String),
     /// A title, and a clause if that title fits the defects of many.
@@ -38,19 +42,31 @@ struct Example<'a> {
     finding: Finding,
 }
 
+/// What tells a message from others.
+fn gist(message: &str) -> String {
+    // What follows a colon and is no sentence quotes the request, and a count of errors or "Invalid X" only introduces one.
+    let sentences = message
+        .split(": ")
+        .filter(|it| it.contains(' ') && !it.ends_with("Expression") && !it.ends_with(" detected"));
+    let words = sentences.flat_map(|it| it.split([' ', ';', '.']));
+    let plain = words.filter(|it| !it.is_empty() && it.chars().all(char::is_alphabetic));
+    String::from_iter(plain.take(MESSAGE_WORDS))
+}
+
 impl Example<'_> {
+    /// The message with which the other build rejects the invalid request that this one accepts.
+    fn lost_check(&self) -> Option<&str> {
+        let [_, other] = self.sighting.sides();
+        let (status, body) = other.run.trail.responses.get(&self.finding.step.position)?;
+        let message = body.get("message").or(body.get("Message"))?.as_str();
+        message.filter(|_| *status == 400 && self.finding.is_wrong_acceptance())
+    }
+
     fn cause(&self) -> Cause {
         let finding = &self.finding;
         let message = finding.got.reply().and_then(|it| it.message.as_deref());
-        // What follows a colon and is no sentence quotes the request.
-        let sentences = message
-            .into_iter()
-            .flat_map(|it| it.split(": "))
-            .filter(|it| it.contains(' '));
-        let plain = sentences
-            .flat_map(|it| it.split(' '))
-            .filter(|it| it.chars().all(char::is_alphabetic));
-        let message = String::from_iter(plain.take(MESSAGE_WORDS));
+        let message = gist(message.unwrap_or_default());
+        let lost_check = gist(self.lost_check().unwrap_or_default());
         let is_of_any_rule = finding.is_wrong_acceptance()
             || finding.place == Place::Message
             || (finding.shows_wrong_items()
@@ -61,6 +77,7 @@ impl Example<'_> {
             .filter(|it| !it.is_empty() && !it.ends_with("Status"))
         {
             _ if finding.is_wrong_rejection() && !message.is_empty() => Cause::Message(message),
+            _ if !lost_check.is_empty() => Cause::Unchecked(lost_check),
             Some(pointer) if finding.tier() != Some(Tier::Data) => Cause::Member(pointer),
             _ => Cause::Title(
                 self.title(),
@@ -76,14 +93,22 @@ impl Example<'_> {
             (Some(Insight::FailedImport { .. }), Some(Tier::Behaviour)) => {
                 format!("import: {cause}")
             }
-            _ => cause,
+            _ => match self.lost_check() {
+                Some(message) => {
+                    let message = mask_volatile(&words::plain_names(message));
+                    format!("{cause}: {}", shortened(&message, TITLE_MESSAGE_CHARS_MAX))
+                }
+                None => cause,
+            },
         }
     }
 
-    /// The example in one line.
-    fn outline(&self) -> (String, String) {
+    /// The example in one line, below an entry about the case `id`.
+    fn outline(&self, id: &str) -> (String, String) {
+        let case = (self.case.id != id).then(|| format!("{}, ", self.case.id));
         let text = format!(
-            "{}: {}",
+            "{}{}: {}",
+            case.unwrap_or_default(),
             words::step(&self.finding),
             words::difference(&self.finding)
         );
@@ -111,12 +136,13 @@ impl Example<'_> {
     }
 
     /// Less is plainer.
-    fn intricacy(&self) -> (bool, usize, &str) {
+    fn intricacy(&self) -> (bool, usize, &str, Option<usize>) {
         let is_generated = self.case.has_generated_data() || self.case.is_story();
         (
             is_generated,
             flattened(&self.case.steps).len(),
             &self.case.id,
+            self.finding.step.index.or(Some(usize::MAX)),
         )
     }
 }
@@ -172,14 +198,22 @@ impl Sources<'_> {
                 let has_it = |it: &&mut Entry| {
                     it.cases.first() == ids.first() && ids.iter().all(|id| it.cases.contains(id))
                 };
-                if let Some(whole) = entries.iter_mut().skip(start).find(has_it) {
-                    whole.facts.push(first.outline());
+                let is_own_rule = matches!(cause, Cause::Unchecked(_));
+                if let Some(whole) = entries
+                    .iter_mut()
+                    .skip(start)
+                    .find(has_it)
+                    .filter(|_| !is_own_rule)
+                {
+                    whole.facts.push(first.outline(&first.case.id));
                     continue;
                 }
                 let mut entry = self.entry(Entry::new(standing, first.title()), &examples);
                 let mut titles = BTreeSet::from([first.title()]);
                 let others = examples.iter().filter(|it| titles.insert(it.title()));
-                entry.facts.extend(others.map(Example::outline));
+                entry
+                    .facts
+                    .extend(others.map(|it| it.outline(&first.case.id)));
                 let needs_all =
                     |it: &Example<'_>| self.suspects.trial.needs_whole_run(&it.sighting.suspect());
                 if standing <= Standing::Undecided && (erratic.contains(&cause) || needs_all(first))

@@ -1,4 +1,4 @@
-//! Beside a baseline, an invalid request that both builds accept must not hide the rest of its case.
+//! Beside a baseline, an invalid request that both builds accept, or answer with a server error, must not hide the rest of its case.
 //!
 //! That request may have changed anything. So the case starts again under new names, and leaves it out, which gives the state
 //! that a rejection would have left. The verdict stays that of the first attempt, and only its trail grows.
@@ -15,7 +15,7 @@ use crate::verdict::trail::Ending;
 /// How many requests one case may leave out.
 const OMITTED_MAX: usize = 100;
 
-/// Runs a case, and then what an accepted invalid request has kept it from.
+/// Runs a case, and then what an invalid request has kept it from.
 pub(super) async fn run(
     target: &dyn Target,
     case: &Case,
@@ -29,7 +29,7 @@ pub(super) async fn run(
         target, case, number, options, slot, tape, &omitted,
     ))
     .await?;
-    while let Some(Ending::Accepted(position)) = &first.trail.ending
+    while let Some(Ending::NotRejected(position)) = &first.trail.ending
         && options.shared.is_beside_baseline
         && omitted.len() < OMITTED_MAX
         && !is_last(case, position)

@@ -12,9 +12,9 @@ use super::continuation::{
     bound_variables, can_continue_after, is_poll, is_read, operation, requested_backups,
 };
 use super::step::{kind_of, writes};
-use crate::case::Step;
 use crate::case::paths::compares_data;
 use crate::case::paths::flattened;
+use crate::case::{CallStep, Step};
 use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepId, Verdict, Wanted};
 use crate::pattern::Difference;
 use crate::released::{Failure, finding_of};
@@ -104,12 +104,15 @@ impl Session<'_> {
             .map(|it| words::cause(it));
         let items_not_read =
             compares_data(step) && findings.iter().any(|it| it.is_wrong_status_or_error());
-        let is_accepted = !continues
-            && matches!(step, Step::Call(it) if it.until.is_none() && it.bind.is_empty())
-            && findings.iter().any(|it| it.is_wrong_acceptance());
-        if is_accepted {
+        let is_invalid = |call: &CallStep| {
+            call.expect.iter().any(|it| it.wants_error())
+                || findings.iter().any(|it| it.is_wrong_acceptance())
+        };
+        if !continues
+            && matches!(step, Step::Call(it) if it.until.is_none() && it.bind.is_empty() && is_invalid(it))
+        {
             self.note_checked();
-            self.trail.ending = Some(Ending::Accepted(self.step_id().position));
+            self.trail.ending = Some(Ending::NotRejected(self.step_id().position));
         }
         if continues {
             let requested = self.last_exchange.as_ref().and_then(requested_backups);
