@@ -274,11 +274,13 @@ impl<'a> Check<'a> {
         let shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
         let shared = shared.with_started_service(setup.started.is_some());
         let shared = shared.with_replacements(self.replacements());
-        options.shared = Arc::new(shared.with_recorder(recorder.clone()));
+        let shared = shared.in_smoke(self.selection.smoke.is_some());
 
         // Expectations and recordings are about every case, and not only about the table of paths.
         let is_first_look =
             self.selection.smoke.is_some() && !self.output.has_expectations && recorder.is_none();
+        let shared = shared.for_first_look(is_first_look);
+        options.shared = Arc::new(shared.with_recorder(recorder.clone()));
         // Each of its cases has run alone anyway, so only a server error or a lost connection is worth a second run.
         if is_first_look && movable_clock && setup.started.is_some() {
             (options.policy, options.expecting) = (None, None);

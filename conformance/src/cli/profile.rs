@@ -129,7 +129,7 @@ pub(super) fn left_out_by_smoke(
     let is_left_out = |case: &&Case| whole.includes(case) && !selection.includes(case);
     let outside_count = corpus.cases.iter().filter(is_left_out).count();
     let parts = [
-        (outside_count, "(errors, settings, expiry, more data)"),
+        (outside_count, "(errors, settings, real timers, more data)"),
         (
             spared_count.saturating_sub(replaced_count),
             "of paths that were already wrong",

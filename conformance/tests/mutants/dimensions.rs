@@ -34,6 +34,13 @@ fn slips_of_the_log() -> Vec<Slip> {
         let indexes = model.describe_table(table).list("/GlobalSecondaryIndexes");
         indexes.is_empty().then_some(call)
     });
+    let ends_at_capacity = mutant("log-ends-at-other-capacity", "").tells_history(|model, call| {
+        let name = model.recall("tables").list("").remove(0);
+        let table = model.describe_table(name);
+        let is_resized = table["ProvisionedThroughput"]["ReadCapacityUnits"] == 100;
+        (!(is_write(&call) && is_resized && table["GlobalSecondaryIndexes"].is_null()))
+            .then_some(call)
+    });
     let restarts = mutant("log-starts-again-at-a-new-period", "").tells_history(|model, call| {
         if call.body["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"].is_number() {
             model.update_pitr(call.table_name(), false);
@@ -78,6 +85,12 @@ fn slips_of_the_log() -> Vec<Slip> {
             "data-pitr/story-changes",
             PointInTime,
             "after an index was added",
+        ),
+        (
+            ends_at_capacity,
+            "data-pitr/story-changes",
+            PointInTime,
+            "capacity",
         ),
         (
             restarts,
@@ -148,7 +161,7 @@ fn other_slips() -> Vec<Slip> {
     ]
 }
 
-fn screen(corpus: &Corpus, mutant: &Mutant, ids: &[&str]) -> String {
+pub fn screen(corpus: &Corpus, mutant: &Mutant, ids: &[&str]) -> String {
     let cases = Vec::from_iter(ids.iter().map(|id| control::case(corpus, id)));
     let report = evidence::report(corpus, &control::judge(mutant, &cases));
     terminal::of_run(
@@ -225,6 +238,7 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             assert_eq!(control::blamed_paths(&result), [path].into(), "{summary}");
             let whys = control::findings(&result)
                 .into_iter()
+                .filter(|it| words::names_cause(it))
                 .filter_map(words::insight);
             let whys = Vec::from_iter(whys);
             assert!(

@@ -1,7 +1,7 @@
 //! The runner gathers the evidence that blame needs, and the table of paths gives the true reason.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use libtest_mimic::Trial;
 use lookback_conformance::corpus::Corpus;
@@ -21,7 +21,7 @@ const STORY: &str = "data-backup/story-short";
 const BULK: &str = "data-backup/complete-when-active-large";
 
 /// Deletes the items of a table that `is_lost` selects by their position.
-fn delete(model: &mut Model, table: &str, is_lost: fn(usize) -> bool) {
+pub fn delete(model: &mut Model, table: &str, is_lost: fn(usize) -> bool) {
     let schema = model.describe_table(table).list("/KeySchema");
     let names = Vec::from_iter(schema.iter().map(|it| it.text("/AttributeName")));
     let items = model.items(table).into_iter().enumerate();
@@ -82,6 +82,111 @@ fn a_path_that_damages_its_source_is_blamed(corpus: &Corpus) {
     assert_blames_only(&result, RecoveryPath::Export);
     let insight = Insight::ChangedSource("ExportTableToPointInTime".to_owned());
     assert_eq!(findings(&result)[0].insight, Some(insight));
+}
+
+/// Each of these takes an item from the table, after a backup has had it.
+fn blame_follows_what_has_happened_between_two_readings(corpus: &Corpus) {
+    let while_idle = mutant("", "").handles(|model, call| {
+        let last_s = model.recall("last call").as_f64();
+        model.remember("last call", model.now_s());
+        if call.is("CreateBackup") {
+            model.remember("table", call.table_name());
+        } else if last_s.is_some_and(|it| model.now_s() - it > 86_400.0) {
+            let table = model.recall("table");
+            delete(model, table.text(""), |position| position == 0);
+        }
+        model.forward(&call)
+    });
+    let with_backup = mutant("", "").on("DeleteBackup").handles(|model, call| {
+        delete(
+            model,
+            call.backup_arn().split('/').nth(1).unwrap(),
+            |position| position == 0,
+        );
+        model.forward(&call)
+    });
+    let with_neighbour = mutant("", "").on("DeleteTable").handles(|model, call| {
+        if let Some(table) = call
+            .table_name()
+            .strip_suffix('2')
+            .filter(|it| it.ends_with("-t"))
+        {
+            delete(model, table, |position| position == 0);
+        }
+        model.forward(&call)
+    });
+    let of_backup = Blamed::Path(RecoveryPath::Backup);
+    for (service, id, expected) in [
+        (while_idle, "data-backup/story-long", Blamed::LiveTable),
+        (
+            with_backup,
+            "backup-delete/leaves-the-source-table-alone",
+            of_backup,
+        ),
+        (
+            with_neighbour,
+            "data-backup/story-removals",
+            Blamed::LiveTable,
+        ),
+    ] {
+        let result = judge(&service, &[case(corpus, id)]).remove(0);
+        // A step that reads a live table names no culprit but itself.
+        let mut blames = Vec::from_iter(findings(&result).iter().map(|it| it.blamed));
+        blames.retain(|it| *it != Blamed::Step || expected != Blamed::LiveTable);
+        blames.dedup();
+        assert_eq!(blames, [expected], "{}", summary(&result));
+    }
+}
+
+/// Makes the restores of SYSTEM backups lose an item, the first `count` times.
+fn system_restores_lose_an_item(count: usize) -> Mutant {
+    let struck_count = AtomicUsize::new(0);
+    mutant("", "").on("Scan").handles(move |model, call| {
+        let table = call.table_name();
+        let is_of_system = model
+            .restore_request(table)
+            .text("/BackupArn")
+            .ends_with("-00000000");
+        let is_first_scan = model.memory.insert(table.to_owned(), Value::Null).is_none();
+        if is_of_system && is_first_scan && struck_count.fetch_add(1, Ordering::Relaxed) < count {
+            delete(model, table, |position| position == 0);
+        }
+        model.forward(&call)
+    })
+}
+
+fn a_comparison_counts_in_the_row_of_its_own_path(corpus: &Corpus) {
+    let stories =
+        ["data-pitr/story-short", "data-system-backup/story-short"].map(|id| case(corpus, id));
+    let right = runner::judge(|| runner::model(&crate::model::unmodified()), &stories);
+    for (id, count, expected) in [
+        (
+            "data-chain/a-minute-after-a-backup-numbers",
+            usize::MAX,
+            "wrong data",
+        ),
+        ("data-pitr/shared-table-large", 1, "not judged"),
+    ] {
+        let mut results = judge(&system_restores_lose_an_item(count), &[case(corpus, id)]);
+        results.extend(right.clone());
+        assert_eq!(cell(corpus, &results, "SYSTEM backup"), expected);
+        assert_eq!(
+            cell(corpus, &results, "point in time"),
+            "right data, in part"
+        );
+    }
+}
+
+fn a_first_look_says_whether_a_loss_repeats(corpus: &Corpus) {
+    for (count, says_so) in [(1, true), (usize::MAX, false)] {
+        let story = case(corpus, "data-system-backup/story-short");
+        let result = runner::judge_at_first_look(&system_restores_lose_an_item(count), story);
+        assert_blames_only(&result, RecoveryPath::SystemBackup);
+        assert_eq!(
+            (findings(&result).len(), result.reason.is_some()),
+            (1, says_so)
+        );
+    }
 }
 
 fn a_scan_that_ends_early_hides_no_loss(corpus: &Corpus) {
@@ -327,7 +432,13 @@ fn explore_blames_the_restore_of_a_table_that_is_used_on(_: &Corpus) {
 
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     type Check = fn(&Corpus);
-    let checks: [(&str, Check); 13] = [
+    let checks: [(&str, Check); 16] = [
+        (
+            "between-readings",
+            blame_follows_what_has_happened_between_two_readings,
+        ),
+        ("own-row", a_comparison_counts_in_the_row_of_its_own_path),
+        ("repetition", a_first_look_says_whether_a_loss_repeats),
         ("damaged-source", a_path_that_damages_its_source_is_blamed),
         ("short-scan", a_scan_that_ends_early_hides_no_loss),
         ("varying-value", a_value_that_varies_is_no_fault_of_a_path),

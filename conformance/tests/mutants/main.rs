@@ -11,6 +11,7 @@
 //! - [`data`]: defects in restored, exported and imported items, for the cases with generated data;
 //! - [`control`]: a defect of the live table is never blamed on a path, and hides none of a path;
 //! - [`evidence`]: the runner gathers what blame needs, and the table of paths gives the true reason;
+//! - [`events`]: each event of a story about survival can fail it;
 //! - [`gate`]: what expectations make of a mutant;
 //! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
 //! - [`smoke`]: computes the cases of `check --profile smoke` from the mutants;
@@ -42,6 +43,7 @@ mod data;
 mod dimensions;
 mod dropped_settings;
 mod errors;
+mod events;
 mod evidence;
 mod export_files;
 mod exports;
@@ -182,6 +184,7 @@ fn main() {
     trials.extend(blame::trials());
     trials.extend(control::trials(whole_corpus));
     trials.extend(evidence::trials(whole_corpus));
+    trials.extend(events::trials(whole_corpus));
     trials.extend(stories::trials(whole_corpus));
     trials.extend(tour::trials());
     trials.extend(dimensions::trials(whole_corpus));

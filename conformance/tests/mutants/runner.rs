@@ -5,7 +5,9 @@ use std::sync::atomic::Ordering;
 
 use lookback_conformance::case::{Case, Need};
 use lookback_conformance::cli::args::{CheckArgs, Profile};
-use lookback_conformance::run::{CaseResult, CaseRun, Options, Verdict, judge_many, run_many};
+use lookback_conformance::run::{
+    CaseResult, CaseRun, Options, Shared, Verdict, judge_many, run_many,
+};
 use lookback_conformance::target::model::Model as ModelTarget;
 use lookback_conformance::target::{Identities, Target, reference};
 use lookback_reference::Settings;
@@ -13,7 +15,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use crate::hooks::modified_target::ModifiedTarget;
 use crate::model::{Behaviour, mutated_backend, unmodified};
-use crate::mutant::Layer;
+use crate::mutant::{Layer, Mutant};
 
 /// Runs cases on the mutant that `layer` defines. Each case gets a new service, except over HTTP, where they share one.
 pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseRun> {
@@ -92,6 +94,20 @@ pub fn judge(target: impl Fn() -> Arc<dyn Target>, cases: &[&Case]) -> Vec<CaseR
     runtime()
         .block_on(judge_many(target, cases, 1, &options, |_| {}))
         .unwrap()
+}
+
+/// Runs one case on a mutant of the model, as a smoke run without expectations does.
+pub fn judge_at_first_look(mutant: &Mutant, case: &Case) -> CaseResult {
+    let Layer::Model(behaviour) = &mutant.layer else {
+        panic!("not a mutant of the model");
+    };
+    let options = Options {
+        shared: Arc::new(Shared::default().for_first_look(true)),
+        ..options()
+    };
+    let cases = [case];
+    let results = judge_many(|| model(behaviour), &cases, 1, &options, |_| {});
+    runtime().block_on(results).unwrap().remove(0)
 }
 
 /// Runs one case on a target.

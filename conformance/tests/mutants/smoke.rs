@@ -70,17 +70,17 @@ fn quick() -> CheckArgs {
     }
 }
 
-/// Whether a case may be in the profile: it is quick, and waits for no real timer.
+/// Whether a case may be in the profile: it is quick, and waits for no real timer, or may end where one would be needed.
 fn is_eligible(case: &Case) -> bool {
-    quick().has_time_for(case, true) && !case.waits_for_expiry() && case.unspecified.is_none()
+    let needs_timer = case.waits_for_expiry() && case.dimension() != Some(Dimension::TimeToLive);
+    quick().has_time_for(case, true) && !needs_timer && case.unspecified.is_none()
 }
 
 /// Whether a case is in the profile beside the computed ones. It may be left out or unsupported, so no mutant depends on it.
 fn is_further(case: &Case) -> bool {
-    let dimension = Dimension::of_story(&case.id).filter(|_| case.capability() != "data-chain");
     case.replaces().next().is_some()
         || case.id == "backup-create/same-name-keeps-both-backups"
-        || dimension.is_some_and(|it| !matches!(it, Dimension::Writes | Dimension::Age))
+        || case.dimension().is_some_and(Dimension::is_further)
 }
 
 /// Whether the quick profile runs a case to its end without a movable clock.

@@ -223,8 +223,8 @@ impl MutantBuilder {
                 let target = call.text("TargetTableName");
                 return model.forward(&for_history.with("TargetTableName", target));
             }
-            let is_told =
-                call.is(WRITES) || call.is("CreateTable DeleteTable UpdateContinuousBackups");
+            let is_told = call.is(WRITES)
+                || call.is("CreateTable DeleteTable UpdateContinuousBackups UpdateTimeToLive");
             if is_told
                 && for_history.raw != call.raw
                 && let Some(mut told) = slip(model, for_history)

@@ -4,19 +4,28 @@
 //! - `keys` and `hard_keys` generate the combinations, and `writes` and `statements` their requests;
 //! - `teller` and `recoveries` turn a plot into the steps of a case, and keep track of what each table holds;
 //! - `plots` and `imports` are the first stories of each path;
-//! - `dimensions` and `hurried` are the plots that `crossing` tells on every path;
-//! - `explain` finds what wrong items have in common.
+//! - `dimensions`, `hurried`, `removals`, `expiry` and `overlap` are the plots that `crossing` tells on every path, and `refusals`
+//!   those of the paths that make a table;
+//! - `survivors` compares all that is left after an event, and `agreement` a copy with itself;
+//! - `explain` finds what wrong items have in common, and `chance` whether that is more than an accident.
 
+mod agreement;
+mod chance;
 mod crossing;
 mod dimensions;
+mod expiry;
 mod explain;
 mod hard_keys;
 mod hurried;
 mod imports;
 mod keys;
+mod overlap;
 mod plots;
 mod recoveries;
+mod refusals;
+mod removals;
 mod statements;
+mod survivors;
 mod teller;
 #[cfg(test)]
 mod tests;
@@ -34,6 +43,13 @@ use teller::Teller;
 /// Writes an item in DynamoDB JSON as a line of Ion, without its line feed. This crate does not know that format.
 pub type IonLine = fn(&Value) -> String;
 
+/// The member of a story's case that says, for the position of a call, how many of the writes after it overlap with it.
+#[doc(hidden)]
+pub const MEANWHILE: &str = "meanwhile";
+/// `"are": [{"$itself": true}]` compares a table or an index with the Scan of that table.
+#[doc(hidden)]
+pub const ITSELF: &str = "$itself";
+
 type Plot = Box<dyn Fn(IonLine) -> Teller + Send + Sync>;
 
 static STORIES: LazyLock<Vec<(String, Plot)>> = LazyLock::new(|| {
@@ -49,15 +65,18 @@ static STORIES: LazyLock<Vec<(String, Plot)>> = LazyLock::new(|| {
 
 type Named<Argument> = (&'static str, fn(Argument) -> Teller);
 
-const OF_EVERY_PATH: [Named<Path>; 5] = [
+const OF_EVERY_PATH: [Named<Path>; 8] = [
     ("keys", dimensions::keys),
     ("restored", dimensions::restored),
     ("imported", dimensions::imported),
     ("changes", dimensions::changes),
     ("hurried", hurried::plot),
+    ("removals", removals::plot),
+    ("time-to-live", expiry::plot),
+    ("overlap", overlap::plot),
 ];
 
-const OF_ONE_PATH: [Named<IonLine>; 18] = [
+const OF_ONE_PATH: [Named<IonLine>; 23] = [
     ("backup-short", |_| plots::backup_short()),
     ("backup-long", |_| plots::backup_long()),
     ("system-backup-short", |_| plots::system_backup_short()),
@@ -76,6 +95,13 @@ const OF_ONE_PATH: [Named<IonLine>; 18] = [
     ("import-csv", imports::csv),
     ("import-zstd", imports::zstd),
     ("import-keys", |_| dimensions::import_keys()),
+    ("import-duplicates", |_| imports::duplicates()),
+    ("backup-refusals", |_| refusals::of_restores(Path::Backup)),
+    ("point-in-time-refusals", |_| {
+        refusals::of_restores(Path::PointInTime)
+    }),
+    ("system-backup-refusals", |_| refusals::of_system_backup()),
+    ("import-refusals", |_| refusals::of_import()),
 ];
 
 /// The name of every story.
@@ -83,7 +109,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     STORIES.iter().map(|(name, _)| name.as_str())
 }
 
-/// The members `tables`, `buckets`, `needs` and `steps` of the case that tells a story. `None` if there is no such story.
+/// The members `tables`, `buckets`, `needs`, `meanwhile` and `steps` of the case that tells a story. `None` if there is no such story.
 pub fn case_members(name: &str, ion_line: IonLine) -> Option<Map<String, Value>> {
     let (_, plot) = STORIES.iter().find(|(known, _)| known == name)?;
     Some(plot(ion_line).into_case_members())

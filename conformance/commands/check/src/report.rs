@@ -317,6 +317,7 @@ fn case_report(
         failure: run.failure,
         changes,
         records: evidence::record_lines(corpus, &case.records),
+        dimension: case.dimension(),
     })
 }
 

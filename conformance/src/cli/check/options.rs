@@ -288,6 +288,7 @@ impl CheckArgs {
         let lacks = UnsupportedCapabilities::declare(&self.lacks, &corpus.cases);
         let shared = Shared::with_unsupported(lacks.map_err(CommandError)?)
             .with_started_service(setup.started.is_some())
+            .in_smoke(self.is_smoke())
             .beside_baseline(self.against.name().is_some());
         Ok(Options {
             wait_s_max: self.wait_s_max(),

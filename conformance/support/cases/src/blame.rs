@@ -10,7 +10,7 @@
 //! | an import of uploaded files, a copy that was written to | a twin | [`trace`] |
 //! | an index, a Query, a lookup | the same read of a twin | [`reads`] |
 //! | an export that has to match a pattern, or an earlier read | none: the live table has to be right | [`indirect`] |
-//! | the source, after a path has had it | the same table before | [`source`] |
+//! | a table, after a path has had it, or after a wait or a removal | the same table before | [`source`] |
 //!
 //! [`strength`] finds the clause that a finding breaks, and how well that is supported.
 

@@ -50,7 +50,7 @@ pub struct Finding {
     /// The status and body of the response to that request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub response: Option<String>,
-    /// The last lines that a started service has printed during the case. Only the first finding of a case has them.
+    /// The last lines that a started service has printed during the step. Only the first finding of a step has them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub printed: Vec<String>,
     /// The first of the items that this finding counts. Reports leave them out.
@@ -211,7 +211,7 @@ pub enum Insight {
     UnreadableFile(String),
     /// The first line of the file manifest that names no data file.
     UnreadableManifest(String),
-    /// The source of a path has other items than before this operation.
+    /// The source of a path, or another table that nothing has written to, has other items than before this operation.
     ChangedSource(String),
     /// The export has no file manifest, so that the files of other exports were read too.
     NoManifest,

@@ -3,10 +3,12 @@
 //! - [`response`]: a response against an expectation;
 //! - [`listed`]: items and records against the lists of a step;
 //! - [`generated`] and [`export`]: a read and an export against a dataset, with the [`allowed_versions`] of recent writes;
+//! - [`agreement`]: an index against the Scan of its table;
 //! - [`export_content`]: the lines of an export's data files;
 //! - [`wrong`]: the result of comparing items, which keeps each wrong one so that it can be blamed;
 //! - [`insight`]: what those have in common, and [`parts`]: each thing that is wrong with them.
 
+pub mod agreement;
 pub mod allowed_versions;
 pub mod export;
 pub mod export_content;

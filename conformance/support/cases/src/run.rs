@@ -120,6 +120,10 @@ pub struct Shared {
     recorder: Option<Arc<Recorder>>,
     /// See [`Self::beside_baseline`].
     is_beside_baseline: bool,
+    /// See [`Self::in_smoke`].
+    is_smoke: bool,
+    /// See [`Self::for_first_look`].
+    is_first_look: bool,
     /// How many processes of a started service have ended by themselves.
     crashes: AtomicUsize,
     /// The cases that may be left out, each with those that replace it together.
@@ -172,6 +176,23 @@ impl Shared {
     pub fn beside_baseline(self, is_beside_baseline: bool) -> Self {
         Self {
             is_beside_baseline,
+            ..self
+        }
+    }
+
+    /// Says whether the run is of the smoke profile, which waits for no real timer to delete expired items.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_smoke(self, is_smoke: bool) -> Self {
+        Self { is_smoke, ..self }
+    }
+
+    /// Says whether no file and no other build is compared with the results. Wrong items without a reason then get a second attempt.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_first_look(self, is_first_look: bool) -> Self {
+        Self {
+            is_first_look,
             ..self
         }
     }

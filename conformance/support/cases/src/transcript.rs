@@ -4,10 +4,12 @@
 //! - [`requests`]: which of them each backup, copy and export is of;
 //! - [`writes`]: what the writes have asked for each key;
 //! - [`readings`]: when a table is read, and the [`control`] that this gives;
+//! - [`bystanders`]: the tables that a wait, a removal or a refused request has to leave alone;
 //! - [`twin`]: the requests that give a new live table the history of another.
 //!
 //! It follows from the requests of the case and from when they were sent, and not from what the service says of its copies.
 
+pub mod bystanders;
 pub mod control;
 pub mod filter;
 pub mod readings;
@@ -104,6 +106,8 @@ struct Span {
 pub struct Transcript {
     /// Whether each state is read before it is handed to a path. Otherwise a reading may show what the path has done to it.
     pub reads_first: bool,
+    /// False in the replay of a release that did not read [`bystanders`].
+    pub reads_bystanders: bool,
     tables: Vec<Table>,
     /// For each ARN, every state for which the service has returned it. A correct service returns it for one.
     backups: BTreeMap<String, Vec<State>>,
@@ -118,6 +122,7 @@ impl Transcript {
     pub fn new(other_region: &str, reads_first: bool) -> Self {
         Self {
             reads_first,
+            reads_bystanders: true,
             other_region: format!(":{other_region}:"),
             ..Self::default()
         }

@@ -256,7 +256,7 @@ fn insight_words(insight: &Insight) -> String {
         Insight::NoDataFile => "the export is COMPLETED, but has written no data file".to_owned(),
         Insight::UnreadableFile(why) => format!("a data file cannot be read: {why}"),
         Insight::UnreadableManifest(line) => format!("this line of manifest-files.json is no object with a dataFileS3Key: {line}"),
-        Insight::ChangedSource(operation) => format!("the source table had other items before {operation}, and nothing has written to it since"),
+        Insight::ChangedSource(operation) => format!("the table had other items before the step {operation}, and nothing has written to it since"),
         Insight::NoManifest => {
             "manifest-files.json is missing, so the data files of every export under this prefix were read".to_owned()
         }
@@ -381,7 +381,7 @@ pub fn cause(finding: &Finding) -> String {
             format!("{culprit}: a file manifest that cannot be read")
         }
         _ if matches!(finding.insight, Some(Insight::ChangedSource(_))) => {
-            format!("{culprit}: it changes its source table")
+            format!("{culprit}: items change without a write")
         }
         (Wanted::ScannedItems, _) => format!("{culprit}: a valid Scan is rejected with {got}"),
         (Wanted::ReadableFiles, _) => format!("{culprit}: {got}"),

@@ -11,8 +11,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 /// The members of a case or a step that do not decide which responses it accepts.
-const REMARKS: [&str; 8] = [
-    "$schema", "title", "why", "note", "clauses", "records", "quick", "replaces",
+const REMARKS: [&str; 9] = [
+    "$schema",
+    "title",
+    "why",
+    "note",
+    "clauses",
+    "records",
+    "quick",
+    "replaces",
+    "dimension",
 ];
 
 #[derive(Serialize, Deserialize)]

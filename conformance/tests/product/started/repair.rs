@@ -36,6 +36,20 @@ fn a_server_error_shows_the_one_request_and_the_traceback_as_text() {
 }
 
 #[test]
+fn each_failing_step_shows_only_what_was_printed_during_it() {
+    let service = service::command("fails-on=ExecuteStatement;fails-on=DeleteBackup;");
+    let ran = run("check", &service, "--case data-backup/story-long");
+    let steps = Vec::from_iter(ran.out.split("\n  step ").skip(1));
+    for operation in ["ExecuteStatement", "DeleteBackup"] {
+        let traceback = format!("KeyError: {operation}");
+        let mut shown = steps.iter().filter(|it| it.contains(&traceback)).peekable();
+        assert!(shown.peek().is_some(), "{}", ran.out);
+        let is_own = |step: &&str| step.lines().next().unwrap().contains(operation);
+        assert!(shown.all(is_own), "{}", ran.out);
+    }
+}
+
+#[test]
 fn a_table_that_is_missing_is_explained_by_its_failed_import() {
     let options = "--case import/a-wrong-item-is-left-out-alone";
     let ran = run("check", &service::command("wrong-bucket"), options);

@@ -1,6 +1,6 @@
 //! Says what the wrong items of a dataset have in common: a size, a kind of value, or a position.
 //!
-//! A sentence is offered only if it fits every wrong item and no right one.
+//! A sentence is offered only if it fits every wrong item and no right one, and if chance is an unlikely explanation of that.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +14,16 @@ const SPACED_COUNT_MIN: usize = 3;
 const SIZE_BYTES_MIN: usize = 1000;
 const DEPTH_MIN: usize = 3;
 const ELEMENTS_MIN: usize = 20;
+
+/// One in this many reasons may be an accident.
+const ODDS_MIN: f64 = 20.0;
+
+/// Whether wrong items that are drawn at random would often be exactly those of one of so many sentences.
+fn may_be_chance(sentence_count: usize, wrong_count: usize, right_count: usize) -> bool {
+    let factors = (1..=wrong_count.min(right_count))
+        .map(|it| (wrong_count.max(right_count) + it) as f64 / it as f64);
+    factors.product::<f64>() < ODDS_MIN * sentence_count as f64
+}
 
 type IsOfKind = fn(&AttributeValue) -> bool;
 
@@ -93,8 +103,10 @@ fn by_content(wrong: &[&Item], right: &[&Item]) -> Option<String> {
         wrong.iter().all(holds) && !right.iter().any(holds)
     });
     let kinds = kinds.map(|(name, _)| format!("hold {name}"));
-    let facts = Vec::from_iter(limits.into_iter().flatten().chain(kinds));
-    (!facts.is_empty()).then(|| facts.join(" and "))
+    let facts = Vec::from_iter(limits.iter().flatten().cloned().chain(kinds));
+    // A measure has a largest item in any data, while few kinds of value are in exactly so many items.
+    let is_accident = || may_be_chance(limits.len(), wrong.len(), right.len());
+    (!facts.is_empty() && !is_accident()).then(|| facts.join(" and "))
 }
 
 /// The same by the positions of the items in an `order`.
@@ -108,6 +120,8 @@ fn by_position(wrong: &BTreeSet<usize>, right: &BTreeSet<usize>, order: &str) ->
         && wrong.iter().all(is_on_step)
         && !right.range(first..last).any(is_on_step);
     match right.range(first..last).next() {
+        // Each of two orders has two ends.
+        _ if may_be_chance(4, wrong.len(), right.len()) => None,
         None if right.last() < Some(&first) => {
             Some(format!("come after the first {first} {order}"))
         }
@@ -192,6 +206,16 @@ mod tests {
             many.common_to(&lost.map(|it| it.0).collect()).unwrap(),
             "are one in every 100 of the writes"
         );
+    }
+
+    #[test]
+    fn one_wrong_item_among_few_has_no_reason() {
+        let few = loaded(Kind::Large);
+        let count = few.contents().items().count();
+        assert!(count < 60, "{count}");
+        for wrong in 0..count {
+            assert_eq!(common(&few, |it, _| it == wrong), None);
+        }
     }
 
     #[test]

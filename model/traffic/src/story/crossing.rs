@@ -26,7 +26,7 @@ impl Path {
     ];
 
     /// What is asked for, given the end of "an instant ...".
-    fn subject(self, label: &str) -> String {
+    pub fn subject(self, label: &str) -> String {
         match self {
             Self::Backup => format!("the restore of a backup {label}"),
             Self::SystemBackup => format!("the restore of a SYSTEM backup {label}"),
@@ -38,9 +38,10 @@ impl Path {
 }
 
 /// A state that has to come back.
-struct Mark {
-    kept: Kept,
-    label: &'static str,
+#[derive(Clone)]
+pub(super) struct Mark {
+    pub kept: Kept,
+    pub label: &'static str,
     /// For an incremental export, the start of its period.
     since: Option<Kept>,
 }
@@ -52,7 +53,7 @@ pub(super) struct Crossing {
     /// The variable with the table's ARN.
     arn: &'static str,
     /// The marks that have not come back yet.
-    marks: Vec<Mark>,
+    pub marks: Vec<Mark>,
     period_start: Option<Kept>,
     name_count: usize,
 }
@@ -86,7 +87,7 @@ impl Crossing {
         self.teller.tell(when, &self.table);
     }
 
-    fn next_name(&mut self, stem: &str) -> String {
+    pub fn next_name(&mut self, stem: &str) -> String {
         self.name_count += 1;
         format!("{stem}{}", self.name_count)
     }
@@ -145,23 +146,29 @@ impl Crossing {
         Some(&mark?.kept)
     }
 
-    /// Brings back the marks so far. The latest comes first, so the first that fails says since when the past is damaged.
+    /// Brings back the marks so far.
     pub fn recover(&mut self) {
         let marks = std::mem::take(&mut self.marks);
+        self.bring_back(marks, "");
+    }
+
+    /// Brings back these marks, with `occasion` at the end of each subject. The latest comes first, so the first that fails says
+    /// since when the past is damaged. Returns the name of each restored table, or the ARN of each export, in that order.
+    pub fn bring_back(&mut self, marks: Vec<Mark>, occasion: &str) -> Vec<String> {
         if self.path != Path::Backup && !marks.is_empty() {
             self.teller.wait_for_lag();
         }
-        let mut exports = Vec::new();
+        let (mut names, mut exports) = (Vec::new(), Vec::new());
         for Mark { kept, label, since } in marks.into_iter().rev() {
-            let (name, subject) = (self.next_name("copy"), self.path.subject(label));
+            let (name, subject) = (self.next_name("copy"), self.path.subject(label) + occasion);
             let it = &mut self.teller;
             let (members, mut comparison) = match (self.path, since) {
                 (Path::Backup | Path::SystemBackup, _) => {
-                    it.restore_backup(&kept, &name, &subject);
+                    names.push(it.restore_backup(&kept, &name, &subject));
                     continue;
                 }
                 (Path::PointInTime, _) => {
-                    it.restore_instant(&self.table, &kept, &name, &subject);
+                    names.push(it.restore_instant(&self.table, &kept, &name, &subject));
                     continue;
                 }
                 (_, Some(since)) => it.period(&since, &kept, None),
@@ -176,9 +183,10 @@ impl Crossing {
                 comparison,
             ));
         }
-        if !exports.is_empty() {
-            self.teller.exports(exports);
-        }
+        let started = self.teller.start_exports(exports);
+        names.extend(started.iter().map(|(arn, _)| arn.clone()));
+        self.teller.check_exports(started);
+        names
     }
 
     /// Brings back all that is left. For a SYSTEM backup that is the present state, `days` after the table's deletion.

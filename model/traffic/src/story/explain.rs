@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::STORIES;
+use super::chance::Pattern;
 use super::hard_keys::ANY_PART;
 use super::keys::{Action, HOLDINGS, Route, Twist};
 use super::teller::{Comparison, DAY_S, Teller, Write};
@@ -82,14 +83,14 @@ fn explain_in(
 
     let facts = (0..keys.len()).map(|key| (key, facts(teller, comparison, key)));
     // A key that has not been written yet cannot come back.
-    let mut facts: Facts = facts.filter(|(_, it)| !it.is_empty()).collect();
+    let facts: Facts = facts.filter(|(_, it)| !it.is_empty()).collect();
     // Of two keys that are taken for one, one may well come back right.
     let pair = |key: &usize| Some(teller.keys.get(*key)?.twin?.pair);
     let wrong_pairs = BTreeSet::from_iter(all.iter().filter_map(pair));
-    facts.retain(|key, _| {
-        all.contains(key) || !pair(key).is_some_and(|it| wrong_pairs.contains(&it))
-    });
-    let narrowest = |wrong, among| narrowest(wrong, among, wrong_pairs.len());
+    let is_partner =
+        |key: &usize| !all.contains(key) && pair(key).is_some_and(|it| wrong_pairs.contains(&it));
+    let partners = BTreeSet::from_iter(facts.keys().copied().filter(is_partner));
+    let narrowest = |wrong, among| narrowest(wrong, among, &partners, wrong_pairs.len());
     let (present, absent): (Facts, Facts) =
         (facts.clone().into_iter()).partition(|(key, _)| comparison.expected.contains_key(key));
     let kinds = [
@@ -134,6 +135,7 @@ fn explain_in(
     let calls = writes.filter(|it| it.key == example).flat_map(|write| {
         let steps = match write.way.route {
             Route::Import => write.import_steps.clone(),
+            Route::Expiry => Vec::new(),
             _ => vec![writes::step(write.way, &[(&write.table, &write.change)])],
         };
         steps.into_iter().map(|step| (write.when.1, step))
@@ -212,7 +214,10 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
         });
         let phrases = times.into_iter().flatten().chain(events).chain(how(last));
         facts.extend(phrases.map(|it| (verb, it)));
-        facts.extend(last.change.result.is_none().then_some(DELETED));
+        match last.way.route {
+            Route::Expiry => facts.insert(0, ("were deleted by their time to live", "")),
+            _ => facts.extend(last.change.result.is_none().then_some(DELETED)),
+        }
         facts.extend(losses(&accepted, start.map(|it| it.position)));
         if let Some(start) = start {
             let in_period = accepted.iter().filter(|(it, _)| *it >= start.position);
@@ -284,8 +289,14 @@ struct Group {
 }
 
 /// The smallest group around the wrong keys, with as few conditions as it takes. It has none if right keys meet them as often as
-/// wrong ones. Each of `pair_count` wrong pairs is evidence of its own.
-fn narrowest(wrong: &BTreeSet<usize>, among: &Facts, pair_count: usize) -> Group {
+/// wrong ones, or if chance would often give such a group. Each of `pair_count` wrong pairs is evidence of its own, and the right
+/// `partners` in them do not count.
+fn narrowest(
+    wrong: &BTreeSet<usize>,
+    among: &Facts,
+    partners: &BTreeSet<usize>,
+    pair_count: usize,
+) -> Group {
     let mut wrong_facts = wrong.iter().map(|key| among.get(key));
     let mut common = wrong_facts.next().flatten().cloned().unwrap_or_default();
     for facts in wrong_facts {
@@ -296,10 +307,17 @@ fn narrowest(wrong: &BTreeSet<usize>, among: &Facts, pair_count: usize) -> Group
         .iter()
         .take(if wrong.len() == 1 { HOLDINGS.len() } else { 1 });
     common.retain(|fact| accidents.clone().all(|it| it.fact != fact.0));
+    let members = |conditions: &[Fact]| {
+        let meets = |facts: &[Fact]| conditions.iter().all(|it| facts.contains(it));
+        Vec::from_iter(among.iter().filter(|it| meets(it.1)).map(|it| it.0))
+    };
     let group = |conditions: Vec<Fact>| {
-        let meets = |facts: &&Vec<Fact>| conditions.iter().all(|it| facts.contains(it));
+        let members = members(&conditions).into_iter();
         Group {
-            count: among.values().filter(meets).count().max(wrong.len()),
+            count: members
+                .filter(|it| !partners.contains(it))
+                .count()
+                .max(wrong.len()),
             wrong_count: wrong.len(),
             conditions,
         }
@@ -316,7 +334,15 @@ fn narrowest(wrong: &BTreeSet<usize>, among: &Facts, pair_count: usize) -> Group
     let groups = Vec::from_iter(choices.into_iter().map(group));
     let size = |it: &Group| (it.count, it.conditions.len());
     let best = groups.iter().min_by_key(|it| size(it));
-    let Some(best) = best.filter(|it| it.is_telling()) else {
+    let is_accident = |it: &Group| {
+        let pattern = Pattern {
+            wrong_count: wrong.len(),
+            group_count: members(&it.conditions).len(),
+            condition_count: it.conditions.len(),
+        };
+        pattern.may_be_chance(&Vec::from_iter(among.values().map(Vec::as_slice)))
+    };
+    let Some(best) = best.filter(|it| it.is_telling() && !is_accident(it)) else {
         return group(Vec::new());
     };
     // Other facts that select the same keys are mostly other words for one cause, but a kind of value is a second suspect.

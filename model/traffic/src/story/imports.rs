@@ -166,6 +166,61 @@ pub(super) fn import_prepared_items(teller: &mut Teller, when: When) -> String {
     await_import(teller, "imported")
 }
 
+/// Requests an import of another item for each key, under the name of the existing table `${case}-NAME`.
+pub(super) fn refuse_import(teller: &mut Teller, name: &str) {
+    let (source, object) = (Source::of(JSON, None), format!("{name}/in/a"));
+    teller.has_bucket = true;
+    let keys = teller.keys.iter();
+    let items =
+        Vec::from_iter(keys.map(|it| with(&it.attributes, json!({ "v": { "S": "refused" } }))));
+    teller.push(source.put(&object, &Vec::from_iter(&items), |_| String::new()));
+    let call = source.call(teller, name);
+    teller.push(with(
+        &call,
+        json!({ "bind": null, "expect": { "status": 400 } }),
+    ));
+}
+
+/// Either of two items with one key may win (IMPORT-014), but all reads of the table have to agree on the winner.
+pub(super) fn duplicates() -> Teller {
+    let mut teller = Teller::without_tables(SortKey::Number, &[]);
+    teller.add_indexes(false);
+    // The index key of each rival, if it has one, and whether the two are in one object.
+    let rivals = [
+        ("moved", [Some(1), Some(2)], true),
+        ("joined", [None, Some(3)], true),
+        ("left", [Some(4), None], true),
+        ("stayed", [Some(5), Some(5)], true),
+        ("moved-far", [Some(6), Some(7)], false),
+        ("joined-far", [None, Some(8)], false),
+        ("left-far", [Some(9), None], false),
+    ];
+    let (mut objects, mut keys, mut mixtures) = ([Vec::new(), Vec::new()], Vec::new(), Vec::new());
+    for (word, [first, second], is_near) in rivals {
+        let key = json!({ "pk": { "S": format!("twice/{word}") }, "sk": SortKey::Number.plain() });
+        let rival = |index_key: Option<u8>, name: &str| {
+            let v = index_key.map(|it| json!({ "N": it.to_string() }));
+            with(&key, json!({ "v": v, name: { "S": "a" } }))
+        };
+        let [near, far] = &mut objects;
+        near.push(rival(first, "first"));
+        if is_near { near } else { far }.push(rival(second, "second"));
+        mixtures.push(with(&rival(None, "first"), rival(None, "second")));
+        keys.push(key);
+    }
+    let (source, name) = (Source::of(JSON, None), "twice");
+    teller.has_bucket = true;
+    for (items, object) in objects.iter().zip(["twice/in/a", "twice/in/b"]) {
+        teller.push(source.put(object, &Vec::from_iter(items), |_| String::new()));
+    }
+    teller.push(source.call(&teller, name));
+    let table = await_import(&mut teller, name);
+    let subject = "the import of two items for each key";
+    teller.push(json!({ "items": table, "contain": keys, "lack": mixtures, "note": subject }));
+    teller.check_agreement(&table, subject);
+    teller
+}
+
 /// Runs the imports side by side.
 fn story(sources: &[Source], ion_line: IonLine) -> Teller {
     let mut teller = Teller::without_tables(SortKey::Number, &[]);

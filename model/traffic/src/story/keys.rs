@@ -11,6 +11,8 @@ pub(super) enum Route {
     Batch,
     Transaction,
     Import,
+    /// None: the service deletes an item whose time to live has passed.
+    Expiry,
 }
 
 /// What a write does to its item.
@@ -154,7 +156,7 @@ impl Way {
 
     fn word(self) -> String {
         let route = match self.route {
-            Route::Single | Route::Import => "",
+            Route::Single | Route::Import | Route::Expiry => "",
             Route::Batch => "batch-",
             Route::Transaction => "transact-",
         };

@@ -48,15 +48,17 @@ impl Teller {
     /// Requests backups one right after the other, and waits for all of them.
     pub fn backups<const N: usize>(&mut self, requests: [(&str, &str); N]) -> [Kept; N] {
         let backups = requests.map(|(name, table)| self.request_backup(name, table));
-        for Kept(arn, _) in &backups {
-            self.push(json!({
-                "call": "DescribeBackup",
-                "in": { "BackupArn": arn },
-                "until": { "body": { "BackupDescription": { "BackupDetails": { "BackupStatus": "AVAILABLE" } } } },
-                "within_s": 1800,
-            }));
-        }
+        backups.iter().for_each(|it| self.await_backup(&it.0));
         backups
+    }
+
+    pub fn await_backup(&mut self, arn: &str) {
+        self.push(json!({
+            "call": "DescribeBackup",
+            "in": { "BackupArn": arn },
+            "until": { "body": { "BackupDescription": { "BackupDetails": { "BackupStatus": "AVAILABLE" } } } },
+            "within_s": 1800,
+        }));
     }
 
     pub fn delete_with_system_backup(&mut self, table: &str) -> Kept {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
+use super::MEANWHILE;
 use super::keys::{self, Action, Chapter, Key, Route, SortKey, Twist, Way, When};
 use super::writes::{self, Change, Version};
 
@@ -47,6 +48,7 @@ pub(super) struct State {
 }
 
 /// A step that compares what has come back.
+#[derive(Clone)]
 pub(super) struct Comparison {
     /// What was asked for, such as "the export as ION".
     pub subject: String,
@@ -82,6 +84,10 @@ pub(super) struct Teller {
     /// The entries of the case's `tables`.
     pub prepared: Vec<&'static str>,
     pub has_bucket: bool,
+    /// The members of CreateTable that give each table its indexes.
+    pub indexes: Value,
+    /// For the position of a step, how many of the writes after it another client sends while it waits for its response.
+    meanwhile: Map<String, Value>,
     waited_s: u64,
 }
 
@@ -110,17 +116,21 @@ impl Teller {
             steps: Vec::new(),
             prepared: Vec::new(),
             has_bucket: false,
+            indexes: Value::Null,
+            meanwhile: Map::new(),
             waited_s: 0,
         }
     }
 
     pub fn into_case_members(self) -> Map<String, Value> {
         let table = json!({ "range": format!("sk:{}", self.sort.descriptor()) });
+        let table = writes::with(&table, json!({ "with": self.indexes }));
         let tables = self.prepared.iter().map(|name| (*name, table.clone()));
         let members = [
             Some(("tables", Value::from_iter(tables))),
             self.has_bucket.then(|| ("buckets", json!(["files"]))),
             (self.waited_s >= DAY_S).then(|| ("needs", json!(["movable-clock"]))),
+            (!self.meanwhile.is_empty()).then(|| (MEANWHILE, self.meanwhile.into())),
             Some(("steps", self.steps.into())),
         ];
         let members = members.into_iter().flatten();
@@ -200,7 +210,7 @@ impl Teller {
 
     /// The members of CreateTable.
     pub fn definition(&self, table: &str) -> Value {
-        json!({
+        let definition = json!({
             "TableName": table,
             "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }, { "AttributeName": "sk", "KeyType": "RANGE" }],
             "AttributeDefinitions": [
@@ -208,7 +218,8 @@ impl Teller {
                 { "AttributeName": "sk", "AttributeType": self.sort.descriptor() },
             ],
             "BillingMode": "PAY_PER_REQUEST",
-        })
+        });
+        writes::with(&definition, self.indexes.clone())
     }
 
     pub fn await_table(&mut self, table: &str, status: &str) {
@@ -349,6 +360,14 @@ impl Teller {
             self.send(when, table, writes);
         }
         self.tell_sequels(when, table);
+    }
+
+    /// Lets another client send the writes of a chapter while the last step waits for its response. They have to be safe to repeat.
+    pub fn tell_meanwhile(&mut self, when: When, table: &str) {
+        let first = self.steps.len();
+        self.tell(when, table);
+        let count = self.steps.len() - first;
+        (self.meanwhile).insert(first.saturating_sub(1).to_string(), count.into());
     }
 
     /// Puts the versions before the last one.

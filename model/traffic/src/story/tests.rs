@@ -261,6 +261,21 @@ fn the_keys_explain_each_dimension() {
 }
 
 #[test]
+fn no_single_wrong_item_gets_a_cause() {
+    let teller = super::dimensions::keys(super::crossing::Path::Export);
+    for number in teller.comparisons[0].expected.keys().step_by(9) {
+        let missing = [teller.keys[*number].attributes.clone()];
+        let wrong = WrongKeys {
+            missing: &missing,
+            ..WrongKeys::default()
+        };
+        let comparison = &teller.comparisons[0];
+        let explanation = explain(&comparison.subject, &expected(comparison), wrong).unwrap();
+        assert!(!explanation.names_cause, "{}", explanation.sentence);
+    }
+}
+
+#[test]
 fn wrong_items_without_anything_in_common_get_no_cause() {
     let is_wrong =
         |key: &str| key.starts_with("first/insert/") || key.starts_with("before/batch-replace/");

@@ -161,6 +161,7 @@ impl Change {
                 ("ExecuteTransaction", "by ExecuteTransaction")
             }
             (Route::Import, _) => ("ImportTable", "by an import"),
+            (Route::Expiry, _) => ("UpdateTimeToLive", "by their time to live"),
             (Route::Batch, _) => ("BatchWriteItem", "by BatchWriteItem"),
             (Route::Transaction, _) => ("TransactWriteItems", "by TransactWriteItems"),
             (Route::Single, "Put") => ("PutItem", "by PutItem"),
@@ -186,7 +187,7 @@ pub(super) fn step(way: Way, changes: &[(&str, &Change)]) -> Value {
             )
         });
         let input = match way.route {
-            Route::Single | Route::Import => json!(statements.next()),
+            Route::Single | Route::Import | Route::Expiry => json!(statements.next()),
             Route::Batch => json!({ "Statements": Value::from_iter(statements) }),
             Route::Transaction => json!({ "TransactStatements": Value::from_iter(statements) }),
         };
@@ -202,7 +203,9 @@ pub(super) fn step(way: Way, changes: &[(&str, &Change)]) -> Value {
     };
     let mut requests = changes.iter().enumerate().map(request);
     let input = match way.route {
-        Route::Single | Route::Import => json!(requests.next().map(|(_, members)| members)),
+        Route::Single | Route::Import | Route::Expiry => {
+            json!(requests.next().map(|(_, members)| members))
+        }
         Route::Transaction => {
             let items = requests.map(|(kind, members)| json!({ kind: members }));
             json!({ "TransactItems": Value::from_iter(items) })

@@ -196,6 +196,12 @@ impl Script {
             None => "--consistent-read".to_owned(),
         };
         self.line(&format!("show_items {} {options}", text_word(&step.items)));
+        if step.is_of_itself() {
+            return self.comment(match step.index {
+                Some(_) => "The index has to agree with a Scan of its table.",
+                None => "GetItem has to return each of these items, and no other.",
+            });
+        }
         for (member, list) in [
             ("are", &step.are),
             ("contain", &step.contain),

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{CaseReport, Report};
+use crate::case::dimension::Dimension;
 use crate::expectations::changes::{Change, CountsAtPlace};
 use crate::expectations::{OWN, Standing};
 use crate::finding::{Finding, Findings, Tier};
@@ -23,6 +24,9 @@ pub struct Found {
     /// See [`JudgedCase::records`]. A stored report has them in its `evidence`.
     #[serde(skip)]
     pub records: Vec<String>,
+    /// What the case varies on its path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dimension: Option<Dimension>,
 }
 
 /// One case, with its released view.
@@ -33,6 +37,7 @@ pub struct JudgedCase {
     pub changes: Vec<Change>,
     /// What DynamoDB was recorded to do. A case may demand that beyond its clause.
     pub records: Vec<String>,
+    pub dimension: Option<Dimension>,
 }
 
 /// A whole run, with its released view.
@@ -66,8 +71,10 @@ impl Judged {
                 findings,
                 changes,
                 records,
+                dimension,
             }) => JudgedCase {
                 records,
+                dimension,
                 failure: case.failure.is_some().then_some(findings),
                 view: case.clone(),
                 changes,
@@ -106,6 +113,7 @@ pub(super) fn found_in(cases: &[JudgedCase]) -> BTreeMap<String, Found> {
                 findings,
                 changes,
                 records,
+                dimension: case.dimension,
             },
         ))
     });
@@ -142,9 +150,10 @@ impl JudgedCase {
         self.failure.iter().flat_map(Findings::counted).collect()
     }
 
-    /// The last lines that the service has printed during the case.
-    pub(super) fn printed(&self) -> &[String] {
-        let first = self.failure.as_ref().and_then(Findings::first);
+    /// The last lines that the service has printed during the step of a finding.
+    pub(super) fn printed_at(&self, finding: &Finding) -> &[String] {
+        let mut all = self.failure.iter().flat_map(|it| &it.0);
+        let first = all.find(|it| it.step == finding.step && !it.printed.is_empty());
         first.map_or(&[], |it| &it.printed)
     }
 

@@ -3,7 +3,8 @@
 //!
 //! The `data-*` cases send generated edge-case items through each path: unusual keys, extreme values and large sizes.
 //!
-//! The row `several paths` counts the cases that take more than one path, whichever of them they blame.
+//! The row `several paths` counts the cases that take more than one path, whichever of them they blame. Their wrong items also count
+//! in the row of the path that is blamed.
 
 mod counts;
 mod proof;
@@ -30,7 +31,7 @@ use crate::run::{CaseResult, PathQuestion};
 use crate::words;
 #[doc(hidden)]
 pub use counts::table_of_counts;
-use shows::{Ending, Shows, live_defect, of_live_table, of_path};
+use shows::{Ending, Shows, against_path, live_defect, of_live_table, of_path};
 
 /// The opening and closing markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- paths:begin -->\n", "<!-- paths:end -->");
@@ -278,14 +279,15 @@ impl Row {
                 case.has_shared_table()
                     && column.is_some_and(|it| RecoveryPath::all_of(case).contains(&it))
             };
-            let own = (cases.iter()).filter(|(case, it, _)| *it == Some(column) || shares(case));
-            let shown = own.map(|(case, _, ending)| {
-                (
-                    *case,
-                    ending
-                        .as_ref()
-                        .map_or(Shows::NotRun, |it| of_column(corpus, case, column, it)),
-                )
+            let shown = cases.iter().filter_map(|(case, own, ending)| {
+                let shows = match ending {
+                    _ if *own != Some(column) && !shares(case) => {
+                        against_path(corpus, case, column?, ending.as_ref()?)?
+                    }
+                    Some(ending) => of_column(corpus, case, column, ending),
+                    None => Shows::NotRun,
+                };
+                Some((*case, shows))
             });
             let shown = Vec::from_iter(shown);
             let mut cell = path_cell(column, &shown);

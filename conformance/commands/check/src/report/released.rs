@@ -89,6 +89,7 @@ impl From<&CaseReport> for JudgedCase {
                 .collect(),
             view: view.clone(),
             records: Vec::new(),
+            dimension: None,
             failure,
         }
     }

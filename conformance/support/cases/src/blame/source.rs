@@ -1,4 +1,4 @@
-//! A path must not change the table that it is given.
+//! A path must not change the table that it is given, and nothing must change a [bystander](crate::transcript::bystanders).
 //!
 //! It has done so if two readings in a row differ from the one before it got the table, with no write in between.
 
@@ -34,7 +34,7 @@ fn handovers(transcript: &Transcript, latest: State) -> impl Iterator<Item = Han
         let windows = transcript.readings(state).array_windows();
         windows.filter_map(move |[before, after, again]| {
             let (_, step) = before.handed_to.as_ref().filter(|_| !after.is_handed())?;
-            let blamed = before.holder().map_or(Blamed::Unjudged, Blamed::Path);
+            let blamed = before.suspect();
             let [before, after, again] = [before, after, again].map(|it| it.control.as_deref());
             Some(Handover {
                 state,
@@ -70,6 +70,17 @@ impl<'t> Handover<'t> {
 pub fn changer(transcript: &Transcript, state: State, key: &Value) -> Result<Option<Blamed>, Lack> {
     if transcript.is_unsettled(state) {
         return Err(Lack::Reading(state));
+    }
+    // A table that can no longer be read has no second reading to confirm that.
+    if let (Value::Null, [.., before, after]) = (key, transcript.readings(state))
+        && before.is_handed()
+        && before.has_scanned()
+        && after
+            .control
+            .as_ref()
+            .is_some_and(|it| it.failure.is_some())
+    {
+        return Ok(Some(before.suspect()));
     }
     let changer = handovers(transcript, state).find(|it| it.change(transcript, key).is_some());
     Ok(changer.map(|it| it.blamed))

@@ -125,7 +125,11 @@ impl CaseEvidence {
                 .as_deref()
                 .or_else(|| clause_of_preparing_write(case, first));
         }
-        let Some(path) = first.recovery_path() else {
+        let unjudged = || {
+            RecoveryPath::of_comparison(case, &first.step)
+                .filter(|_| first.blamed == Blamed::Unjudged)
+        };
+        let Some(path) = first.recovery_path().or_else(unjudged) else {
             let is_live = is_data_case_id(&case.id) && first.blamed != Blamed::Unjudged;
             return is_live.then_some(LIVE_READS_CLAUSE);
         };
@@ -140,7 +144,7 @@ impl CaseEvidence {
         };
         let mut cited = case.clauses.iter().map(String::as_str);
         let cited = cited.find(|id| groups.iter().any(|group| id.starts_with(group)));
-        (paths.len() > 1).then(|| cited.unwrap_or(path.guarantee_clause()))
+        (paths != [path].into()).then(|| cited.unwrap_or(path.guarantee_clause()))
     }
 
     /// How well the clause that this failure violates is supported.
@@ -200,6 +204,26 @@ mod tests {
                 .1,
             "CONSISTENCY-001"
         );
+    }
+
+    #[test]
+    fn an_unjudged_comparison_is_reported_under_the_clause_of_its_own_path() {
+        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let mut cases = corpus.cases.iter();
+        let case = cases
+            .find(|it| it.id == "data-pitr/shared-table-many")
+            .unwrap();
+        let index = case.steps.len() - 1;
+        let step = crate::finding::StepId {
+            position: format!("steps/{index}"),
+            index: Some(index),
+            label: case.steps[index].label(),
+            kind: StepKind::Items { reads_index: false },
+        };
+        let findings = crate::blame::tests::compared("a1", "").findings(&[Blamed::Unjudged]);
+        let findings = Findings(findings).in_step(&step);
+        let clause = CaseEvidence::of(&corpus, case).clause_of_failed_step(case, &findings);
+        assert_eq!(clause, Some("SYSTEM-BACKUP-007"));
     }
 
     #[test]

@@ -197,6 +197,13 @@ impl<'t> Tracer<'t> {
                 wrong.peek().is_some() && wrong.all(|it| explains(it.0, it.1, it.2))
             }
         };
+        // The control is the first reading of its state, and the table may have changed by itself since.
+        if !is_shown
+            && self.transcript.reads_bystanders
+            && let Some(blamed) = source::changer(self.transcript, end, &wrong.key)?
+        {
+            return Ok(blamed);
+        }
         // The table was wrong at the end of the period, or else at its start.
         let (state, expected, live) = match wrong.expected {
             Found::Nothing => (end, before, after),
@@ -234,7 +241,7 @@ impl<'t> Tracer<'t> {
             .is_some_and(|it| !it.is_unsteady);
         for [before, after] in self.transcript.readings(state).array_windows() {
             if is_steady && self.shows(after.control.as_deref(), None, it)? == Some(true) {
-                return Ok(Some(before.holder().map_or(Blamed::Unjudged, Blamed::Path)));
+                return Ok(Some(before.suspect()));
             }
         }
         Ok(None)

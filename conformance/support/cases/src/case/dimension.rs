@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::paths::{flattened, is_data_case_id};
@@ -11,18 +13,29 @@ use crate::finding::RecoveryPath;
 
 /// The JSON member with the ids of the replaced cases.
 pub(super) const REPLACES: &str = "replaces";
+/// The JSON member with the [`Dimension`] of a case.
+pub(super) const DIMENSION: &str = "dimension";
 /// So many items fill more than any page, batch or buffer.
 const MANY_ITEMS_MIN: u64 = 10_000;
 
 /// A respect in which a path can be wrong. The simplest comes first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
 pub enum Dimension {
     Writes,
     Keys,
     Restored,
     Imported,
     Hurried,
+    Overlap,
     Changes,
+    Removals,
+    Refusals,
+    Duplicates,
+    TimeToLive,
     Age,
     Values,
     Volume,
@@ -37,35 +50,28 @@ impl Dimension {
             Self::Restored => "restored tables",
             Self::Imported => "imported tables",
             Self::Hurried => "a hurried client",
+            Self::Overlap => "a second client",
             Self::Changes => "UpdateTable",
+            Self::Removals => "removals",
+            Self::Refusals => "refused requests",
+            Self::Duplicates => "duplicate keys",
+            Self::TimeToLive => "time to live",
             Self::Age => "35 days",
             Self::Values => "hard values",
             Self::Volume => "10,000 items",
         }
     }
 
-    /// The dimension of the story with this id. Stories about one option of a path, such as a filter, have none.
-    pub fn of_story(id: &str) -> Option<Self> {
-        let (_, name) = id.split_once("/story").filter(|_| is_data_case_id(id))?;
-        Some(match name {
-            "" | "-short" | "-json" => Self::Writes,
-            "-keys" => Self::Keys,
-            "-restored" => Self::Restored,
-            "-imported" => Self::Imported,
-            "-hurried" => Self::Hurried,
-            "-changes" => Self::Changes,
-            "-long" => Self::Age,
-            _ => return None,
-        })
+    /// Whether its stories come after the first ones of their path.
+    pub fn is_further(self) -> bool {
+        !matches!(self, Self::Writes | Self::Age)
     }
 
-    /// What a case varies on one of its paths.
+    /// What a case varies on one of its paths: what it says, or else what its generated data is about.
     pub fn of(case: &Case, path: RecoveryPath) -> Option<Self> {
-        if !is_data_case_id(&case.id) || case.id.contains("/situation") {
-            return None;
-        }
-        if !case.has_generated_data() {
-            return Self::of_story(&case.id);
+        let is_told = case.source.get(DIMENSION).is_some();
+        if is_told || !(is_data_case_id(&case.id) && case.has_generated_data()) {
+            return case.dimension();
         }
         let uses_log = !matches!(path, RecoveryPath::Backup | RecoveryPath::Import);
         match has_many_items(&case.source) {
@@ -100,6 +106,16 @@ fn logs_its_writes(case: &Case) -> bool {
 }
 
 impl Case {
+    /// What the case says that it varies. A story about one option of a path, such as a filter, says nothing.
+    #[doc(hidden)]
+    pub fn dimension(&self) -> Option<Dimension> {
+        let member = self
+            .source
+            .get(DIMENSION)
+            .filter(|_| is_data_case_id(&self.id));
+        Dimension::deserialize(member?).ok()
+    }
+
     /// The ids of the cases that show nothing more, once this one and all others that name them have found every item right.
     #[doc(hidden)]
     pub fn replaces(&self) -> impl Iterator<Item = &str> {
@@ -129,7 +145,7 @@ impl Corpus {
     }
 }
 
-/// Adds the member `replaces` to the JSON Schema of a case.
+/// Adds the members `dimension` and `replaces` to the JSON Schema of a case.
 pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
     let member = json!({
         "description": "Only in the catalogue: the cases that smoke leaves out once this one has found every item right.",
@@ -138,5 +154,11 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
     });
     if let Some(Value::Object(properties)) = schema.get_mut("properties") {
         properties.insert(REPLACES.to_owned(), member);
+        let names = schemars::schema_for!(Dimension).get("enum").cloned();
+        let description = "Only in the catalogue: what the table of paths names as not judged if the case shows nothing.";
+        properties.insert(
+            DIMENSION.to_owned(),
+            json!({ "description": description, "enum": names }),
+        );
     }
 }

@@ -3,6 +3,7 @@
 use serde_json::Value;
 use serde_json::error::Category;
 
+use super::dimension::{DIMENSION, Dimension};
 use super::error::CaseError;
 use super::locate::{JsonSpans, has_duplicates};
 use super::walk::{Problem, deserialize_at, steps_at};
@@ -104,6 +105,10 @@ fn deserialize_case(mut value: Value) -> Result<Case, Problem> {
     };
     members.remove(datasets::QUICK);
     members.remove(super::dimension::REPLACES);
+    members.remove(lookback_traffic::story::MEANWHILE);
+    if let Some(dimension) = members.remove(DIMENSION) {
+        deserialize_at::<Option<Dimension>>(&format!("/{DIMENSION}"), dimension)?;
+    }
     let steps = match members.insert("steps".to_owned(), Value::Array(Vec::new())) {
         Some(Value::Array(steps)) => steps,
         Some(_) => {

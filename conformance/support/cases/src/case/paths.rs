@@ -11,7 +11,7 @@ use crate::bind::mentions;
 pub use crate::case::step::flattened;
 use crate::case::{Case, Expectation, Step};
 pub use crate::finding::RecoveryPath;
-use crate::finding::{EXPORT_MEMBERS, ITEM_MEMBERS, Tier, json_mentions_any, reads_items};
+use crate::finding::{EXPORT_MEMBERS, ITEM_MEMBERS, StepId, Tier, json_mentions_any, reads_items};
 
 /// Whether a case belongs to a `data-*` group of cases, which send edge-case data through a recovery path.
 pub fn is_data_case_id(id: &str) -> bool {
@@ -78,6 +78,14 @@ impl RecoveryPath {
     pub fn last_started(case: &Case, index: usize) -> Option<Self> {
         let steps = flattened(case.steps.get(..=index)?).into_iter();
         steps.rev().find_map(|step| Self::started_by(case, step))
+    }
+
+    /// The path by which the items came that the step of a finding has compared, if it is such a step.
+    pub fn of_comparison(case: &Case, id: &StepId) -> Option<Self> {
+        let index = id.index?;
+        let mut steps = flattened(case.steps.get(index..=index)?).into_iter();
+        let step = steps.find(|it| compares_data(it) && it.label() == id.label)?;
+        Self::of_compared_items(case, index, step)
     }
 
     /// The path by which the items came that `step` compares, within the top-level step `index`; `None` for a table that was

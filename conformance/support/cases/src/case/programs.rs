@@ -63,6 +63,8 @@ pub(super) fn expand(
             serde_json::from_str(&script.case_file("", "", &why)).unwrap_or_default();
         case.remove("clauses");
         case.extend(file.clone());
+        // A program varies its situations, whatever its data is.
+        case.insert(super::dimension::DIMENSION.to_owned(), Value::Null);
         if let Some(Value::String(title)) = case.get_mut("title") {
             *title = format!("{title}: {topic}");
         }

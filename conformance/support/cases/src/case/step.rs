@@ -177,6 +177,9 @@ pub struct ItemsStep {
     /// - `scan_only`, which leaves out the reads by key, by Query and through indexes;
     /// - `or_since`, an earlier dataset: each item may be as it was at any time since then;
     /// - `indexes`, those that the table must have: `all` (default), `global`, `none`, or those `listed` by DescribeTable.
+    ///
+    /// `{"$itself": true}`, as the only element, compares the reads by key of a restored or imported table, or its `index`, with
+    /// that table's Scan.
     pub are: Option<Vec<Value>>,
     /// Partial items: for each, some item must have at least its attributes.
     pub contain: Option<Vec<Value>>,
@@ -186,6 +189,14 @@ pub struct ItemsStep {
     pub within_s: Option<Quantity>,
     /// A comment; it has no effect.
     pub note: Option<String>,
+}
+
+impl ItemsStep {
+    /// Whether the table is compared with its own Scan.
+    #[doc(hidden)]
+    pub fn is_of_itself(&self) -> bool {
+        matches!(self.are.as_deref(), Some([only]) if only.get(lookback_traffic::story::ITSELF).is_some())
+    }
 }
 
 /// `pages`: follows a listing to its end and checks the concatenated array as `body`.

@@ -20,7 +20,10 @@ pub(crate) fn untyped(case: &Case) -> Vec<&str> {
 fn collect_untyped<'c>(steps: &'c [Step], found: &mut Vec<&'c str>) {
     for step in steps {
         match step {
-            Step::Items(step) if generated::data_reference(step.are.as_ref()).is_none() => {
+            Step::Items(step)
+                if generated::data_reference(step.are.as_ref()).is_none()
+                    && !step.is_of_itself() =>
+            {
                 let lists = [&step.are, &step.contain, &step.lack];
                 let items = lists.into_iter().flatten().flatten();
                 found.extend(

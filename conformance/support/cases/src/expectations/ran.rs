@@ -9,12 +9,19 @@ use crate::released;
 use crate::verdict::{CaseResult, Verdict};
 
 /// The members of a case file that do not decide which responses it accepts.
-const REMARKS: [&str; 7] = [
-    "$schema", "title", "why", "note", "clauses", "records", "replaces",
+const REMARKS: [&str; 8] = [
+    "$schema",
+    "title",
+    "why",
+    "note",
+    "clauses",
+    "records",
+    "replaces",
+    "dimension",
 ];
 
 /// The way of running cases. It grows when an unchanged case can find more in an unchanged service. Release 0.2.0 had the first.
-const REVISION: u32 = 3;
+const REVISION: u32 = 4;
 /// From this revision on, cases get as far as they do today.
 const REVISION_OF_DETOURS: u32 = 2;
 /// Takes the place of a revision during a run, if the case has had another text.
@@ -34,7 +41,7 @@ pub(super) enum Age {
     NoEntry,
 }
 
-/// The verdict of a case at an update, and the version of the case that got it. A file holds it as `pass 1a2b3c4d r3`.
+/// The verdict of a case at an update, and the version of the case that got it. A file holds it as `pass 1a2b3c4d r4`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct RecordedVerdict {
@@ -119,7 +126,7 @@ impl Expectations {
         }
     }
 
-    /// Up to release 0.3.0, blame depended on which cases had run before. It binds nobody, for one run.
+    /// Earlier revisions blamed by less evidence, or by which cases had run before. That binds nobody, for one run.
     pub(super) fn forget_earlier_blame(&mut self) {
         for (id, known) in &mut self.differences {
             if self.ran.get(id).is_none_or(|it| it.revision < REVISION) {

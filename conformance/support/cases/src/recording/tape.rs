@@ -229,6 +229,12 @@ impl Tape {
         }
     }
 
+    /// Takes the exchange that was just recorded off the tape, so that it can be recorded at the place where a replay needs it.
+    pub fn take_last_exchange(&self, operation: &str) -> Option<Event> {
+        let is_own = |it: &mut Event| matches!(it, Event::Exchange { request, .. } if request.operation == operation);
+        self.state().events.pop_back_if(is_own)
+    }
+
     /// Makes a non-deterministic value, such as a clock reading, repeatable. Records and returns `live`. A replay instead returns
     /// the value that was recorded under `name` between the same two requests.
     pub fn input<T: Serialize + DeserializeOwned>(&self, name: &str, live: T) -> T {

@@ -2,16 +2,19 @@
 //!
 //! [`session`] is the state of the case. [`send`] and [`poll`] make its requests, and allow for [`propagation`], [`real_time`],
 //! [`overtime`], [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] and [`twins`] gather the evidence that blame
-//! needs. [`detour`], [`lacks`] and [`omitted_indexes`] get past what the service does not offer.
+//! needs. [`detour`], [`lacks`] and [`omitted_indexes`] get past what the service does not offer. [`meanwhile`] is a second client, and
+//! [`printed`] keeps the output of a failing step.
 
 pub(super) mod assembled;
 pub(super) mod control;
 pub(super) mod detour;
 pub(super) mod identity;
 pub(super) mod lacks;
+pub(super) mod meanwhile;
 pub(super) mod omitted_indexes;
 mod overtime;
 pub(super) mod poll;
+pub(super) mod printed;
 pub(super) mod propagation;
 pub(super) mod real_time;
 pub(super) mod relations;

@@ -3,9 +3,10 @@
 //! [`prepare`] comes before the first step and [`teardown`] after the last. [`step`] runs them in order, [`mismatch`] decides
 //! whether a case goes on after a finding, and [`suspend`] saves one that waits for days. [`trail`] notes what was checked.
 
+mod agreement;
 pub(super) mod call;
 pub(super) mod catch_up;
-mod continuation;
+pub(super) mod continuation;
 pub(super) mod each;
 pub(super) mod export;
 mod export_files;

@@ -15,15 +15,15 @@ use super::control::Control;
 use super::twin::Twin;
 use super::writes::writes_items;
 use super::{State, Transcript};
-use crate::finding::{RecoveryPath, StepId};
+use crate::finding::{Blamed, StepId};
 
 #[derive(Clone, Debug)]
 pub struct Reading {
     /// `None` if the table could not be read.
     pub control: Option<Arc<Control>>,
-    /// The path that got the state after this reading, and the step that handed it over.
-    pub handed_to: Option<(RecoveryPath, StepId)>,
-    /// Whether anything but that path has got the table before the next reading.
+    /// Who got the state after this reading, and by which step: a path, or the live table for what has no path.
+    pub handed_to: Option<(Blamed, StepId)>,
+    /// Whether anything else has got the table before the next reading.
     pub is_shared: bool,
     /// Whether it is the first that differs from the reading before a path. A read may go wrong by chance.
     is_unconfirmed: bool,
@@ -34,12 +34,21 @@ impl Reading {
         self.handed_to.is_some()
     }
 
-    /// The path that alone has got the table before the next reading.
-    pub fn holder(&self) -> Option<RecoveryPath> {
+    /// Who alone has got the table before the next reading.
+    pub fn holder(&self) -> Option<Blamed> {
         Some(self.handed_to.as_ref().filter(|_| !self.is_shared)?.0)
     }
 
-    fn has_scanned(&self) -> bool {
+    /// Who is blamed for a change before the next reading.
+    pub fn suspect(&self) -> Blamed {
+        self.holder().unwrap_or(Blamed::Unjudged)
+    }
+
+    pub(super) fn hand_to(&mut self, holder: Blamed, step: &StepId) {
+        self.is_shared |= self.handed_to.get_or_insert((holder, step.clone())).0 != holder;
+    }
+
+    pub fn has_scanned(&self) -> bool {
         self.control.as_ref().is_some_and(|it| it.failure.is_none())
     }
 }
@@ -81,14 +90,16 @@ impl Transcript {
     pub fn states_to_read_before(&self, request: &Request) -> Vec<State> {
         let handed = self.handed_by(request);
         let tables = self.tables().filter(|(state, table)| match handed {
-            Some((handed, path)) if handed == *state => self.holder(handed) != Some(path),
+            Some((handed, path)) if handed == *state => {
+                self.holder(handed) != Some(Blamed::Path(path))
+            }
             _ => self.is_unsettled(*state) && table.is_touched_by(request),
         });
         tables.map(|(state, _)| state).collect()
     }
 
-    /// The path that alone has got a state since its last reading.
-    fn holder(&self, state: State) -> Option<RecoveryPath> {
+    /// Who alone has got a state since its last reading.
+    pub fn holder(&self, state: State) -> Option<Blamed> {
         self.readings(state).last()?.holder()
     }
 
@@ -121,10 +132,10 @@ impl Transcript {
         let states = BTreeSet::from_iter(tables.map(|it| it.0).chain(handed.map(|it| it.0)));
         for state in states {
             if let Some(last) = self.span_mut(state).and_then(|it| it.readings.last_mut()) {
-                last.is_shared |= match handed.filter(|it| it.0 == state) {
-                    Some((_, path)) => last.handed_to.get_or_insert((path, step.clone())).0 != path,
-                    None => true,
-                };
+                match handed.filter(|it| it.0 == state) {
+                    Some((_, path)) => last.hand_to(Blamed::Path(path), step),
+                    None => last.is_shared = true,
+                }
             }
         }
     }

@@ -17,6 +17,9 @@ pub const CONTINUED_LATE: &str = "continued too late";
 /// The start of a reason when a transient status ended before the request that tests it got its response.
 pub(crate) const STATUS_MISSED: &str = "not shown: the status ended too soon: ";
 
+/// The start of a reason when a run had no time for a timer of the service, which may or may not have fired by then.
+pub(crate) const TIMER_NOT_AWAITED: &str = "not shown: no real timer was awaited: ";
+
 /// The start of a reason when a case got the error that it expects, but a valid request got that error too.
 pub(crate) const REJECTS_VALID_TOO: &str =
     "not shown: a valid request is rejected in the same way: ";
@@ -76,7 +79,7 @@ pub enum ReasonKind {
     RunTimeLimit,
     /// A suspended case was resumed too late for its failure to count.
     ResumedLate,
-    /// A transient status, such as CREATING, ended before it could be tested. That depends on latency and load.
+    /// A transient status, such as CREATING, ended before it could be tested, or a real timer had not fired yet. That depends on latency and load.
     TransientStatusMissed,
     /// The expected rejection shows nothing, because a valid request is rejected in the same way.
     RejectsValidToo,
@@ -92,9 +95,10 @@ pub enum ReasonKind {
 
 impl ReasonKind {
     pub fn parse(reason: &str) -> Self {
-        // The first two start with `NOT_SHOWN`, so they have to come before it.
+        // The first three start with `NOT_SHOWN`, so they have to come before it.
         let prefixes = [
             (STATUS_MISSED, Self::TransientStatusMissed),
+            (TIMER_NOT_AWAITED, Self::TransientStatusMissed),
             (REJECTS_VALID_TOO, Self::RejectsValidToo),
             (NOT_SHOWN, Self::StateNotReached),
             (CUT_SHORT, Self::RunTimeLimit),

@@ -46,7 +46,7 @@ impl Lead {
         let mut of_step = findings.iter().filter(|it| it.step == finding.step);
         let has_why =
             !words::has_no_known_cause(finding) || of_step.any(|it| words::names_cause(it));
-        let dimension = Dimension::of_story(&case.id).filter(|_| has_why);
+        let dimension = case.dimension.filter(|_| has_why);
         Self {
             has_failed_job: finding.kind == Kind::NotReturned
                 || matches!(finding.insight, Some(Insight::FailedImport { .. })),

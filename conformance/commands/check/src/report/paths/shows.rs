@@ -154,15 +154,21 @@ pub(super) fn of_path(
     let evidence = CaseEvidence::of(corpus, case);
     let is_strong =
         |it: &Entry| !evidence.case_strength.is_weak() || evidence.stronger_clause(it).is_some();
+    // Items that nobody is blamed for leave open the path by which they came, and no other.
+    let unjudged = entries.iter().filter(|it| it.blamed == Blamed::Unjudged);
+    let unjudged = Vec::from_iter(unjudged.map(|it| RecoveryPath::of_comparison(case, &it.step)));
     let uncompared = Vec::from_iter(entries.iter().filter(|it| it.kind == Kind::NotCompared));
     if own.iter().any(|it| is_strong(it)) {
         match own.iter().all(|it| it.kind == Kind::NotReturned) {
             true => Shows::NoData,
             false => Shows::WrongData,
         }
-    } else if entries.iter().any(|it| it.blamed == Blamed::Unjudged) {
+    } else if unjudged
+        .iter()
+        .any(|it| it.is_none() || column.is_none() || *it == column)
+    {
         Shows::Unjudged
-    } else if of_paths.next().is_some() {
+    } else if of_paths.next().is_some() || !unjudged.is_empty() {
         // Where everything was compared and only another path has lost items, the case speaks neither for nor against this one.
         match own.is_empty() && uncompared.is_empty() {
             true => Shows::NotRun,
@@ -183,6 +189,22 @@ pub(super) fn of_path(
     } else {
         Shows::NotCompared
     }
+}
+
+/// What a case of another column shows against a path. Its right items say less than those of the path's own cases.
+pub(super) fn against_path(
+    corpus: &Corpus,
+    case: &Case,
+    path: RecoveryPath,
+    ending: &Ending<'_>,
+) -> Option<Shows> {
+    let is_about_path = |it: &&Entry| match it.blamed {
+        Blamed::Unjudged => RecoveryPath::of_comparison(case, &it.step) == Some(path),
+        blamed => blamed == Blamed::Path(path) && it.tier == Some(Tier::Data),
+    };
+    let is_about_path = entries(ending)?.iter().any(is_about_path);
+    let shows = is_about_path.then(|| of_path(corpus, case, Some(path), ending));
+    shows.filter(|it| matches!(it, Shows::WrongData | Shows::Unjudged))
 }
 
 #[cfg(test)]

@@ -64,9 +64,8 @@ pub fn render(case: &JudgedCase, chars_max: usize, columns: Option<usize>) -> St
     }
     if let Some(failure) = &case.failure {
         lines.line("tier", failure.tier().word());
-        differences(&mut lines, &failure.counted(), |_| None, chars_max);
+        differences(&mut lines, case, &failure.counted(), |_| None, chars_max);
     }
-    printed(&mut lines, &Vec::from_iter(case.printed()));
     for observed in &case.observed {
         let answer = shortened(&observed.answer, chars_max);
         lines.line(
@@ -107,13 +106,13 @@ fn source_hint(lines: &mut Lines, case: &JudgedCase) {
     }
 }
 
-/// The last lines that the service has printed during the case, without those that its log marks as routine.
-fn last_complaints(case: &JudgedCase) -> Vec<&String> {
+/// The last lines that the service has printed during the step of a finding, without those that its log marks as routine.
+fn last_complaints<'c>(case: &'c JudgedCase, finding: &Finding) -> Vec<&'c String> {
     let is_routine = |line: &str| {
         line.split(|it: char| !it.is_ascii_uppercase())
             .any(|it| ["INFO", "DEBUG", "TRACE"].contains(&it))
     };
-    let mut all = Vec::from_iter(case.printed().iter().filter(|it| !is_routine(it)));
+    let mut all = Vec::from_iter(case.printed_at(finding).iter().filter(|it| !is_routine(it)));
     all.split_off(all.len().saturating_sub(EXAMPLE_PRINTED_LINES_MAX))
 }
 
@@ -170,7 +169,8 @@ pub fn example(case: &JudgedCase, columns: Option<usize>) -> String {
         line("expected", &words::wanted_at_place(finding));
         line("got", &words::got(finding));
         line("count", &case.counts_of(finding).unwrap_or_default());
-        printed(&mut lines, &last_complaints(case));
+        line("because", &case.why().unwrap_or_default());
+        printed(&mut lines, &last_complaints(case, finding));
         source_hint(&mut lines, case);
     } else {
         line("because", &case.why().unwrap_or_default());
@@ -183,7 +183,9 @@ pub fn example(case: &JudgedCase, columns: Option<usize>) -> String {
 pub fn render_changes(case: &JudgedCase, columns: Option<usize>) -> String {
     let mut lines = Lines::new(2, 9, columns);
     changes(&mut lines, case);
-    printed(&mut lines, &last_complaints(case));
+    if let Some(finding) = case.new_findings().first() {
+        printed(&mut lines, &last_complaints(case, finding));
+    }
     lines.command("repeat", &case.repeat);
     lines.text()
 }
@@ -191,16 +193,23 @@ pub fn render_changes(case: &JudgedCase, columns: Option<usize>) -> String {
 fn changes(lines: &mut Lines, case: &JudgedCase) {
     if !case.is_repair() {
         lines.line("changed", "this known failure has new differences:");
-        differences(lines, &case.new_findings(), |it| case.counts_of(it), 0);
+        differences(
+            lines,
+            case,
+            &case.new_findings(),
+            |it| case.counts_of(it),
+            0,
+        );
     }
     for gone in case.gone().take(ALIKE_MAX) {
         lines.line("gone", &gone);
     }
 }
 
-/// Each step's findings, followed by its request and response if `exchange_chars_max` leaves room.
+/// Each step's findings, followed by its request, its response and the output of the service if `exchange_chars_max` leaves room.
 fn differences(
     lines: &mut Lines,
+    case: &JudgedCase,
     findings: &[&Finding],
     counts_of: impl Fn(&Finding) -> Option<String>,
     exchange_chars_max: usize,
@@ -209,6 +218,7 @@ fn differences(
         .chunk_by(|a, b| (&a.step, a.blamed) == (&b.step, b.blamed) && a.has_place_of(b))
         .flat_map(|alike| alike.iter().take(ALIKE_MAX));
     let shown = Vec::from_iter(examples.take(DIFFERENCES_MAX));
+    let mut outputs = Vec::new();
     for of_step in shown.chunk_by(|a, b| (&a.step, a.blamed) == (&b.step, b.blamed)) {
         let Some(first) = of_step.first() else {
             continue;
@@ -242,6 +252,12 @@ fn differences(
             if let Some(text) = text.as_ref().filter(|_| exchange_chars_max > 0) {
                 lines.line(name, &shortened(text, exchange_chars_max));
             }
+        }
+        let output = case.printed_at(first);
+        // Several steps may fail with one traceback.
+        if exchange_chars_max > 0 && !outputs.contains(&output) {
+            printed(lines, &Vec::from_iter(output));
+            outputs.push(output);
         }
     }
     if let Some(more @ 1..) = findings.len().checked_sub(shown.len()) {

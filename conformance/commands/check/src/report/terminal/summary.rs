@@ -250,7 +250,7 @@ pub(super) fn render(
     }
     if form == Form::Short && report.figures.fail > 0 {
         write_specification(&mut lines, report);
-        let advice = "every failure is unexpected until --expectations FILE --update-expectations records it; then only a change fails";
+        let advice = "with --baseline-cmd and the command that starts your main branch, only what a change makes worse fails";
         lines.line("for CI", advice);
     }
     lines.line("result", &outcome.text);

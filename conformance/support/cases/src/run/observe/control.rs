@@ -13,13 +13,14 @@ use super::session::{Session, Stop};
 use crate::blame;
 use crate::blame::trace::Subject;
 use crate::case::generated::WRITE;
-use crate::case::paths::flattened;
+use crate::case::paths::{calls, flattened};
 use crate::case::{CallStep, Case, Step};
 use crate::finding::{Blamed, RecoveryPath, Tier};
 use crate::judge::wrong::Compared;
 use crate::run::Answer;
 use crate::run::schedule::attempt::{AmbiguousWrite, Attempt};
 use crate::target::{Caller, Request};
+use crate::transcript::bystanders::Bystander;
 use crate::transcript::control::Control;
 use crate::transcript::readings::Lack;
 use crate::transcript::requests::{is_read, may_start_expiry, starts_job};
@@ -30,6 +31,15 @@ use crate::transcript::{Items, State, Transcript};
 pub(in crate::run) const BATCH_KEYS_MAX: usize = 100;
 /// How many keys of one table are looked up one by one.
 const SINGLE_LOOKUPS_MAX: usize = 1000;
+/// The operations by which a path can damage a table without bringing anything back.
+const BYSTANDER_EVENTS: [&str; 4] = [
+    "DeleteBackup",
+    "RestoreTableFromBackup",
+    "RestoreTableToPointInTime",
+    "ImportTable",
+];
+/// A shorter wait belongs to the job before it, which may still be at work.
+const IDLE_S_MIN: f64 = 3600.0;
 
 #[derive(Default)]
 pub(in crate::run) struct Controls {
@@ -41,20 +51,26 @@ pub(in crate::run) struct Controls {
     pub can_read: bool,
     /// Whether the current step follows the start of a job at once.
     pub is_beside_job: bool,
+    /// The tables that the current request has to leave alone: if it succeeds, and if it is rejected.
+    bystanders: [Vec<Bystander>; 2],
     pub twins: super::twins::Twins,
 }
 
 impl Controls {
     pub fn of(case: &Case, other_region: &str, attempt: &Attempt<'_>) -> Self {
-        let takes_a_path = !RecoveryPath::all_of(case).is_empty();
+        let has_bystanders =
+            BYSTANDER_EVENTS.iter().any(|it| calls(case, it)) && Tier::of_case(case) == Tier::Data;
+        let takes_a_path = has_bystanders || !RecoveryPath::all_of(case).is_empty();
         let has_transcript = attempt.tape.flag("has_controls", takes_a_path);
         let can_read = attempt.tape.flag("reads_controls", takes_a_path);
         let reads_first = can_read
             && case.unspecified.is_none()
             && Tier::of_case(case) == Tier::Data
             && (attempt.plan.reads_bulk_controls || !case.has_bulk_data());
+        let mut transcript = Transcript::new(other_region, reads_first);
+        transcript.reads_bystanders = attempt.tape.flag("reads_bystanders", takes_a_path);
         Self {
-            transcript: has_transcript.then(|| Transcript::new(other_region, reads_first)),
+            transcript: has_transcript.then_some(transcript),
             can_read,
             ..Self::default()
         }
@@ -169,6 +185,12 @@ impl Session<'_> {
         for state in others {
             self.read_in_time(state).await;
         }
+        self.controls.bystanders = [
+            self.read_bystanders(|it| it.bystanders_of_removal(request))
+                .await,
+            self.read_bystanders(|it| it.bystanders_of_refusal(request))
+                .await,
+        ];
         match needs_time {
             true => self.service_clock_s().await.map(Some),
             false => Ok(None),
@@ -177,12 +199,52 @@ impl Session<'_> {
 
     pub(super) fn after_request(&mut self, request: &Request, answer: &Answer, now_s: Option<f64>) {
         let step = self.step_id();
+        let [of_success, of_rejection] = match self.controls.aside {
+            None => std::mem::take(&mut self.controls.bystanders),
+            Some(_) => Default::default(),
+        };
         if let Some(transcript) = self.controls.following(request) {
+            let bystanders = if answer.raw.status == 400 {
+                of_rejection
+            } else {
+                of_success
+            };
+            transcript.note_bystanders(&bystanders, &step);
             if answer.is_ok() || answer.is_server_error() {
                 transcript.note_handover(request, &step);
             }
             transcript.note(request, answer, now_s);
         }
+    }
+
+    /// Reads the tables that a long wait has to leave alone.
+    pub(in crate::run) async fn before_wait(&mut self, seconds: f64) {
+        if seconds >= IDLE_S_MIN {
+            let bystanders = self.read_bystanders(Transcript::bystanders_of_time).await;
+            let step = self.step_id();
+            if let Some(transcript) = self.controls.of_case() {
+                transcript.note_bystanders(&bystanders, &step);
+            }
+        }
+    }
+
+    /// Reads the tables that an event has to leave alone, and returns them. Beside a job, it is the job that has them.
+    async fn read_bystanders(
+        &mut self,
+        of_event: impl FnOnce(&Transcript) -> Vec<Bystander>,
+    ) -> Vec<Bystander> {
+        let transcript = self
+            .controls
+            .transcript
+            .as_ref()
+            .filter(|_| !self.controls.is_beside_job);
+        let bystanders = transcript.map(of_event).unwrap_or_default();
+        for (state, suspect) in &bystanders {
+            if self.transcript_says(|it| it.holder(*state) != Some(*suspect)) {
+                self.read_in_time(*state).await;
+            }
+        }
+        bystanders
     }
 
     /// `expire`: items may expire from now on, without any write.
@@ -244,7 +306,8 @@ impl Session<'_> {
     async fn read_in_time(&mut self, state: State) {
         let is_put_off =
             |it: &Transcript| self.controls.is_beside_job && !it.readings(state).is_empty();
-        if self.transcript_says(|it| it.reads_first && !it.is_read(state) && !is_put_off(it)) {
+        let is_due = |it: &Transcript| it.reads_first && !it.is_read(state) && !is_put_off(it);
+        if self.transcript_says(is_due) && !self.may_be_ahead() {
             self.read_table(state).await;
             self.settle(state).await;
         }

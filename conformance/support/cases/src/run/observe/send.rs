@@ -123,7 +123,9 @@ impl Session<'_> {
                     Wanted::words("no server error"),
                     (&answer).into(),
                 );
-                server_error = Some((self.findings(vec![difference]), answer.raw.status));
+                let mut failure = self.findings(vec![difference]);
+                self.show_output(&mut failure);
+                server_error = Some((failure, answer.raw.status));
             }
         };
         self.after_request(request, &answer, now_s);
@@ -165,7 +167,7 @@ impl Session<'_> {
 
     async fn send_once(&mut self, request: &Request) -> Result<Answer, Stop> {
         self.last_exchange = Some((request.clone(), None));
-        let answer = match self.call_with_reconnect(request).await {
+        let answer = match self.call_with_second_client(request).await {
             Ok(raw) => Answer::new(raw),
             Err(stop) => {
                 // The request may have taken effect anyway.
@@ -218,7 +220,7 @@ impl Session<'_> {
         self.created.note_possible(unknown);
     }
 
-    async fn call_with_reconnect(
+    pub(super) async fn call_with_reconnect(
         &self,
         request: &Request,
     ) -> Result<crate::target::RawAnswer, Stop> {

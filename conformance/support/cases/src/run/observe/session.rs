@@ -100,6 +100,9 @@ pub(in crate::run) struct Session<'a> {
     pub pacing: Option<super::throttling::PacedAnswer>,
     pub controls: super::control::Controls,
     pub detours: super::detour::Detours,
+    pub meanwhile: super::meanwhile::Meanwhile,
+    /// How much of a started service's output belongs to earlier steps.
+    pub skipped_output_bytes: u64,
     /// Whether generated items are being read. `last_exchange` then keeps only a page's raw bytes, because cloning its parsed
     /// JSON is slow.
     pub is_reading_bulk: bool,

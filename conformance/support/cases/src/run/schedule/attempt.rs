@@ -7,16 +7,19 @@
 //!   request out and measures whether the status lasts long enough.
 //! - Exports under one prefix have overlapped, and no manifest says which files are whose. The next attempt runs them in turn.
 //! - Bulk data was wrong, and no control says whose fault that is. The next attempt reads the controls in time.
+//! - In a first look, the wrong items of a story have nothing in common. The next attempt shows whether they are the same again.
 //!
 //! Wrong items that were returned before such an event are reliable: a later pass must not hide them.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
+use lookback_launch::started::Instance;
+
 use super::case::run_attempt;
 use super::slots::Slot;
 use crate::case::Case;
-use crate::finding::{Blamed, Finding, Findings, Kind};
+use crate::finding::{Blamed, Finding, Findings, Insight, Kind};
 use crate::recording::{Event, Tape};
 use crate::run::observe::session::Session;
 use crate::run::observe::transient::{DurationCheck, TransientStatus};
@@ -59,9 +62,27 @@ pub(in crate::run) struct AttemptPlan {
     pub separates_exports: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reads_bulk_controls: bool,
-    /// The wrong items of the attempt that has asked for controls.
+    /// The wrong items of the attempt that has asked for controls, or for a repetition.
     #[serde(skip)]
     wrong_items: Vec<Finding>,
+}
+
+/// What is the same for all attempts at a case.
+#[derive(Clone, Copy)]
+pub(in crate::run) struct Setting<'a> {
+    pub tape: &'a Tape,
+    pub omitted: &'a [String],
+    pub instance: Option<&'a Instance>,
+}
+
+impl<'a> Setting<'a> {
+    pub fn of(tape: &'a Tape) -> Self {
+        Self {
+            tape,
+            omitted: &[],
+            instance: None,
+        }
+    }
 }
 
 /// One attempt at a case, with the events that make its result unreliable.
@@ -71,6 +92,8 @@ pub(in crate::run) struct Attempt<'a> {
     pub tape: &'a Tape,
     /// The positions of the steps that are [left out](super::omission).
     pub omitted: &'a [String],
+    /// The service, if Lookback has started it.
+    pub instance: Option<&'a Instance>,
     /// Set to ask for another attempt.
     next_plan: &'a OnceLock<AttemptPlan>,
     /// The first write that may have been applied twice.
@@ -91,7 +114,15 @@ pub(crate) async fn run_on_tape(
     options: &Options,
     tape: &Tape,
 ) -> Result<CaseResult, TargetLost> {
-    run(target, case, 0, options, &Slot::default(), tape, &[]).await
+    run(
+        target,
+        case,
+        0,
+        options,
+        &Slot::default(),
+        Setting::of(tape),
+    )
+    .await
 }
 
 /// Runs a case until its result is reliable, at most [`ATTEMPTS_MAX`] times. A resumed or replayed case gets only one attempt.
@@ -101,8 +132,11 @@ pub(in crate::run) async fn run(
     number: usize,
     options: &Options,
     slot: &Slot,
-    tape: &Tape,
-    omitted: &[String],
+    Setting {
+        tape,
+        omitted,
+        instance,
+    }: Setting<'_>,
 ) -> Result<CaseResult, TargetLost> {
     let (mut plan, mut leftovers, mut took_s) = (AttemptPlan::default(), Vec::new(), 0.0);
     let mut attempts = 0;
@@ -113,6 +147,7 @@ pub(in crate::run) async fn run(
             plan: tape.input("plan", plan),
             tape,
             omitted,
+            instance,
             next_plan: &next_plan,
             ambiguous_write: None,
             transient_status: None,
@@ -151,6 +186,27 @@ fn lacks_controls(run: &CaseResult) -> bool {
     blames.contains(&Blamed::Unjudged) && !blames.iter().any(|it| matches!(it, Blamed::Path(_)))
 }
 
+/// Whether a path has returned wrong items of a story for no known reason.
+fn may_be_chance(run: &CaseResult) -> bool {
+    let findings = Vec::from_iter(run.failure.iter().flat_map(Findings::counted));
+    let of_paths = findings.iter().filter(|it| it.recovery_path().is_some());
+    let mut insights = of_paths.filter_map(|it| it.insight.as_ref()).peekable();
+    insights.peek().is_some()
+        && insights.all(|it| {
+            matches!(
+                it,
+                Insight::Story {
+                    names_cause: false,
+                    ..
+                }
+            )
+        })
+}
+
+/// The reason of a case whose wrong items have not come again.
+pub(super) const UNREPEATED: &str =
+    "the defect comes and goes: a second attempt did not return the same wrong items";
+
 /// What a recording keeps of an earlier attempt.
 #[derive(serde::Serialize, serde::Deserialize)]
 struct Unrepeated {
@@ -158,7 +214,7 @@ struct Unrepeated {
 }
 
 impl Session<'_> {
-    /// Adds the wrong items of the attempt without controls that this one has not found again.
+    /// Adds the wrong items of an earlier attempt that this one has not found again.
     pub(in crate::run) fn with_unrepeated(&self, run: CaseResult) -> CaseResult {
         let (tape, mut all) = (self.attempt.tape, run.failure.clone().unwrap_or_default());
         let mut findings = self.attempt.plan.wrong_items.clone();
@@ -174,11 +230,15 @@ impl Session<'_> {
         if !tape.flag("has_unrepeated", !findings.is_empty()) {
             return run;
         }
-        all.0
-            .extend(tape.input("unrepeated", Unrepeated { findings }).findings);
+        let findings = tape.input("unrepeated", Unrepeated { findings }).findings;
+        // An attempt that has ended before the comparison says nothing about it.
+        let was_compared = findings
+            .iter()
+            .any(|it| run.trail.has_passed(&it.step.position));
+        all.0.extend(findings);
         CaseResult {
             verdict: Verdict::Fail,
-            reason: None,
+            reason: was_compared.then(|| UNREPEATED.to_owned()),
             failure: Some(all),
             ..run
         }
@@ -207,8 +267,8 @@ impl Session<'_> {
                 });
             } else if !attempt.plan.reads_bulk_controls
                 && self.controls.can_read
-                && self.case.has_bulk_data()
-                && lacks_controls(&run)
+                && ((self.case.has_bulk_data() && lacks_controls(&run))
+                    || (self.options.shared.is_first_look && may_be_chance(&run)))
             {
                 let findings = run.failure.iter().flat_map(Findings::counted);
                 attempt.next_plan.get_or_init(|| AttemptPlan {

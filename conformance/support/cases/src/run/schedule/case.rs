@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use lookback_client::ledger::Ledger;
 
-use super::attempt::{self, Attempt};
+use super::attempt::{self, Attempt, Setting};
 use super::slots::Slot;
 use crate::bind::Bindings;
 use crate::case::paths::flattened;
@@ -53,8 +53,7 @@ pub async fn judge_case(
         number,
         options,
         &Slot::default(),
-        &Tape::default(),
-        &[],
+        Setting::of(&Tape::default()),
     )
     .await
 }
@@ -202,6 +201,8 @@ fn new_session<'a>(
         pacing: None,
         controls,
         detours: Default::default(),
+        meanwhile: Default::default(),
+        skipped_output_bytes: 0,
         step_label: String::new(),
         step_kind: Default::default(),
         is_reading_bulk: false,
@@ -211,6 +212,7 @@ fn new_session<'a>(
 
 async fn prepare_and_run_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.begin_pacing();
+    session.skip_output();
     let outcome = session.prepare().await;
     session.note_on_trail(&outcome);
     outcome?;
@@ -220,6 +222,7 @@ async fn prepare_and_run_steps(session: &mut Session<'_>) -> Result<(), Stop> {
 /// Runs the steps from the first one, or from the resume point of a suspended case.
 async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.step_location.push("steps".to_owned());
+    session.skip_output();
     let case = session.case;
     let outcome = session.run_steps(&case.steps).await;
     if matches!(outcome, Ok(()) | Err(Stop::Blocked)) {

@@ -10,6 +10,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::case::{Case, Step};
+use crate::run::observe::printed::PRINTED_LINES_MAX;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::target::{Request, Target, Unreachable, retry};
 use lookback_client::ledger::created_table_pointer;
@@ -18,8 +19,6 @@ use lookback_launch::started::Instance;
 /// The start of the reason that is reported for cases that get no verdict because the target is broken.
 const BROKEN_REASON_PREFIX: &str = "the target is broken";
 
-/// How many lines of a service's output a failure keeps: the end of a traceback.
-const PRINTED_LINES_MAX: usize = 20;
 const PROCESS_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a resource without
@@ -117,8 +116,8 @@ impl Health {
         self.instance.as_ref().is_some_and(|it| it.has_ended())
     }
 
-    /// Adds to a failure what a started service has printed after its first `skipped_bytes`.
-    pub fn add_output(&self, run: &mut CaseResult, skipped_bytes: u64) {
+    /// Tells a failure of a restart of its service, and takes from it the output that may be about other cases.
+    pub fn review_output(&self, run: &mut CaseResult) {
         let Some(instance) = &self.instance else {
             return;
         };
@@ -131,13 +130,14 @@ impl Health {
             );
             run.reason.get_or_insert(why);
         }
-        // A new process has an output of its own.
-        let skipped_bytes = restart.map_or(skipped_bytes, |_| 0);
         // On a real clock, cases share the process, and so most of its output is about others.
         let is_own = instance.describe().movable_clock || run.is_server_error();
-        let first = run.failure.as_mut().and_then(|it| it.0.first_mut());
-        if let Some(first) = first.filter(|_| is_own) {
-            first.printed = instance.remarks(skipped_bytes, PRINTED_LINES_MAX);
+        let mut findings = run.failure.iter_mut().flat_map(|it| &mut it.0);
+        if !is_own {
+            findings.for_each(|it| it.printed.clear());
+        } else if let Some(first) = findings.next().filter(|_| restart.is_some()) {
+            // A new process has an output of its own, which begins with how it has read its files.
+            first.printed = instance.remarks(0, PRINTED_LINES_MAX);
         }
     }
 

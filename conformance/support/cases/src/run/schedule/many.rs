@@ -6,6 +6,7 @@ use std::sync::Arc;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 
+use super::attempt::Setting;
 use super::health::{Health, may_break_target};
 use super::moved_clock::run_in_slot;
 use super::slots::{Slot, Slots};
@@ -117,10 +118,14 @@ pub(in crate::run) async fn run_once(
     let tape = recorder.map_or_else(Tape::default, |_| Tape::recording());
     let taped = tape.wrap_target(target);
     let case_target: &dyn Target = if recorder.is_some() { &taped } else { target };
+    let setting = Setting {
+        instance: health.instance.as_deref(),
+        ..Setting::of(&tape)
+    };
     let run = health
         .watch(
             case,
-            omission::run(case_target, case, number, options, slot, &tape),
+            omission::run(case_target, case, number, options, slot, setting),
         )
         .await;
     options.shared.current_steps().remove(&case.id);

@@ -33,9 +33,8 @@ pub(super) async fn run_in_slot(
     health: &Health,
 ) -> Result<CaseResult, TargetLost> {
     let run = async |number| {
-        let output_bytes = health.instance.as_ref().map(|it| it.output_bytes());
         let mut run = run_once(target, case, number, options, slot, health).await?;
-        health.add_output(&mut run, output_bytes.unwrap_or_default());
+        health.review_output(&mut run);
         Ok::<_, TargetLost>(run)
     };
     let Some(instance) = health.instance.as_ref().filter(|it| it.has_moved_clock()) else {
@@ -80,7 +79,10 @@ pub(super) async fn run_in_slot(
     };
     let why = format!("passed {change}; before that it failed at {failure}");
     Ok(match second.verdict {
-        Verdict::Fail if first.has_wrong_items() && !second.has_wrong_items() => first,
+        Verdict::Fail if first.has_wrong_items() && !second.has_wrong_items() => CaseResult {
+            reason: Some(super::attempt::UNREPEATED.to_owned()),
+            ..first
+        },
         // Wrong items that come and go may be a race of the service. An interval that runs out changes them for a reason.
         Verdict::Pass if first.has_wrong_items() && !moves_monotonic => not_judged(second, why),
         Verdict::Pass => CaseResult {

@@ -3,11 +3,10 @@
 //! That request may have changed anything. So the case starts again under new names, and leaves it out, which gives the state
 //! that a rejection would have left. The verdict stays that of the first attempt, and only its trail grows.
 
-use super::attempt;
+use super::attempt::{self, Setting};
 use super::slots::Slot;
 use crate::case::{Case, Step};
 use crate::finding::Findings;
-use crate::recording::Tape;
 use crate::run::{CaseResult, Options, TargetLost};
 use crate::target::Target;
 use crate::verdict::trail::Ending;
@@ -22,13 +21,10 @@ pub(super) async fn run(
     number: usize,
     options: &Options,
     slot: &Slot,
-    tape: &Tape,
+    setting: Setting<'_>,
 ) -> Result<CaseResult, TargetLost> {
     let mut omitted = Vec::new();
-    let mut first = Box::pin(attempt::run(
-        target, case, number, options, slot, tape, &omitted,
-    ))
-    .await?;
+    let mut first = Box::pin(attempt::run(target, case, number, options, slot, setting)).await?;
     while let Some(Ending::Accepted(position)) = &first.trail.ending
         && options.shared.is_beside_baseline
         && omitted.len() < OMITTED_MAX
@@ -37,7 +33,15 @@ pub(super) async fn run(
         omitted.push(position.clone());
         let number = number + omitted.len() * attempt::NUMBER_SPAN;
         let later = Box::pin(attempt::run(
-            target, case, number, options, slot, tape, &omitted,
+            target,
+            case,
+            number,
+            options,
+            slot,
+            Setting {
+                omitted: &omitted,
+                ..setting
+            },
         ))
         .await?;
         let findings = later.failure.iter().flat_map(Findings::counted).collect();

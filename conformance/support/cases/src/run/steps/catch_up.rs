@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::case::{EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S};
 use crate::run::observe::session::{Session, Stop};
 use crate::target::{Caller, Request, retry};
-use crate::verdict::reason::CUT_SHORT;
+use crate::verdict::reason::{CUT_SHORT, TIMER_NOT_AWAITED};
 
 /// A wait of such a length ends only when the recovery window has passed its start by [`WINDOW_MARGIN_S`].
 const WINDOW_WAITS_S: std::ops::RangeInclusive<f64> = 360.0..=1800.0;
@@ -26,6 +26,8 @@ const WINDOW_MARGIN_S: f64 = 59.0;
 const WINDOW_EXTENSION_S_MAX: f64 = 1800.0;
 /// Expired items are awaited this long before the end of a wait, so that their deletion is in the recovery window afterwards.
 const AFTER_EXPIRY_S: f64 = 3600.0;
+/// How long the smoke profile waits for them in real time: for a thread that the jump of the clock has woken.
+const SMOKE_EXPIRY_WAIT_S: f64 = 0.2;
 /// An item is awaited if it expired this many days ago: later than the two days of TTL-006, and earlier than the five years
 /// after which it is kept.
 const OVERDUE_DAYS: std::ops::Range<f64> = 3.0..1800.0;
@@ -100,13 +102,24 @@ impl Session<'_> {
             return Ok(seconds);
         }
         self.sleep(seconds - AFTER_EXPIRY_S).await?;
-        let (mut wait, mut has_waited) = (self.real_wait(f64::INFINITY), false);
+        let is_smoke = tape.flag("awaits_no_timer", self.options.shared.is_smoke);
+        let limit_s = if is_smoke {
+            SMOKE_EXPIRY_WAIT_S
+        } else {
+            f64::INFINITY
+        };
+        let (mut wait, mut has_waited) = (self.real_wait(limit_s), false);
         while self.has_overdue_item().await? {
             self.check_interrupted()?;
             self.release_slot_after(&wait);
             let goes_on =
                 !tape.is_replay() && self.may_see_expiry() && wait.pause(self.target).await.is_ok();
             if !tape.flag("awaits_expiry", goes_on) {
+                if is_smoke {
+                    return Err(Stop::StatusMissed(format!(
+                        "{TIMER_NOT_AWAITED}expired items are still there; --profile quick waits a minute for their deletion"
+                    )));
+                }
                 if tape.flag("lacks_time_for_expiry", self.lacks_time_for_expiry()) {
                     return Err(Stop::Indeterminate(format!(
                         "{CUT_SHORT}: expired items are still there, and a real timer may need a minute; raise --max-wait"

@@ -114,7 +114,7 @@ pub(super) fn operation(step: &Step) -> Option<&str> {
 }
 
 /// Whether a step is read-only.
-pub(super) fn is_read(step: &Step) -> bool {
+pub(in crate::run) fn is_read(step: &Step) -> bool {
     match operation(step) {
         Some(name) => reads_items(name) || name.starts_with("Describe") || name.starts_with("List"),
         None => matches!(

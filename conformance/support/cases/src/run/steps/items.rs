@@ -39,6 +39,9 @@ impl Session<'_> {
         {
             return Ok(());
         }
+        if step.is_of_itself() {
+            return self.check_agreement(step, &table, index.as_deref()).await;
+        }
         // The exact items, and partial items that must and must not occur.
         let [are, contain, lack] = [&step.are, &step.contain, &step.lack].map(|list| json!(list));
         let expected = ListedItems {
@@ -91,7 +94,7 @@ impl Session<'_> {
     }
 
     /// Scans until the items are right, or the time is over.
-    async fn compare_listed(
+    pub(super) async fn compare_listed(
         &mut self,
         table: &str,
         index: Option<&str>,

@@ -115,7 +115,7 @@ impl Session<'_> {
             let requested = self.last_exchange.as_ref().and_then(requested_backups);
             self.bind_usable_values(step, requested.or(answer).as_ref(), &mut failure);
         }
-        self.mismatches.failures.push(failure);
+        self.record_mismatch(failure);
         if !continues || items_not_read {
             self.record_skipped_comparison(blocking_cause, continues);
         }
@@ -127,7 +127,8 @@ impl Session<'_> {
     }
 
     /// Records a failure that does not end its step.
-    pub(in crate::run) fn record_mismatch(&mut self, failure: Findings) {
+    pub(in crate::run) fn record_mismatch(&mut self, mut failure: Findings) {
+        self.add_output(&mut failure);
         self.mismatches.failures.push(failure);
     }
 
@@ -292,7 +293,7 @@ impl Session<'_> {
         let has_failed = !self.mismatches.failures.is_empty();
         let early_end = match outcome {
             Err(Stop::Fail(failure)) if self.case.unspecified.is_none() => {
-                self.mismatches.failures.push(failure);
+                self.record_mismatch(failure);
                 self.record_skipped_comparison(None, false);
                 None
             }

@@ -46,8 +46,10 @@ impl Session<'_> {
                 shared
                     .current_steps()
                     .insert(id.clone(), (Instant::now(), description));
-                self.before_step(steps.get(index..).unwrap_or_default())
-                    .await;
+                let remaining = steps.get(index..).unwrap_or_default();
+                self.before_step(remaining).await;
+                self.plan_meanwhile(remaining);
+                self.skip_output_before(step);
                 let outcome = self.run_step(step).await;
                 self.after_step(step);
                 shared.current_steps().remove(id);
@@ -87,6 +89,9 @@ impl Session<'_> {
                         }
                     }
                     outcome => outcome?,
+                }
+                if writes(step) {
+                    self.skip_output();
                 }
                 self.step_path.pop();
                 self.step_location.pop();

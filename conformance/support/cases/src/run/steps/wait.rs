@@ -44,6 +44,7 @@ impl Session<'_> {
                 None => Stop::Unsupported(Prerequisite::MovableClock.reason()),
             });
         }
+        self.before_wait(seconds).await;
         let window_goal_s = self.window_goal_s(seconds).await?;
         let left_s = self.pass_expiry(seconds).await?;
         self.wait_without_slot(left_s).await?;

@@ -35,9 +35,7 @@ pub(super) enum Round {
 
 impl Round {
     pub fn of(case: &Case) -> Self {
-        let is_further = Dimension::of_story(&case.id)
-            .is_some_and(|it| !matches!(it, Dimension::Writes | Dimension::Age))
-            && case.capability() != "data-chain";
+        let is_further = case.dimension().is_some_and(Dimension::is_further);
         match (case.has_generated_data(), case.has_bulk_data()) {
             _ if case.is_story() && !is_further => Self::Story,
             (_, true) => Self::BulkData,

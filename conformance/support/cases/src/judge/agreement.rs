@@ -1,0 +1,84 @@
+//! What the other reads of a table have to return, given its Scan.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::pattern::item::canonical_item;
+use crate::transcript::key_of;
+
+fn elements<'v>(object: &'v Value, member: &str) -> impl Iterator<Item = &'v Value> {
+    object
+        .get(member)
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten()
+}
+
+fn key_names(owner: &Value) -> impl Iterator<Item = &str> {
+    elements(owner, "KeySchema").filter_map(|it| it.get("AttributeName")?.as_str())
+}
+
+/// The entries of an index, given the definition and the items of its table. `None` if the table has no such index.
+pub fn entries(definition: &Value, name: &str, items: &[Value]) -> Option<Vec<Value>> {
+    let lists = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"].into_iter();
+    let mut indexes = lists.flat_map(|it| elements(definition, it));
+    let index = indexes.find(|it| it.get("IndexName").is_some_and(|it| it == name))?;
+    let projection = index.get("Projection")?;
+    // An index leaves out an item whose key attribute is missing, empty or of another type.
+    let fits = |item: &Value, name: &str| {
+        let mut attributes = elements(definition, "AttributeDefinitions");
+        let attribute = attributes.find(|it| it.get("AttributeName").is_some_and(|it| it == name));
+        let value =
+            attribute.and_then(|it| item.get(name)?.get(it.get("AttributeType")?.as_str()?));
+        value.is_some_and(|it| it != "")
+    };
+    let is_projected = |name: &str| {
+        projection
+            .get("ProjectionType")
+            .is_some_and(|it| it == "ALL")
+            || key_names(definition)
+                .chain(key_names(index))
+                .any(|it| it == name)
+            || elements(projection, "NonKeyAttributes").any(|it| it == name)
+    };
+    let indexed = items
+        .iter()
+        .filter(|item| key_names(index).all(|it| fits(item, it)));
+    let projected = indexed.filter_map(Value::as_object).map(|item| {
+        let attributes = item.iter().filter(|(name, _)| is_projected(name));
+        Value::from_iter(attributes.map(|(name, value)| (name, value.clone())))
+    });
+    Some(projected.collect())
+}
+
+/// The keys of these items, each once.
+pub fn keys<'v>(names: &[String], items: impl Iterator<Item = &'v Value>) -> Vec<Value> {
+    let keys = items.filter_map(|it| key_of(names, it));
+    let keys = keys.map(|it| (canonical_item(&it), it));
+    BTreeMap::from_iter(keys).into_values().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_index_has_the_projections_of_the_items_that_fit_it() {
+        let key = |name| json!([{ "AttributeName": name, "KeyType": "HASH" }]);
+        let projection = json!({ "ProjectionType": "INCLUDE", "NonKeyAttributes": ["x"] });
+        let definition = json!({
+            "KeySchema": key("pk"),
+            "AttributeDefinitions": [{ "AttributeName": "g", "AttributeType": "S" }],
+            "GlobalSecondaryIndexes": [{ "IndexName": "i", "KeySchema": key("g"), "Projection": projection }],
+        });
+        let a = json!({ "S": "a" });
+        let items = [a.clone(), json!({ "S": "" }), json!({ "N": "1" })]
+            .map(|g| json!({ "pk": a, "g": g, "x": a, "y": a }));
+        let expected = vec![json!({ "pk": a, "g": a, "x": a })];
+        assert_eq!(entries(&definition, "i", &items), Some(expected));
+        assert_eq!(entries(&definition, "other", &items), None);
+    }
+}

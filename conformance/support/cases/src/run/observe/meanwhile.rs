@@ -1,0 +1,114 @@
+//! A second client, which sends the next writes of a story while a call waits for its response.
+//!
+//! The writes stay steps of their own. Each is judged by the response that it has got ahead of its turn, or is sent then if it has
+//! none. So a service that answers at once sees the same requests, one after the other.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use lookback_traffic::story::MEANWHILE;
+
+use super::session::{Session, Stop};
+use crate::case::Step;
+use crate::recording::Event;
+use crate::target::{RawAnswer, Request, Unreachable};
+
+/// The pause before the first write. Each further one is twice as long, so a few writes meet a window of any length.
+const FIRST_PAUSE: Duration = Duration::from_micros(500);
+
+#[derive(Default)]
+pub(in crate::run) struct Meanwhile {
+    /// The writes that go with the next request of the case.
+    planned: Vec<Request>,
+    /// Those that were sent ahead, each with its response and its part of the recording.
+    sent: VecDeque<(Request, Result<RawAnswer, Unreachable>, Option<Event>)>,
+    /// The positions of the steps whose writes may have been sent ahead.
+    positions: std::ops::Range<usize>,
+}
+
+impl Session<'_> {
+    /// Prepares the writes that overlap with the first of these steps, which is the current one.
+    pub(in crate::run) fn plan_meanwhile(&mut self, steps: &[Step]) {
+        let [position] = *self.step_path.as_slice() else {
+            return;
+        };
+        let counts = self.case.source.get(MEANWHILE);
+        let count = counts.and_then(|it| it.get(position.to_string())?.as_u64());
+        let writes = steps.iter().skip(1).take(count.unwrap_or(0) as usize);
+        let writes = writes.map_while(|step| {
+            let Step::Call(call) = step else { return None };
+            Some(Request::of(
+                &call.call,
+                &self.bindings.value(&call.input).ok()?,
+            ))
+        });
+        let mut writes = Vec::from_iter(writes);
+        if !writes.is_empty() {
+            self.meanwhile.positions = position + 1..position + 1 + writes.len();
+        }
+        // A restart before the call would break the connection of a write.
+        let is_restarted = self.attempt.instance.is_some_and(|it| it.is_persistent());
+        let is_lacking = |it| self.options.shared.lacks.reason_not_to_send(it).is_some();
+        if is_restarted || self.attempt.tape.is_replay() || writes.iter().any(is_lacking) {
+            writes.clear();
+        }
+        self.meanwhile.planned = writes;
+    }
+
+    /// Whether the table may already have later writes than that of the current step, so that a reading would mislead.
+    pub(super) fn may_be_ahead(&self) -> bool {
+        let position = self.step_path.first();
+        position.is_some_and(|it| self.meanwhile.positions.contains(it))
+    }
+
+    /// Sends a request, together with the planned writes, unless it was sent ahead itself.
+    pub(super) async fn call_with_second_client(
+        &mut self,
+        request: &Request,
+    ) -> Result<RawAnswer, Stop> {
+        if self.controls.aside.is_some() {
+            return self.call_with_reconnect(request).await;
+        }
+        let was_sent = |it: &mut (Request, _, _)| it.0.body == request.body;
+        if let Some((_, answer, event)) = self.meanwhile.sent.pop_front_if(was_sent) {
+            event
+                .into_iter()
+                .for_each(|it| self.attempt.tape.record_event(|| it));
+            return answer
+                .map_err(|error| Stop::Indeterminate(format!("{}: {error}", self.step())));
+        }
+        let writes = std::mem::take(&mut self.meanwhile.planned);
+        if writes.is_empty() {
+            return self.call_with_reconnect(request).await;
+        }
+        let (answered, mut has_answer) = tokio::sync::watch::channel(false);
+        let first = async {
+            let answer = self.call_with_reconnect(request).await;
+            answered.send_replace(true);
+            answer
+        };
+        let second = async {
+            let (mut sent, mut pause) = (VecDeque::new(), FIRST_PAUSE);
+            for write in writes {
+                if tokio::time::timeout(pause, has_answer.wait_for(|it| *it))
+                    .await
+                    .is_ok()
+                {
+                    break;
+                }
+                pause *= 2;
+                let answer = self.target.call(&write).await;
+                let event = self.attempt.tape.take_last_exchange(&write.operation);
+                // The turn of a write that has not reached the service sends it again.
+                if matches!(answer, Err(Unreachable::Refused(_))) {
+                    break;
+                }
+                sent.push_back((write, answer, event));
+            }
+            sent
+        };
+        let (answer, sent) = futures::join!(first, second);
+        self.meanwhile.sent = sent;
+        answer
+    }
+}

@@ -1,0 +1,53 @@
+//! Where the contract leaves open which items a copy has, all ways of reading it still have to agree (CONSISTENCY-008).
+
+use serde_json::{Value, json};
+
+use super::ITSELF;
+use super::teller::{State, Teller};
+use super::writes::with;
+
+const GLOBAL: (&str, &str) = ("GlobalSecondaryIndexes", "by-version");
+const LOCAL: (&str, &str) = ("LocalSecondaryIndexes", "by-partition-and-version");
+
+impl Teller {
+    /// Gives every table indexes by `v`, in which each write moves its item. An import cannot have a local one (IMPORT-002).
+    pub fn add_indexes(&mut self, has_local: bool) {
+        let attribute = |name, kind| json!({ "AttributeName": name, "AttributeType": kind });
+        let key = |name, role| json!({ "AttributeName": name, "KeyType": role });
+        let index = |name, keys: Value| json!([{ "IndexName": name, "KeySchema": keys, "Projection": { "ProjectionType": "ALL" } }]);
+        let members = json!({
+            "AttributeDefinitions": [attribute("pk", "S"), attribute("sk", self.sort.descriptor()), attribute("v", "N")],
+            GLOBAL.0: index(GLOBAL.1, json!([key("v", "HASH")])),
+        });
+        let local =
+            has_local.then(|| index(LOCAL.1, json!([key("pk", "HASH"), key("v", "RANGE")])));
+        self.indexes = with(&members, json!({ LOCAL.0: local }));
+    }
+
+    /// Compares the reads by key of a table, and each of its indexes, with its Scan.
+    pub fn check_agreement(&mut self, table: &str, subject: &str) {
+        let step = json!({ "items": table, "are": [{ ITSELF: true }], "note": subject });
+        self.push(step.clone());
+        for (member, name) in [GLOBAL, LOCAL] {
+            if self.indexes.get(member).is_some() {
+                self.push(with(&step, json!({ "index": name, "within_s": 60 })));
+            }
+        }
+    }
+
+    /// Checks a copy that may have each item as it was in either of two states.
+    pub fn check_open_copy(&mut self, copy: &str, [from, to]: [&State; 2], subject: &str) {
+        self.await_table(copy, "ACTIVE");
+        let (mut certain, mut absent) = (Vec::new(), Vec::new());
+        for (number, key) in self.keys.iter().enumerate() {
+            match [from, to].map(|state| self.item(state, number)) {
+                [None, None] => absent.push(key.attributes.clone()),
+                [Some(old), Some(new)] if old == new => certain.push(old.clone()),
+                [Some(_), Some(_)] => certain.push(key.attributes.clone()),
+                _ => {}
+            }
+        }
+        self.push(json!({ "items": copy, "contain": certain, "lack": absent, "note": subject }));
+        self.check_agreement(copy, subject);
+    }
+}

@@ -1,0 +1,154 @@
+//! Items expire. What was kept before still has them, and what is kept afterwards does not.
+
+use serde_json::{Value, json};
+
+use super::crossing::Path;
+use super::keys::{Action, Key, Route, SortKey, Way, When};
+use super::plots::{BEFORE, FIRST, LAST, SECOND};
+use super::recoveries::{BAND, Kept, PERIOD};
+use super::survivors::Survivors;
+use super::teller::{DAY_S, TABLE, Teller, Write};
+use super::writes::{Change, EXPIRES, Version};
+
+const WAITED: When = ("waited", "while the table was idle");
+
+const HOUR_S: u64 = 3600;
+/// How often a plot looks whether an item is gone.
+const LOOK_EVERY_S: u64 = 6 * HOUR_S;
+const NOT_DELETED: &str = "expired items are not deleted";
+
+/// The variables with times to live: one that passes during the long wait, one that does not, and one that passes later.
+const SOON: &str = "soon";
+const NEVER: &str = "never";
+const LATE: &str = "late";
+
+/// The word of some keys, their number, when they are put, their time to live, and a later write.
+type Kind = (
+    &'static str,
+    usize,
+    When,
+    &'static str,
+    Option<(When, Action)>,
+);
+
+const KINDS: [Kind; 6] = [
+    ("expire", 3, BEFORE, SOON, None),
+    ("expire", 3, FIRST, SOON, None),
+    ("stay", 2, BEFORE, NEVER, None),
+    ("stay", 2, FIRST, NEVER, None),
+    // A put without the attribute takes the time to live away.
+    ("reprieve", 2, BEFORE, SOON, Some((FIRST, Action::Replace))),
+    ("return", 2, FIRST, SOON, Some((SECOND, Action::Upsert))),
+];
+
+pub(super) fn plot(path: Path) -> Teller {
+    let mut teller = Teller::new(SortKey::Text, &[]);
+    KINDS.into_iter().for_each(|it| teller.add_mortals(it));
+    let specification = json!({ "AttributeName": EXPIRES, "Enabled": true });
+    teller.push(json!({ "call": "UpdateTimeToLive", "in": { "TableName": TABLE, "TimeToLiveSpecification": specification } }));
+    teller.name_time(SOON, DAY_S);
+    teller.name_time(NEVER, 400 * DAY_S);
+    let mut it = Survivors::new(teller, path);
+    it.crossing.tell(BEFORE);
+    it.crossing.begin();
+    it.round(FIRST, "from before the expiry");
+    // A restored table has no time to live, so its items stay.
+    it.keep_copy("a table that was restored before the expiry");
+    it.teller().wait_days(7);
+    let key = it.teller().expire(SOON);
+    it.teller().push(json!({
+        "call": "GetItem", "in": { "TableName": TABLE, "Key": key, "ConsistentRead": true },
+        "expect": { "absent": ["/Item"] }, "else_unspecified": NOT_DELETED,
+    }));
+    if path == Path::Incremental {
+        it.crossing.begin_period();
+    } else {
+        it.crossing.mark("of a week later");
+    }
+    it.round(SECOND, "with new items under expired keys");
+    if path == Path::SystemBackup {
+        it.leave_system_backup("the restore of the SYSTEM backup");
+    }
+    it.compare_after("items had expired");
+    if path == Path::Incremental {
+        it.teller().export_deletion();
+    }
+    it.end()
+}
+
+impl Teller {
+    fn add_mortals(&mut self, (word, count, when, time, sequel): Kind) {
+        for number in 0..count {
+            let name = format!("{}/{word}/{number}", when.0);
+            self.keys.push(Key {
+                held: json!({ "S": "a" }),
+                further: time_to_live(time),
+                sequel,
+                facts: vec![match time {
+                    NEVER => "have a time to live in the future",
+                    _ => "had a time to live that has passed",
+                }],
+                ..Key::kept(&name, self.sort.plain(), when)
+            });
+        }
+    }
+
+    /// Binds `name` to a time in whole seconds.
+    fn name_time(&mut self, name: &str, ahead_s: u64) {
+        let exact = format!("{name}_exactly");
+        self.push(json!({ "let": { &exact: { "$add": ["${now}", ahead_s] } } }));
+        self.push(json!({ "let": { name: { "$first": [format!("${{{exact}}}."), "."] } } }));
+    }
+
+    /// Takes note that the items with this time to live are gone. Returns the key of one.
+    fn expire(&mut self, time: &str) -> Option<Value> {
+        let (mut items, mut example) = (self.items(&self.state(TABLE)), None);
+        items.retain(|_, it| it.get(EXPIRES) == time_to_live(time).get(EXPIRES));
+        let version = Version {
+            number: Value::Null,
+            is_selected: None,
+        };
+        for number in items.into_keys() {
+            let key = self.keys.get(number)?;
+            example = Some(key.attributes.clone());
+            let change = Change::all_of(key, Action::Delete, &version, None).pop()?;
+            let way = Way::plain(Route::Expiry, Action::Delete);
+            self.record(TABLE, Write::new(number, way, WAITED, TABLE, change));
+        }
+        example
+    }
+
+    /// An item is deleted at any time within two days, and a period lasts one at most. So this one is watched until it is gone.
+    fn export_deletion(&mut self) {
+        const WATCHED: When = ("watched", "in the third round of writes");
+        self.add_mortals(("expire", 1, WATCHED, LATE, None));
+        self.add_mortals(("stay", 1, LAST, NEVER, None));
+        self.name_time(LATE, 3 * LOOK_EVERY_S);
+        self.tell(WATCHED, TABLE);
+        self.pause(BAND);
+        let before = self.state(TABLE);
+        // The path gets the table while it has the item, so that its control has it too.
+        let comparison = self.comparison("the export of an item that has not expired yet", &before);
+        self.exports(vec![(json!({}), comparison)]);
+        let key = self.expire(LATE);
+        self.push(json!({
+            "call": "GetItem", "in": { "TableName": TABLE, "Key": key, "ConsistentRead": true },
+            "until": { "absent": ["/Item"] }, "within_s": 4 * DAY_S, "every_s": LOOK_EVERY_S,
+            "else_unspecified": NOT_DELETED,
+        }));
+        self.push(json!({ "let": { "present": { "$add": ["${now}", -2 * LOOK_EVERY_S.cast_signed()] } } }));
+        self.tell(LAST, TABLE);
+        self.pause(PERIOD);
+        let end = self.instant("gone", TABLE, BAND);
+        self.wait_for_lag();
+        let start = Kept("${present}".to_owned(), before);
+        let (members, mut comparison) = self.period(&start, &end, None);
+        comparison.subject =
+            "the incremental export of the period in which an item expired".to_owned();
+        self.exports(vec![(members, comparison)]);
+    }
+}
+
+fn time_to_live(time: &str) -> Value {
+    json!({ EXPIRES: { "N": format!("${{{time}}}") } })
+}

@@ -1,0 +1,74 @@
+//! A request that is rejected changes nothing. Each names items that differ from those of its target, so that a service which does
+//! the work before it looks at the name cannot pass.
+
+use serde_json::json;
+
+use super::crossing::Path;
+use super::imports;
+use super::survivors::{ELSEWHERE, ROUNDS, Survivors};
+use super::teller::{NEIGHBOUR, TABLE, Teller};
+use super::writes::with;
+
+pub(super) fn of_restores(path: Path) -> Teller {
+    let mut it = Survivors::new(Teller::of_rounds(2, true), path);
+    let [first, second, ..] = ROUNDS;
+    it.teller().tell(ELSEWHERE, NEIGHBOUR);
+    it.tables.push((NEIGHBOUR.to_owned(), "the other table"));
+    it.crossing.begin();
+    let earlier = it.round(first, "of the first round");
+    it.crossing.tell(second);
+    let (call, input) = match path {
+        Path::PointInTime => {
+            it.teller().wait_for_lag();
+            let input = json!({ "SourceTableName": TABLE, "RestoreDateTime": earlier.0 });
+            ("RestoreTableToPointInTime", input)
+        }
+        _ => ("RestoreTableFromBackup", json!({ "BackupArn": earlier.0 })),
+    };
+    for (target, event) in [
+        (TABLE, "a restore onto its own table was refused"),
+        (NEIGHBOUR, "a restore onto another table was refused"),
+    ] {
+        it.refuse(
+            call,
+            with(&input, json!({ "TargetTableName": target })),
+            event,
+        );
+    }
+    // The history must not have the refused items either.
+    it.crossing.mark("of the second round");
+    let definition = it.teller().definition(TABLE);
+    it.refuse(
+        "CreateTable",
+        definition,
+        "a CreateTable of its name was refused",
+    );
+    it.end()
+}
+
+pub(super) fn of_system_backup() -> Teller {
+    let mut it = Survivors::new(Teller::of_rounds(1, true), Path::SystemBackup);
+    let [first, ..] = ROUNDS;
+    // The successor takes the place of another table.
+    it.teller().prepared.pop();
+    it.crossing.begin();
+    it.crossing.tell(first);
+    let backup = it.leave_system_backup("the restore of the SYSTEM backup");
+    it.teller().create_table(TABLE);
+    it.teller().tell(ELSEWHERE, TABLE);
+    it.tables.push((TABLE.to_owned(), "the table's successor"));
+    let input = json!({ "BackupArn": backup.0, "TargetTableName": TABLE });
+    let event = "a restore onto the table's successor was refused";
+    it.refuse("RestoreTableFromBackup", input, event);
+    it.end()
+}
+
+pub(super) fn of_import() -> Teller {
+    let mut it = Survivors::new(Teller::of_rounds(2, false), Path::Backup);
+    let [first, second, ..] = ROUNDS;
+    it.crossing.tell(first);
+    it.crossing.tell(second);
+    imports::refuse_import(it.teller(), "t");
+    it.compare_after("an import under its name was refused");
+    it.end()
+}
