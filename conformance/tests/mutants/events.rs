@@ -106,7 +106,7 @@ fn creates_again(model: &mut Model, call: &Call) -> bool {
 
 /// The story, the end of the event's name, the slip, and the path that it harms.
 #[rustfmt::skip]
-const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 32] = [
+const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 33] = [
     ("backup/story-removals", "a middle backup was deleted", deletes_middle_backup, Harm::Path, Backup),
     ("backup/story-removals", "the latest backup was deleted", deletes_latest_backup, Harm::Path, Backup),
     ("backup/story-removals", "a second middle backup was deleted", merges_twice, Harm::Path, Backup),
@@ -121,6 +121,7 @@ const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 32] = [
     ("pitr/story-removals", "a restored table was deleted", deletes_copy, Harm::Path, PointInTime),
     ("pitr/story-removals", "its history and was deleted", deletes_neighbour, Harm::Path, PointInTime),
     ("pitr/story-removals", "had left the recovery window", is_older_than::<35>, Harm::Path, PointInTime),
+    ("pitr/story-removals", "an index was deleted", |_, call| call.is("UpdateTable"), Harm::Path, PointInTime),
     ("pitr/story-removals", "recovery was turned off", disables_recovery, Harm::Path, Backup),
     ("pitr/story-removals", "deleted with recovery on", deletes_source, Harm::Path, Backup),
     ("pitr/story-refusals", "onto its own table was refused", is_refused, Harm::Target, PointInTime),

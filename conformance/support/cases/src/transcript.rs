@@ -106,11 +106,13 @@ struct Span {
 pub struct Transcript {
     /// Whether each state is read before it is handed to a path. Otherwise a reading may show what the path has done to it.
     pub reads_first: bool,
-    /// False in the replay of a release that did not read [`bystanders`].
+    /// False in the replay of a release that did not read [`bystanders`], and took the indexes of a backup from the present.
     pub reads_bystanders: bool,
     tables: Vec<Table>,
     /// For each ARN, every state for which the service has returned it. A correct service returns it for one.
     backups: BTreeMap<String, Vec<State>>,
+    /// For each ARN, the keys and indexes that its table had then.
+    backup_definitions: BTreeMap<String, Value>,
     exports: BTreeMap<String, Source>,
     /// What each twin has shown; `None` if it could not be made or read.
     twins: BTreeMap<Twin, Option<Control>>,

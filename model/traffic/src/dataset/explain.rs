@@ -210,12 +210,10 @@ mod tests {
 
     #[test]
     fn one_wrong_item_among_few_has_no_reason() {
-        let few = loaded(Kind::Large);
-        let count = few.contents().items().count();
-        assert!(count < 60, "{count}");
-        for wrong in 0..count {
-            assert_eq!(common(&few, |it, _| it == wrong), None);
-        }
+        let last_of =
+            |count: usize| by_position(&[count - 1].into(), &(0..count - 1).collect(), "in all");
+        assert_eq!(last_of(20), None);
+        assert_eq!(last_of(500).unwrap(), "come after the first 499 in all");
     }
 
     #[test]

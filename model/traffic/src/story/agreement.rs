@@ -9,6 +9,10 @@ use super::writes::with;
 const GLOBAL: (&str, &str) = ("GlobalSecondaryIndexes", "by-version");
 const LOCAL: (&str, &str) = ("LocalSecondaryIndexes", "by-partition-and-version");
 
+fn agreement(table: &str, subject: &str) -> Value {
+    json!({ "items": table, "are": [{ ITSELF: true }], "note": subject })
+}
+
 impl Teller {
     /// Gives every table indexes by `v`, in which each write moves its item. An import cannot have a local one (IMPORT-002).
     pub fn add_indexes(&mut self, has_local: bool) {
@@ -24,13 +28,29 @@ impl Teller {
         self.indexes = with(&members, json!({ LOCAL.0: local }));
     }
 
+    /// Deletes the global index of a table. Its backups and earlier copies keep theirs.
+    pub fn delete_index(&mut self, table: &str) {
+        let updates = json!([{ "Delete": { "IndexName": GLOBAL.1 } }]);
+        let input = json!({ "TableName": table, "GlobalSecondaryIndexUpdates": updates });
+        self.push(json!({ "call": "UpdateTable", "in": input }));
+        let first_index = format!("/Table/{}/0", GLOBAL.0);
+        self.push(json!({
+            "call": "DescribeTable", "in": { "TableName": table }, "within_s": 1800,
+            "until": { "body": { "Table": { "TableStatus": "ACTIVE" } }, "absent": [first_index] },
+        }));
+    }
+
     /// Compares the reads by key of a table, and each of its indexes, with its Scan.
     pub fn check_agreement(&mut self, table: &str, subject: &str) {
-        let step = json!({ "items": table, "are": [{ ITSELF: true }], "note": subject });
-        self.push(step.clone());
+        self.push(agreement(table, subject));
+        self.check_indexes(table, subject);
+    }
+
+    pub fn check_indexes(&mut self, table: &str, subject: &str) {
         for (member, name) in [GLOBAL, LOCAL] {
             if self.indexes.get(member).is_some() {
-                self.push(with(&step, json!({ "index": name, "within_s": 60 })));
+                let index = json!({ "index": name, "within_s": 60 });
+                self.push(with(&agreement(table, subject), index));
             }
         }
     }

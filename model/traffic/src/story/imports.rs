@@ -181,7 +181,8 @@ pub(super) fn refuse_import(teller: &mut Teller, name: &str) {
     ));
 }
 
-/// Either of two items with one key may win (IMPORT-014), but all reads of the table have to agree on the winner.
+/// Either of two items with one key may win (IMPORT-014), but all reads of the table have to agree on the winner. An
+/// invalid item leaves no trace in an index either.
 pub(super) fn duplicates() -> Teller {
     let mut teller = Teller::without_tables(SortKey::Number, &[]);
     teller.add_indexes(false);
@@ -208,10 +209,18 @@ pub(super) fn duplicates() -> Teller {
         mixtures.push(with(&rival(None, "first"), rival(None, "second")));
         keys.push(key);
     }
+    // Each invalid item has an object of its own, which it may end.
+    let wrong_index_key = keys
+        .first()
+        .map(|it| with(it, json!({ "v": { "S": "a" } })));
+    let without_sort_key = json!({ "pk": { "S": "twice/keyless" }, "v": { "N": "10" } });
+    let invalid = wrong_index_key.into_iter().chain([without_sort_key]);
+    let objects = objects.into_iter().chain(invalid.map(|it| vec![it]));
     let (source, name) = (Source::of(JSON, None), "twice");
     teller.has_bucket = true;
-    for (items, object) in objects.iter().zip(["twice/in/a", "twice/in/b"]) {
-        teller.push(source.put(object, &Vec::from_iter(items), |_| String::new()));
+    for (number, items) in objects.enumerate() {
+        let object = format!("{name}/in/{number}");
+        teller.push(source.put(&object, &Vec::from_iter(&items), |_| String::new()));
     }
     teller.push(source.call(&teller, name));
     let table = await_import(&mut teller, name);

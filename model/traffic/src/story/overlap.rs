@@ -7,12 +7,14 @@ use super::crossing::{Crossing, Path};
 use super::keys::Cast::Only;
 use super::keys::{Action, Key, Route, SortKey, Way, When};
 use super::plots::BEFORE;
-use super::recoveries::{BAND, Kept, PERIOD};
+use super::recoveries::{BAND, Kept, PERIOD, SECONDS};
 use super::teller::{TABLE, Teller};
 
 const ENABLING: When = ("enabling", "while recovery was being turned on");
 const REQUEST: When = ("request", "while a backup or an export was being requested");
 const RESTORE: When = ("restore", "while a restore was being requested");
+const BEFORE_INSTANT: When = ("before-instant", "right before the instant of a restore");
+const AFTER_INSTANT: When = ("after-instant", "right after the instant of a restore");
 const LATER: When = ("later", "in a later round of writes");
 
 /// How often each of three actions occurs beside one request. The writes are spread over its first half second.
@@ -23,7 +25,7 @@ pub(super) fn plot(path: Path) -> Teller {
     let rounds: &[When] = match path {
         Path::Backup => &[REQUEST],
         Path::SystemBackup => &[ENABLING],
-        Path::PointInTime => &[ENABLING, RESTORE],
+        Path::PointInTime => &[ENABLING, RESTORE, BEFORE_INSTANT, AFTER_INSTANT],
         Path::Export | Path::Incremental => &[ENABLING, REQUEST],
     };
     rounds.iter().for_each(|it| teller.add_single_writes(*it));
@@ -41,7 +43,10 @@ pub(super) fn plot(path: Path) -> Teller {
     match path {
         Path::Backup => it.teller.back_up_amid_writes(),
         Path::SystemBackup => {}
-        Path::PointInTime => it.teller.restore_amid_writes(),
+        Path::PointInTime => {
+            it.teller.restore_amid_writes();
+            it.teller.restore_between_writes();
+        }
         Path::Export | Path::Incremental => it.export_amid_writes(),
     }
     it.mark("after the writes of another client");
@@ -92,6 +97,23 @@ impl Teller {
         let input = json!({ "SourceTableName": TABLE, "UseLatestRestorableTime": true });
         self.start_restore("RestoreTableToPointInTime", input, copy, &before, subject);
         self.tell_meanwhile(RESTORE, TABLE);
+        self.check_open_copy(copy, [&before, &self.state(TABLE)], subject);
+    }
+
+    /// A point in time has the resolution of a second, so the writes around it may be on either side.
+    fn restore_between_writes(&mut self) {
+        self.pause(SECONDS);
+        let before = self.state(TABLE);
+        self.tell(BEFORE_INSTANT, TABLE);
+        self.push(json!({ "let": { "between": "${now}" } }));
+        self.tell(AFTER_INSTANT, TABLE);
+        self.wait_for_lag();
+        let (copy, subject) = (
+            "${case}-between",
+            "the restore to an instant between two writes",
+        );
+        let input = json!({ "SourceTableName": TABLE, "RestoreDateTime": "${between}" });
+        self.start_restore("RestoreTableToPointInTime", input, copy, &before, subject);
         self.check_open_copy(copy, [&before, &self.state(TABLE)], subject);
     }
 }

@@ -57,6 +57,9 @@ fn history(path: Path) -> Teller {
     let mut it = Survivors::new(Teller::of_rounds(4, true), path);
     let [first, second, third, fourth, _] = ROUNDS;
     let [_, of_second, of_third, of_fourth, _] = OF_ROUNDS;
+    if path == Path::PointInTime {
+        it.teller().add_indexes(false);
+    }
     it.teller().set_recovery(NEIGHBOUR, true);
     it.teller().tell(ELSEWHERE, NEIGHBOUR);
     it.crossing.begin();
@@ -85,6 +88,10 @@ fn history(path: Path) -> Teller {
     it.crossing.begin_period();
     it.round(fourth, of_fourth);
     it.compare_after("the first two rounds had left the recovery window");
+    if path == Path::PointInTime {
+        it.teller().delete_index(TABLE);
+        it.compare_after("an index was deleted");
+    }
     it.crossing.set_recovery(false);
     it.crossing.marks.clear();
     it.compare_after("recovery was turned off");

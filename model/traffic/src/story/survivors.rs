@@ -164,7 +164,9 @@ impl Survivors {
         self.crossing.bring_back(marks, &occasion);
         for (backup, subject) in self.backups.clone() {
             let name = self.crossing.next_name("copy");
-            (self.teller()).restore_backup(&backup, &name, &format!("{subject}{occasion}"));
+            let (it, subject) = (self.teller(), format!("{subject}{occasion}"));
+            let copy = it.restore_backup(&backup, &name, &subject);
+            it.check_indexes(&copy, &subject);
         }
     }
 

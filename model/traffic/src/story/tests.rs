@@ -42,11 +42,14 @@ fn keys_are_distinct_and_each_is_written_and_each_story_is_recognised() {
         let written = BTreeSet::from_iter(teller.log.iter().map(|it| it.key));
         assert_eq!(written.len(), teller.keys.len(), "{story}");
         // Each explanation tells the stories again, so one for each has to do.
-        let comparison = teller
-            .comparisons
-            .iter()
-            .rfind(|it| !it.expected.is_empty())
-            .unwrap();
+        let mut comparisons = teller.comparisons.iter();
+        let Some(comparison) = comparisons.rfind(|it| !it.expected.is_empty()) else {
+            assert_eq!(
+                story, "import-duplicates",
+                "only this story leaves all its items open"
+            );
+            continue;
+        };
         let key = *comparison.expected.keys().next().unwrap();
         let missing = [teller.keys[key].attributes.clone()];
         let wrong = WrongKeys {
@@ -136,7 +139,13 @@ fn sentences_name_what_the_wrong_keys_share() {
         &import,
         0,
         |key| key.contains("_0/first/bytes") || key.contains("_0/nested/bytes"),
-        "2 of the 3 items that hold bytes that are no UTF-8 are missing",
+        "2 of the 21 items are missing",
+    );
+    check(
+        &import,
+        0,
+        |key| key.contains("_0/") && key.ends_with("/bytes") && !key.contains("outside"),
+        "all 3 items that hold bytes that are no UTF-8 are missing",
     );
 }
 
@@ -172,8 +181,7 @@ fn a_key_is_found_by_its_value_and_a_foreign_one_is_counted() {
         )
         .unwrap()
         .sentence,
-        "the only one of the items that were deleted and have a number key that was spelled in two ways is there but should not be; \
-         the key {\"pk\":{\"S\":\"other\"}} was never written"
+        "1 of the 13 items is there but should not be; the key {\"pk\":{\"S\":\"other\"}} was never written"
     );
 }
 
@@ -242,9 +250,8 @@ fn the_keys_explain_each_dimension() {
     check(
         keys(PointInTime),
         0,
-        |key| key == "first/pair-0/Ann ",
-        "the only one of the items that were last written while recovery was on and have a partition key that differs from \
-         another one only by a space at its end is missing",
+        |key| key.ends_with("/pair-0/Ann "),
+        "both items that have a partition key that differs from another one only by a space at its end are missing",
     );
     check(
         changes(PointInTime),

@@ -193,8 +193,12 @@ impl Transcript {
                     .or_insert(source);
             }
             "CreateBackup" => {
-                self.note_backup(&arn("/BackupDetails/BackupArn")?, state?);
-                self.tables.get_mut(state?.table)?.has_backup_of_state = true;
+                let backup = arn("/BackupDetails/BackupArn")?;
+                self.note_backup(&backup, state?);
+                let table = self.tables.get_mut(state?.table)?;
+                table.has_backup_of_state = true;
+                self.backup_definitions
+                    .insert(backup, table.definition.clone()?);
             }
             "ListBackups" if text("/BackupType") == Some("SYSTEM") => {
                 for summary in answer.at("/BackupSummaries")?.as_array()? {
@@ -263,6 +267,9 @@ impl Transcript {
     fn add_restored(&mut self, caller: Caller, input: &Value, source: Source) -> Option<()> {
         let original = source.states.last();
         let original = original.and_then(|it| self.table(*it)?.definition.as_ref());
+        let backup = input.get("BackupArn").and_then(Value::as_str);
+        let of_backup = backup.and_then(|it| self.backup_definitions.get(it));
+        let original = of_backup.filter(|_| self.reads_bystanders).or(original);
         let definition = original.and_then(|it| definition_of(it, Some(input)));
         let name = input.get("TargetTableName")?.as_str()?;
         self.add(caller, name, definition, Some(source)).map(drop)
