@@ -50,6 +50,40 @@ fn with(mut object: Value, more: Value) -> Value {
     object
 }
 
+/// An object that takes over its members. `json!` would copy them, and every start of the program generates these cases.
+fn object<const N: usize>(members: [(&str, Value); N]) -> Value {
+    Value::from_iter(members)
+}
+
+/// The members of a case whose only table is `t`.
+fn case(table: Value, steps: impl IntoIterator<Item = Value>) -> Value {
+    object([
+        ("tables", object([("t", table)])),
+        ("steps", Value::from_iter(steps)),
+    ])
+}
+
+/// A step that has to succeed.
+fn call(operation: &str, request: Value) -> Value {
+    object([("call", operation.into()), ("in", request)])
+}
+
+/// A step whose response has to match a pattern.
+fn call_for(operation: &str, request: Value, body: Value) -> Value {
+    with(
+        call(operation, request),
+        object([("expect", object([("body", body)]))]),
+    )
+}
+
+/// The request of a transaction, with the kind and the members of each action.
+fn transaction<const N: usize>(actions: [(&str, Value); N]) -> Value {
+    object([(
+        "TransactItems",
+        Value::from_iter(actions.map(|it| object([it]))),
+    )])
+}
+
 fn number(value: usize) -> Value {
     json!({ "N": value.to_string() })
 }

@@ -6,7 +6,7 @@
 use serde_json::{Map, Value, json};
 
 use super::spelling::Spelling;
-use super::{Place, in_turn, number, with};
+use super::{Place, call, call_for, case, in_turn, number, transaction, with};
 
 /// The items for which a condition holds: bit `n` stands for the item with the sort key `n`.
 type Truth = u8;
@@ -170,8 +170,13 @@ fn place(
         json!({ "range": "sk:N", "settle": false, "items": Vec::from_iter(items.values()) });
     let forms = forms().into_iter().zip(offset..);
     let rows = forms.filter_map(|((form, truth), turn)| steps(&form, truth, turn));
-    let steps = Vec::from_iter([json!({ "let": items })].into_iter().chain(rows.flatten()));
-    (name, json!({ "tables": { "t": table }, "steps": steps }))
+    (
+        name,
+        case(
+            table,
+            [json!({ "let": items })].into_iter().chain(rows.flatten()),
+        ),
+    )
 }
 
 pub(super) fn of_reads() -> Vec<Place> {
@@ -187,11 +192,12 @@ pub(super) fn of_reads() -> Vec<Place> {
             let items = sort_keys(truth)
                 .into_iter()
                 .map(|it| json!({ "sk": number(it) }));
-            Some(vec![json!({
-                "call": operation,
-                "in": with(members, json!({ "TableName": "${t}", "ConsistentRead": true })),
-                "expect": { "body": { "Items": { "$unordered": Vec::from_iter(items) } } },
-            })])
+            let request = with(
+                members,
+                json!({ "TableName": "${t}", "ConsistentRead": true }),
+            );
+            let body = json!({ "Items": { "$unordered": Vec::from_iter(items) } });
+            Some(vec![call_for(operation, request, body)])
         })
     }))
 }
@@ -220,34 +226,35 @@ pub(super) fn of_writes() -> Vec<Place> {
                 let holds = turn % 2 == 0;
                 let sort_key = in_turn(&sort_keys(if holds { truth } else { !truth }), turn / 2)?;
                 let request = write(action, form, sort_key, turn);
-                let call = json!({ "call": format!("{action}Item"), "in": request });
+                let step = call(&format!("{action}Item"), request);
                 let item = json!({ "TableName": "${t}", "Item": format!("${{item{sort_key}}}") });
                 let refusal = json!({ "expect": { "error": "ConditionalCheckFailedException" } });
                 Some(match (holds, action) {
-                    (false, _) => vec![with(call, refusal)],
-                    (true, "Delete") => vec![call, json!({ "call": "PutItem", "in": item })],
-                    (true, _) => vec![call],
+                    (false, _) => vec![with(step, refusal)],
+                    (true, "Delete") => vec![step, call("PutItem", item)],
+                    (true, _) => vec![step],
                 })
             })
         });
     // The reasons tell both results, and a cancelled transaction changes nothing.
-    let transaction = place((writes.len(), "transaction"), |form, truth, turn| {
+    let both = place((writes.len(), "transaction"), |form, truth, turn| {
         let action = in_turn(
             &["ConditionCheck", "Put", "Update", "Delete"],
             turn + turn / 4,
         )?;
         let member = |truth| {
             let sort_key = in_turn(&sort_keys(truth), turn)?;
-            Some(json!({ action: write(action, form, sort_key, turn) }))
+            Some((action, write(action, form, sort_key, turn)))
         };
         let reasons = json!([{ "Code": "None" }, { "Code": "ConditionalCheckFailed" }]);
-        Some(vec![json!({
-            "call": "TransactWriteItems",
-            "in": { "TransactItems": [member(truth)?, member(!truth)?] },
-            "expect": { "error": "TransactionCanceledException", "body": { "CancellationReasons": reasons } },
-        })])
+        let step = call(
+            "TransactWriteItems",
+            transaction([member(truth)?, member(!truth)?]),
+        );
+        let cancellation = json!({ "expect": { "error": "TransactionCanceledException", "body": { "CancellationReasons": reasons } } });
+        Some(vec![with(step, cancellation)])
     });
-    single.chain([transaction]).collect()
+    single.chain([both]).collect()
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::spelling::Spelling;
-use super::{Place, number, with};
+use super::{Place, call, case, number, object, transaction, with};
 
 /// The longest expression, in bytes.
 const BYTES_MAX: usize = 4_096;
@@ -192,7 +192,7 @@ pub(super) fn places() -> Vec<Place> {
         )
     };
     let in_transaction = |operation: &str, action: &str, requests: Vec<Value>| {
-        let request = |it| json!({ "TransactItems": [{ action: with(of_key.clone(), it) }] });
+        let request = |it| transaction([(action, with(of_key.clone(), it))]);
         Vec::from_iter(requests.into_iter().map(|it| step(operation, request(it))))
     };
     let batch = |members| {
@@ -243,8 +243,8 @@ pub(super) fn places() -> Vec<Place> {
             ),
         ),
     ];
-    let tables = json!({ "t": { "range": "sk:S", "settle": false } });
-    Vec::from(places.map(|(name, steps)| (name, json!({ "tables": tables, "steps": steps }))))
+    let table = json!({ "range": "sk:S", "settle": false });
+    Vec::from(places.map(|(name, steps)| (name, case(table.clone(), steps))))
 }
 
 fn step(operation: &str, request: Value) -> Value {
@@ -258,5 +258,5 @@ fn step(operation: &str, request: Value) -> Value {
         true => json!({ "any_of": [invalid, cancelled] }),
         false => invalid,
     };
-    json!({ "call": operation, "in": request, "expect": expectation })
+    with(call(operation, request), object([("expect", expectation)]))
 }

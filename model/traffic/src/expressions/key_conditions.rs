@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::spelling::{Spelling, value};
-use super::{Place, number, with};
+use super::{Place, call_for, case, number, with};
 
 /// Where a Query goes.
 struct Source {
@@ -148,11 +148,9 @@ impl Source {
                 request = with(request, json!({ "ScanIndexForward": false }));
             }
             let request = with(request, source.clone());
-            steps.push(
-                json!({ "call": "Query", "in": request, "expect": { "body": { "Items": items } } }),
-            );
+            steps.push(call_for("Query", request, json!({ "Items": items })));
         }
-        json!({ "tables": { "t": self.table() }, "steps": steps })
+        case(self.table(), steps)
     }
 }
 

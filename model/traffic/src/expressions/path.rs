@@ -1,6 +1,8 @@
 //! Document paths such as `docs[0].num`, on items in DynamoDB JSON.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
+
+use super::object;
 
 /// The names and list indexes of a path.
 fn parts(path: &str) -> Vec<&str> {
@@ -37,24 +39,31 @@ pub(super) fn assign(item: &mut Value, path: &str, value: Option<&Value>) -> Opt
 pub(super) fn project(item: &Value, paths: &[&str]) -> Option<Value> {
     let paths = Vec::from_iter(paths.iter().map(|it| parts(it)));
     let paths = Vec::from_iter(paths.iter().map(Vec::as_slice));
-    Some(select(&json!({ "M": item }), &paths)?.get_mut("M")?.take())
+    select_members(item, &paths)
 }
 
 fn select(value: &Value, paths: &[&[&str]]) -> Option<Value> {
     if paths.iter().any(|it| it.is_empty()) {
         return Some(value.clone());
     }
-    let below = |name: &str, child: &Value| {
-        let rests = paths.iter().filter_map(|it| it.strip_prefix(&[name]));
-        select(child, &Vec::from_iter(rests))
+    let Some(Value::Array(elements)) = value.get("L") else {
+        return Some(object([("M", select_members(value.get("M")?, paths)?)]));
     };
-    if let Some(Value::Array(elements)) = value.get("L") {
-        let elements = elements.iter().enumerate();
-        let kept = Vec::from_iter(elements.filter_map(|(index, it)| below(&index.to_string(), it)));
-        return (!kept.is_empty()).then(|| json!({ "L": kept }));
-    }
-    let members = value.get("M")?.as_object()?.iter();
+    let elements = elements.iter().enumerate();
+    let kept = elements.filter_map(|(index, it)| select_child(&index.to_string(), it, paths));
+    let kept = Vec::from_iter(kept);
+    (!kept.is_empty()).then(|| object([("L", kept.into())]))
+}
+
+fn select_members(map: &Value, paths: &[&[&str]]) -> Option<Value> {
+    let members = map.as_object()?.iter();
     let kept =
-        Map::from_iter(members.filter_map(|(name, it)| Some((name.clone(), below(name, it)?))));
-    (!kept.is_empty()).then(|| json!({ "M": kept }))
+        members.filter_map(|(name, it)| Some((name.clone(), select_child(name, it, paths)?)));
+    let kept = Map::from_iter(kept);
+    (!kept.is_empty()).then(|| kept.into())
+}
+
+fn select_child(name: &str, child: &Value, paths: &[&[&str]]) -> Option<Value> {
+    let rests = Vec::from_iter(paths.iter().filter_map(|it| it.strip_prefix(&[name])));
+    (!rests.is_empty()).then(|| select(child, &rests))?
 }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::path::project;
 use super::spelling::Spelling;
-use super::{Place, number, with};
+use super::{Place, call_for, case, number, transaction, with};
 
 /// Each kind of path twice, so that the two paths of a form do not overlap. Nothing is called `gone`.
 const PATHS: [[&str; 2]; 8] = [
@@ -45,10 +45,6 @@ fn forms() -> Vec<(String, Value)> {
 /// The step of a place, from the members of its expressions and the pattern of its item.
 type Read = fn(Value, Value) -> Value;
 
-fn call(operation: &str, request: Value, body: Value) -> Value {
-    json!({ "call": operation, "in": request, "expect": { "body": body } })
-}
-
 fn strong(members: Value) -> Value {
     with(
         members,
@@ -59,12 +55,12 @@ fn strong(members: Value) -> Value {
 const READS: [(&str, Read); 5] = [
     ("get", |members, item| {
         let request = with(strong(members), json!({ "Key": key() }));
-        call("GetItem", request, json!({ "Item": item }))
+        call_for("GetItem", request, json!({ "Item": item }))
     }),
     ("batch", |members, item| {
         let keys = with(members, json!({ "Keys": [key()], "ConsistentRead": true }));
         let request = json!({ "RequestItems": { "${t}": keys } });
-        call(
+        call_for(
             "BatchGetItem",
             request,
             json!({ "Responses": { "$exactly": { "${t}": [item] } } }),
@@ -72,18 +68,18 @@ const READS: [(&str, Read); 5] = [
     }),
     ("transaction", |members, item| {
         let get = with(members, json!({ "TableName": "${t}", "Key": key() }));
-        let request = json!({ "TransactItems": [{ "Get": get }] });
-        call(
+        let request = transaction([("Get", get)]);
+        call_for(
             "TransactGetItems",
             request,
             json!({ "Responses": [{ "Item": item }] }),
         )
     }),
     ("scan", |members, item| {
-        call("Scan", strong(members), json!({ "Items": [item] }))
+        call_for("Scan", strong(members), json!({ "Items": [item] }))
     }),
     ("query", |members, item| {
-        call("Query", strong(members), json!({ "Items": [item] }))
+        call_for("Query", strong(members), json!({ "Items": [item] }))
     }),
 ];
 
@@ -99,9 +95,6 @@ pub(super) fn places() -> Vec<Place> {
             read(members, json!({ "$item": part }))
         });
         let table = json!({ "range": "sk:S", "settle": false, "items": [item()] });
-        (
-            name,
-            json!({ "tables": { "t": table }, "steps": Vec::from_iter(steps) }),
-        )
+        (name, case(table, steps))
     }))
 }

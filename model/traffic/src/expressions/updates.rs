@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::path::{assign, project};
 use super::spelling::{Spelling, tokens, value};
-use super::{Place, in_turn, number, with};
+use super::{Place, call, call_for, case, in_turn, number, object, transaction, with};
 
 /// One action. `$` in its text stands for its position in the expression, so that two actions have different targets.
 #[derive(Clone)]
@@ -137,7 +137,7 @@ struct Update {
 }
 
 impl Update {
-    fn new(mut actions: Vec<Action>) -> Self {
+    fn new(mut actions: Vec<Action>, attributes: &Value) -> Self {
         let (mut form, mut clause) = (String::new(), "");
         for (position, it) in actions.iter_mut().enumerate() {
             it.target = it.target.replace('$', &position.to_string());
@@ -152,7 +152,7 @@ impl Update {
         let named = Vec::from_iter(tokens(&form).chain(["other"]));
         let before = with(
             json!({ "pk": key }),
-            project(&attributes(), &named).unwrap_or_default(),
+            project(attributes, &named).unwrap_or_default(),
         );
         let mut after = before.clone();
         // An index means the element before the update, and the second action has the higher one.
@@ -205,27 +205,31 @@ impl Update {
 }
 
 pub(super) fn places() -> Vec<Place> {
-    let updates = Vec::from_iter(forms().into_iter().map(Update::new));
-    let case = |step: &dyn Fn((usize, &Update)) -> Value| {
-        let before = Vec::from_iter(updates.iter().map(|it| &it.before));
-        let after = Vec::from_iter(updates.iter().map(|it| &it.after));
-        let steps = updates.iter().enumerate().map(step);
-        json!({
-            "tables": { "t": { "settle": false, "items": before } },
-            "steps": Vec::from_iter(steps.chain([json!({ "items": "${t}", "are": after })])),
-        })
+    let attributes = attributes();
+    let updates = Vec::from_iter(forms().into_iter().map(|it| Update::new(it, &attributes)));
+    let of_steps = |step: fn((usize, &Update)) -> Value| {
+        let before = Value::from_iter(updates.iter().map(|it| it.before.clone()));
+        let after = Value::from_iter(updates.iter().map(|it| it.after.clone()));
+        let comparison = object([("items", "${t}".into()), ("are", after)]);
+        let steps = updates.iter().enumerate().map(step).chain([comparison]);
+        case(object([("settle", false.into()), ("items", before)]), steps)
     };
-    let single = case(&|(turn, update)| {
+    // With the quotient, an action meets every spelling, although their number divides that of the neighbours.
+    let alone = of_steps(|(turn, update)| {
         let (mode, attributes) = update.returned(turn);
-        json!({
-            "call": "UpdateItem",
-            "in": with(update.request(turn + turn / 12), json!({ "ReturnValues": mode })),
-            "expect": { "body": { "Attributes": { "$item": attributes } } },
-        })
+        let request = with(
+            update.request(turn + turn / 12),
+            json!({ "ReturnValues": mode }),
+        );
+        call_for(
+            "UpdateItem",
+            request,
+            object([("Attributes", object([("$item", attributes)]))]),
+        )
     });
-    let transaction = case(&|(turn, update)| {
-        let action = json!({ "Update": update.request(turn + turn / 12 + 1) });
-        json!({ "call": "TransactWriteItems", "in": { "TransactItems": [action] } })
+    let in_transaction = of_steps(|(turn, update)| {
+        let action = ("Update", update.request(turn + turn / 12 + 1));
+        call("TransactWriteItems", transaction([action]))
     });
-    vec![("update", single), ("transaction", transaction)]
+    vec![("update", alone), ("transaction", in_transaction)]
 }

@@ -243,7 +243,7 @@ fn check_write(step_pointer: &str, step: &CallStep) -> Result<(), Problem> {
         ));
     }
     let at = format!("{step_pointer}/in");
-    let input: WriteInput = deserialize_at(&at, step.input.clone())?;
+    let input: WriteInput = deserialize_at(&at, &step.input)?;
     literal_dataset(&input.data)
         .map(drop)
         .map_err(|why| Problem::new(at, why, HELP))
@@ -282,7 +282,7 @@ fn check_list<T: DeserializeOwned>(
     if list.is_some_and(|list| list.len() > 1) {
         return Err(Problem::new(at, "`$data` must be alone in its list", HELP));
     }
-    check(deserialize_at(&at, element.clone())?).map_err(|why| Problem::new(at, why, HELP))
+    check(deserialize_at(&at, element)?).map_err(|why| Problem::new(at, why, HELP))
 }
 
 /// Parses an inline dataset; `None` for a `${name}`, which is bound only at run time.

@@ -1,9 +1,10 @@
 //! Parses and validates case files.
 
+use lookback_traffic::story::MEANWHILE;
 use serde_json::Value;
 use serde_json::error::Category;
 
-use super::dimension::{DIMENSION, Dimension};
+use super::dimension::{DIMENSION, Dimension, REPLACES};
 use super::error::CaseError;
 use super::locate::{JsonSpans, has_duplicates};
 use super::walk::{Problem, deserialize_at, steps_at};
@@ -83,7 +84,7 @@ pub(crate) fn read(
 }
 
 fn validated_case(id: String, value: Value, validation: Validation) -> Result<Case, Problem> {
-    let mut case = deserialize_case(value.clone())?;
+    let mut case = deserialize_case(&value)?;
     case.id = id;
     case.source = value;
     if validation == Validation::Types {
@@ -95,21 +96,18 @@ fn validated_case(id: String, value: Value, validation: Validation) -> Result<Ca
     }
 }
 
-fn deserialize_case(mut value: Value) -> Result<Case, Problem> {
-    let Value::Object(members) = &mut value else {
+fn deserialize_case(value: &Value) -> Result<Case, Problem> {
+    let Value::Object(members) = value else {
         return Err(Problem::new(
             "",
             "a case is an object",
             "start from the example in docs/cases.md",
         ));
     };
-    members.remove(datasets::QUICK);
-    members.remove(super::dimension::REPLACES);
-    members.remove(lookback_traffic::story::MEANWHILE);
-    if let Some(dimension) = members.remove(DIMENSION) {
+    if let Some(dimension) = members.get(DIMENSION) {
         deserialize_at::<Option<Dimension>>(&format!("/{DIMENSION}"), dimension)?;
     }
-    let steps = match members.insert("steps".to_owned(), Value::Array(Vec::new())) {
+    let steps = match members.get("steps") {
         Some(Value::Array(steps)) => steps,
         Some(_) => {
             return Err(Problem::new(
@@ -126,7 +124,15 @@ fn deserialize_case(mut value: Value) -> Result<Case, Problem> {
             ));
         }
     };
-    let mut case: Case = deserialize_at("", value)?;
+    // Steps are read one by one, so that an error can point into them. The other members are read from the source.
+    let others = ["steps", datasets::QUICK, REPLACES, MEANWHILE, DIMENSION];
+    let fields = members
+        .iter()
+        .filter(|(name, _)| !others.contains(&name.as_str()));
+    let fields = fields.map(|(name, value)| (name.clone(), value.clone()));
+    let without_steps =
+        Value::from_iter(fields.chain([("steps".to_owned(), Value::Array(Vec::new()))]));
+    let mut case: Case = deserialize_at("", without_steps)?;
     case.steps = steps_at("/steps", steps)?;
     Ok(case)
 }

@@ -319,7 +319,8 @@ impl Step {
 impl<'de> Deserialize<'de> for Step {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let value = Value::deserialize(deserializer)?;
-        super::walk::step_at("", value).map_err(|problem| serde::de::Error::custom(problem.message))
+        super::walk::step_at("", &value)
+            .map_err(|problem| serde::de::Error::custom(problem.message))
     }
 }
 

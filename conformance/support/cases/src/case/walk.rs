@@ -1,5 +1,7 @@
 //! Deserialises steps, and tracks the JSON pointer of each for error messages.
 
+use std::borrow::Borrow;
+
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -32,8 +34,8 @@ impl Problem {
 }
 
 /// Deserialises the step at `pointer`.
-pub fn step_at(pointer: &str, value: Value) -> Result<Step, Problem> {
-    let Value::Object(members) = &value else {
+pub fn step_at(pointer: &str, value: &Value) -> Result<Step, Problem> {
+    let Value::Object(members) = value else {
         return Err(Problem::new(pointer, "a step is an object", verb_help()));
     };
     let verbs: Vec<&str> = VERBS
@@ -51,7 +53,7 @@ pub fn step_at(pointer: &str, value: Value) -> Result<Step, Problem> {
         ["object"] => Ok(Step::Object(deserialize_at(pointer, value)?)),
         ["export"] => Ok(Step::Export(Box::new(deserialize_at(pointer, value)?))),
         ["let"] => Ok(Step::Let(deserialize_at(pointer, value)?)),
-        ["each"] => each_at(pointer, value).map(Step::Each),
+        ["each"] => each_at(pointer, value.clone()).map(Step::Each),
         [] => Err(Problem::new(pointer, "this step has no verb", verb_help())),
         several => {
             let verb = several.last().copied().unwrap_or_default();
@@ -84,22 +86,25 @@ fn each_at(pointer: &str, mut value: Value) -> Result<EachStep, Problem> {
         members.insert("do".to_owned(), Value::Array(Vec::new()));
     }
     let mut each: EachStep = deserialize_at(pointer, value)?;
-    each.steps = steps_at(&format!("{pointer}/do"), body)?;
+    each.steps = steps_at(&format!("{pointer}/do"), &body)?;
     Ok(each)
 }
 
 /// Deserialises the list of steps at `pointer`.
-pub fn steps_at(pointer: &str, values: Vec<Value>) -> Result<Vec<Step>, Problem> {
+pub fn steps_at(pointer: &str, values: &[Value]) -> Result<Vec<Step>, Problem> {
     values
-        .into_iter()
+        .iter()
         .enumerate()
         .map(|(index, value)| step_at(&format!("{pointer}/{index}"), value))
         .collect()
 }
 
 /// Deserialises a value. An error is located at `pointer`, or at the unknown member that serde names.
-pub fn deserialize_at<T: DeserializeOwned>(pointer: &str, value: Value) -> Result<T, Problem> {
-    serde_json::from_value(value).map_err(|error| {
+pub fn deserialize_at<T: DeserializeOwned>(
+    pointer: &str,
+    value: impl Borrow<Value>,
+) -> Result<T, Problem> {
+    T::deserialize(value.borrow()).map_err(|error| {
         let text = error.to_string();
         // Serde gives no path to the unknown member. The pointer `a//b` means the first member `b` anywhere below `a`.
         let member = text
