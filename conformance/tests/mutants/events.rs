@@ -244,7 +244,7 @@ fn a_second_client_meets_each_request(corpus: &Corpus) {
             "UpdateContinuousBackups",
             "in the midst of writes",
         ),
-        (PointInTime, RESTORE_TO_TIME, "of another client"),
+        (PointInTime, RESTORE_TO_TIME, "between two writes"),
         (Export, EXPORT, "of another client"),
         (Incremental, "UpdateContinuousBackups", "beside its request"),
     ] {

@@ -196,6 +196,7 @@ impl Row {
                 verdict: listed.map_or(Verdict::Pass, |it| it.verdict),
                 reason: listed.map_or("", |it| &it.reason),
                 differences: file.differences.get(&case.id).cloned(),
+                has_evidence_of_blame: file.has_evidence_of_blame(&case.id),
             })
         })
     }

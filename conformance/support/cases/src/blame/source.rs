@@ -71,14 +71,13 @@ pub fn changer(transcript: &Transcript, state: State, key: &Value) -> Result<Opt
     if transcript.is_unsettled(state) {
         return Err(Lack::Reading(state));
     }
-    // A table that can no longer be read has no second reading to confirm that.
-    if let (Value::Null, [.., before, after]) = (key, transcript.readings(state))
+    // A table that can no longer be read has no items to compare.
+    let readings = transcript.readings(state);
+    if key.is_null()
+        && let Some(Some(last)) = readings.last().map(|it| &it.control)
+        && last.failure.is_some()
+        && let Some(before) = readings.iter().rfind(|it| it.has_scanned())
         && before.is_handed()
-        && before.has_scanned()
-        && after
-            .control
-            .as_ref()
-            .is_some_and(|it| it.failure.is_some())
     {
         return Ok(Some(before.suspect()));
     }

@@ -22,6 +22,8 @@ const REMARKS: [&str; 8] = [
 
 /// The way of running cases. It grows when an unchanged case can find more in an unchanged service. Release 0.2.0 had the first.
 const REVISION: u32 = 4;
+/// From this revision on, blame rests on evidence about each item.
+const REVISION_OF_BLAME: u32 = 3;
 /// From this revision on, cases get as far as they do today.
 const REVISION_OF_DETOURS: u32 = 2;
 /// Takes the place of a revision during a run, if the case has had another text.
@@ -126,13 +128,25 @@ impl Expectations {
         }
     }
 
-    /// Earlier revisions blamed by less evidence, or by which cases had run before. That binds nobody, for one run.
+    /// Up to release 0.3.0, blame depended on which cases had run before. It binds nobody, for one run.
     pub(super) fn forget_earlier_blame(&mut self) {
         for (id, known) in &mut self.differences {
-            if self.ran.get(id).is_none_or(|it| it.revision < REVISION) {
+            if self
+                .ran
+                .get(id)
+                .is_none_or(|it| it.revision < REVISION_OF_BLAME)
+            {
                 known.forget_blame();
             }
         }
+    }
+
+    /// Whether the entry of a case blames by evidence about each item.
+    #[doc(hidden)]
+    pub fn has_evidence_of_blame(&self, id: &str) -> bool {
+        self.ran
+            .get(id)
+            .is_some_and(|it| it.revision >= REVISION_OF_BLAME)
     }
 
     /// Whether an update of release 0.1d or earlier wrote this file. Those had no relations, and did not say what ran.

@@ -85,10 +85,11 @@ impl Wrong {
         let is_same_found = match (&self.found, &other.found) {
             // A wrong value may be another at each read.
             (Found::Items(own), Found::Items(others))
-                if let ([expected], [own], [other]) =
+                if let ([expected], [own], [found]) =
                     (self.expected.items(), &own[..], &others[..]) =>
             {
-                differing_names(Some(expected), own).eq(differing_names(Some(expected), other))
+                let of_other = other.expected.items().first().unwrap_or(expected);
+                differing_names(Some(expected), own).eq(differing_names(Some(of_other), found))
             }
             (Found::Items(own), Found::Items(others)) => {
                 own.len() == others.len()

@@ -32,6 +32,8 @@ pub(super) struct Ending<'a> {
     pub verdict: Verdict,
     pub reason: &'a str,
     pub differences: Option<KnownDifferences>,
+    /// False if an early release has recorded it, whose blame says too little about other paths than the case's own.
+    pub has_evidence_of_blame: bool,
 }
 
 impl<'a> Ending<'a> {
@@ -40,6 +42,7 @@ impl<'a> Ending<'a> {
             verdict,
             reason,
             differences: failure.map(KnownDifferences::of),
+            has_evidence_of_blame: true,
         }
     }
 
@@ -202,7 +205,7 @@ pub(super) fn against_path(
         Blamed::Unjudged => RecoveryPath::of_comparison(case, &it.step) == Some(path),
         blamed => blamed == Blamed::Path(path) && it.tier == Some(Tier::Data),
     };
-    let is_about_path = entries(ending)?.iter().any(is_about_path);
+    let is_about_path = ending.has_evidence_of_blame && entries(ending)?.iter().any(is_about_path);
     let shows = is_about_path.then(|| of_path(corpus, case, Some(path), ending));
     shows.filter(|it| matches!(it, Shows::WrongData | Shows::Unjudged))
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::items::INDEX_WITHIN_S;
 use crate::blame::{self, reads::Repeated};
 use crate::case::ItemsStep;
-use crate::finding::{Insight, Wanted};
+use crate::finding::{Blamed, Insight, Wanted};
 use crate::judge::agreement;
 use crate::judge::listed::{self, ListedItems};
 use crate::judge::wrong::Compared;
@@ -41,14 +41,22 @@ impl Session<'_> {
         }
         // A stand-in may rightly have other items, so it is compared with itself too.
         let mut repeated = Repeated::new(Some(state), std::slice::from_ref(&compared), |_| true);
-        let was = self.step_aside(Caller::Own);
+        let (was, mut live_disagrees) = (self.step_aside(Caller::Own), false);
         while let Some((stand_in, live)) = self.next_stand_in(&mut repeated, &[]).await {
             if let Ok(live) = self.compare_with_scan(&live, state, index, within_s).await {
+                live_disagrees |= !live.wrongs.is_empty();
                 repeated.note(stand_in, &[live]);
             }
         }
         self.step_back(was);
-        let blames = repeated.blames(self.controls.transcript.as_ref()).concat();
+        let mut blames = repeated.blames(self.controls.transcript.as_ref()).concat();
+        // It may lack the very items that would have shown the same defect.
+        for blamed in blames
+            .iter_mut()
+            .filter(|it| live_disagrees && **it == Blamed::Step)
+        {
+            *blamed = Blamed::Unjudged;
+        }
         let read = index.map_or("GetItem".to_owned(), |it| format!("the index {it}"));
         let subject = step.note.as_deref().unwrap_or("the table");
         let insight = Insight::Story {
