@@ -61,6 +61,12 @@ impl Session<'_> {
         position.is_some_and(|it| self.meanwhile.positions.contains(it))
     }
 
+    /// Whether the case has ended before the turn of writes that may have been sent ahead, of which the transcript knows nothing.
+    pub(in crate::run) fn has_ended_amid_writes(&self) -> bool {
+        let position = self.step_path.first();
+        position.is_some_and(|it| self.meanwhile.positions.contains(&(it + 1)))
+    }
+
     /// Sends a request, together with the planned writes, unless it was sent ahead itself.
     pub(super) async fn call_with_second_client(
         &mut self,

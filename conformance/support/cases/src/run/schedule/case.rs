@@ -225,7 +225,7 @@ async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.skip_output();
     let case = session.case;
     let outcome = session.run_steps(&case.steps).await;
-    if matches!(outcome, Ok(()) | Err(Stop::Blocked)) {
+    if matches!(outcome, Ok(()) | Err(Stop::Blocked)) && !session.has_ended_amid_writes() {
         session.check_sources().await;
     }
     outcome?;
