@@ -122,6 +122,21 @@ async fn what_an_accepted_invalid_write_has_done_spoils_no_later_row() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_item_that_is_rejected_is_not_reported_as_lost() {
+    let rejects: Habit = |operation, _, _| rejected("no").filter(|_| operation == "PutItem");
+    let text = gate(
+        [|_, _, _| None, rejects],
+        "--case item/empty-values-outside-keys",
+        1,
+    )
+    .await;
+    assert!(
+        text.contains("got worse: PutItem rejects") && !text.contains("wrong items"),
+        "{text}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_valid_write_that_both_reject_hides_no_later_step() {
     let key = json!({ "pk": { "S": "a" } });
     let case = json!({

@@ -102,7 +102,8 @@ impl Session<'_> {
         let is_rejected =
             |it: &Finding| it.is_wrong_rejection() && is_defect_of_the_write(it, true);
         let exchange = self.last_exchange.clone();
-        if findings.0.iter().any(is_rejected) && matches!(self.write_plainly(call).await, Ok(true))
+        if findings.0.iter().any(is_rejected)
+            && matches!(self.store_results_of(call).await, Ok(Some(true)))
         {
             self.record_mismatch(findings.clone());
             return Ok(());
@@ -133,6 +134,11 @@ impl Session<'_> {
 
     /// Gives the items of a write the values that the model gives them. Returns whether the model knows those.
     async fn write_plainly(&mut self, call: &CallStep) -> Result<bool, Stop> {
+        Ok(self.store_results_of(call).await?.is_some())
+    }
+
+    /// Like [`Self::write_plainly`]. Returns whether the service has accepted all those values, or `None` if they are not known.
+    async fn store_results_of(&mut self, call: &CallStep) -> Result<Option<bool>, Stop> {
         let mut input = self.value(&call.input).await?;
         let answer = self.last_exchange.as_ref().and_then(|it| it.1.as_ref());
         let mut errors = answer.map(statement_errors).unwrap_or_default().into_iter();
@@ -156,7 +162,7 @@ impl Session<'_> {
             })
         });
         let Some(mut before) = keys.collect::<Option<Vec<_>>>().filter(|it| !it.is_empty()) else {
-            return Ok(false);
+            return Ok(None);
         };
         for keyed in &mut before {
             let input =
@@ -165,16 +171,17 @@ impl Session<'_> {
             keyed.item = answer.at("/Item").cloned();
         }
         let Some(after) = on_the_model(&before, operation, &input).await else {
-            return Ok(false);
+            return Ok(None);
         };
+        let mut is_stored = true;
         for (Keyed { table, key, .. }, item) in before.into_iter().zip(after) {
             let request = match item {
                 Some(item) => Request::of("PutItem", &json!({ "TableName": table, "Item": item })),
                 None => Request::of("DeleteItem", &json!({ "TableName": table, "Key": key })),
             };
-            self.try_write(request).await?;
+            is_stored &= self.try_write(request).await?.is_some_and(|it| it.is_ok());
         }
-        Ok(true)
+        Ok(Some(is_stored))
     }
 
     /// Waits if a read of all items or a generated write finds its table busy, as during an UpdateTable. Returns whether to send
