@@ -1,0 +1,44 @@
+"""The regressions of real releases that the pages name."""
+
+import re
+import subprocess
+
+from ..claims import example
+from ..pages import PAGES, ROOT, Part, require, source
+from ..shell import Shell
+
+PEER = "conformance/peers/peer"
+
+
+def gate(shell: Shell, arguments: str, status: int | tuple[int, ...]) -> str:
+    """Install two releases, which needs the registry, and return the output of their gate."""
+    subprocess.run([ROOT / PEER, "install", *arguments.split()[:3]], check=True)
+    if PEER not in shell.own.programs:
+        shell.link("conformance")
+        shell.own.programs.add(PEER)
+    return shell.run(f"{PEER} gate {arguments}", status)
+
+
+def titles(output: str) -> set[str]:
+    """Return the reds of a gate."""
+    return set(re.findall("^got worse: (.*)", output, re.M))
+
+
+@example("results", "peer gate")
+def track_record(shell: Shell, command: Part) -> None:
+    """Each release is red, and the one with its fix has lost that red."""
+    rows = re.findall(r"^\| (\w+ [\d.]+) \| .* \| ([\d.]+|not yet) \| `(.*)` \|$", source(PAGES["results"]), re.M)
+    require(shell.text(command).removeprefix(f"{PEER} gate ") in [it for *_, it in rows], f"{command}\nis no row")
+    for release, fixed, arguments in rows:
+        name, baseline, change, case = arguments.split()
+        require(release == f"{name} {change}", f"the command of {release} gates another release")
+        reds = titles(gate(shell, arguments, 1))
+        if fixed != "not yet":
+            left = titles(gate(shell, f"{name} {baseline} {fixed} {case}", (0, 1)))
+            require(reds - left, f"{name} {fixed} has not fixed: {reds}")
+
+
+@example("README", "got worse: UpdateItem")
+def released_regression(shell: Shell, output: Part) -> None:
+    """The README shows one row of that table."""
+    shell.compare(gate(shell, "moto 5.1.1 5.1.2 item/valid-updates-update", 1), output)
