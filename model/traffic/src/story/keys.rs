@@ -109,7 +109,7 @@ impl Action {
             Self::Strip => ("strip", "with a REMOVE of every attribute"),
             Self::PutAndDelete => ("put-delete", "right after another write"),
             Self::DeleteAndPut => ("delete-put", "right after another write"),
-            Self::Churn => ("churn", "hundreds of times"),
+            Self::Churn => ("churn", "hundreds of times within an hour"),
             Self::Keep => ("keep", "never again"),
             Self::Expire => ("expire", "with a time to live that has passed"),
         }

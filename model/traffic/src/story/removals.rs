@@ -11,12 +11,11 @@ use super::teller::{NEIGHBOUR, TABLE, Teller};
 /// Twice this many days are more than a recovery window or the life of a SYSTEM backup, and once is less.
 const GAP_DAYS: u64 = 20;
 
-const OF_ROUNDS: [&str; 5] = [
+const OF_ROUNDS: [&str; 4] = [
     "of the first round",
     "of the second round",
     "of the third round",
     "of the fourth round",
-    "of the fifth round",
 ];
 const EARLY_BACKUP: &str = "the restore of an early backup";
 const LATER_BACKUP: &str = "the restore of a later backup";
@@ -33,7 +32,7 @@ pub(super) fn plot(path: Path) -> Teller {
 fn backups() -> Teller {
     let mut it = Survivors::new(Teller::of_rounds(5, true), Path::Backup);
     let [first, second, third, fourth, fifth] = ROUNDS;
-    let [of_first, of_second, of_third, of_fourth, of_fifth] = OF_ROUNDS;
+    let [of_first, of_second, of_third, of_fourth] = OF_ROUNDS;
     it.teller().tell(ELSEWHERE, NEIGHBOUR);
     let oldest = it.round(first, of_first);
     let middle = it.round(second, of_second);
@@ -42,9 +41,10 @@ fn backups() -> Teller {
     let newest = it.round(fourth, of_fourth);
     it.delete_backup(&middle, "a middle backup was deleted");
     it.delete_backup(&newest, "the latest backup was deleted");
-    it.round(fifth, of_fifth);
+    it.round(fifth, "that follows a deleted one");
+    let copy = it.keep_copy("a restored table");
     it.delete_backup(&merged, "a second middle backup was deleted");
-    if let Some(copy) = it.keep_copy("a restored table") {
+    if let Some(copy) = copy {
         it.delete_table(&copy, "a restored table was deleted");
     }
     it.delete_table(NEIGHBOUR, "a table with a similar name was deleted");
@@ -56,7 +56,7 @@ fn backups() -> Teller {
 fn history(path: Path) -> Teller {
     let mut it = Survivors::new(Teller::of_rounds(4, true), path);
     let [first, second, third, fourth, _] = ROUNDS;
-    let [_, of_second, of_third, of_fourth, _] = OF_ROUNDS;
+    let [_, of_second, of_third, of_fourth] = OF_ROUNDS;
     if path == Path::PointInTime {
         it.teller().add_indexes(false);
     }
