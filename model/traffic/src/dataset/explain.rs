@@ -209,11 +209,16 @@ mod tests {
     }
 
     #[test]
-    fn one_wrong_item_among_few_has_no_reason() {
-        let last_of =
-            |count: usize| by_position(&[count - 1].into(), &(0..count - 1).collect(), "in all");
-        assert_eq!(last_of(20), None);
-        assert_eq!(last_of(500).unwrap(), "come after the first 499 in all");
+    fn two_wrong_items_among_few_have_no_reason() {
+        let last_of = |count: usize| {
+            by_position(
+                &(count - 2..count).collect(),
+                &(0..count - 2).collect(),
+                "in all",
+            )
+        };
+        assert_eq!(last_of(8), None);
+        assert_eq!(last_of(500).unwrap(), "come after the first 498 in all");
     }
 
     #[test]
