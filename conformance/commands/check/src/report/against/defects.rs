@@ -59,7 +59,13 @@ impl Example<'_> {
         let [_, other] = self.sighting.sides();
         let (status, body) = other.run.trail.responses.get(&self.finding.step.position)?;
         let message = body.get("message").or(body.get("Message"))?.as_str();
-        message.filter(|_| *status == 400 && self.finding.is_wrong_acceptance())
+        // A transaction that is cancelled for another reason has got past the check too.
+        let is_cancelled = self
+            .finding
+            .pointer()
+            .is_some_and(|it| it.starts_with("/CancellationReasons"))
+            && body.get("CancellationReasons").is_none();
+        message.filter(|_| *status == 400 && (self.finding.is_wrong_acceptance() || is_cancelled))
     }
 
     fn cause(&self) -> Cause {
