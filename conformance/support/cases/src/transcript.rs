@@ -24,6 +24,7 @@ use lookback_traffic::dataset::Dataset;
 use serde_json::Value;
 
 use crate::finding::RecoveryPath;
+pub use crate::judge::agreement::key_of;
 use control::Control;
 use filter::Filter;
 use readings::Reading;
@@ -244,14 +245,6 @@ impl Table {
         let names = elements.filter_map(|it| it.get("AttributeName")?.as_str());
         names.map(str::to_owned).collect()
     }
-}
-
-/// The key attributes of an item, if it has them all.
-pub fn key_of(names: &[String], item: &Value) -> Option<Value> {
-    let attributes = names.iter().map(|it| Some((it, item.get(it)?.clone())));
-    attributes
-        .collect::<Option<_>>()
-        .filter(|_| !names.is_empty())
 }
 
 /// The name of a table, also from its ARN.

@@ -55,6 +55,7 @@ impl Run {
     fn call(mut self, operation: &str, input: Value) -> Self {
         let body = json!({
             "BackupDetails": { "BackupArn": input["TableName"] },
+            "BackupSummaries": [{ "BackupArn": input["TableName"] }],
             "ExportDescription": { "ExportArn": "export" },
         });
         let answer = Answer::new(RawAnswer {
@@ -159,6 +160,23 @@ fn only_the_same_defect_in_the_same_item_acquits_a_path() {
             "{source}; {copy}"
         );
     }
+}
+
+#[test]
+fn the_twin_of_a_copy_lacks_later_writes_although_its_backup_was_listed_as_a_system_backup() {
+    let run = Run::with("a1")
+        .call("CreateBackup", json!({ "TableName": "t" }))
+        .put("t", "a2")
+        .call(
+            "ListBackups",
+            json!({ "TableName": "t", "BackupType": "SYSTEM" }),
+        )
+        .call(
+            "RestoreTableFromBackup",
+            json!({ "BackupArn": "t", "TargetTableName": "c" }),
+        );
+    let twin = run.0.twin_of(run.0.state_of("c").unwrap());
+    assert_eq!(run.0.recipe(twin, "twin").unwrap().writes.len(), 1);
 }
 
 #[test]

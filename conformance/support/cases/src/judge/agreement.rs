@@ -5,7 +5,14 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::pattern::item::canonical_item;
-use crate::transcript::key_of;
+
+/// The key attributes of an item, if it has them all.
+pub fn key_of(names: &[String], item: &Value) -> Option<Value> {
+    let attributes = names.iter().map(|it| Some((it, item.get(it)?.clone())));
+    attributes
+        .collect::<Option<_>>()
+        .filter(|_| !names.is_empty())
+}
 
 fn elements<'v>(object: &'v Value, member: &str) -> impl Iterator<Item = &'v Value> {
     object

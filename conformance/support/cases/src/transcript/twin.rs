@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 
 use super::control::Control;
 use super::readings::Lack;
-use super::{Items, State, Transcript, elements};
+use super::{Items, Source, State, Transcript, elements};
+use crate::finding::RecoveryPath;
 
 /// How many items a sample has: one batch (ITEM-016).
 pub const BATCH_ITEMS_MAX: usize = 25;
@@ -53,6 +54,16 @@ impl Items {
     }
 }
 
+impl Source {
+    /// The state whose writes a twin of the copy gets. A backup has a later one only if it was also listed as a SYSTEM backup.
+    fn original(&self) -> Option<State> {
+        match self.path {
+            RecoveryPath::Backup => self.states.first().copied(),
+            _ => self.states.last().copied(),
+        }
+    }
+}
+
 impl Transcript {
     pub fn twin_of(&self, state: State) -> Twin {
         Twin {
@@ -88,8 +99,8 @@ impl Transcript {
                 (Recipe::of(items), self.write_count(read))
             }
             (None, None) => (Recipe::default(), 0),
-            (None, Some(source)) => match source.states.last() {
-                Some(state) => (self.recipe(self.twin_of(*state), name)?, 0),
+            (None, Some(source)) => match source.original() {
+                Some(state) => (self.recipe(self.twin_of(state), name)?, 0),
                 None => (Recipe::of(table.writes.imported.as_ref()?.to_vec()), 0),
             },
         };
