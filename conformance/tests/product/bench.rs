@@ -179,6 +179,20 @@ fn a_gate_starts_two_builds_and_judges_each_operation() {
 }
 
 #[test]
+fn items_are_measured_on_a_manual_clock() {
+    let serve = format!("'{LOOKBACK}' serve --port {{port}} --clock manual");
+    let services = ["--baseline-cmd", &serve, "--start-cmd", &serve];
+    let out = bench(
+        &[
+            &services[..],
+            &["--max-slowdown", "1e9%", "--only", "GetItem"],
+        ]
+        .concat(),
+    );
+    assert_eq!(out.status, Some(0), "{}{}", out.out, out.err);
+}
+
+#[test]
 fn the_status_the_terminal_and_the_page_of_a_gate_follow_from_its_intervals() {
     let folder = tempfile::tempdir().unwrap();
     let [json, html, junit] = ["gate.json", "gate.html", "gate.xml"]

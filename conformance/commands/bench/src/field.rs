@@ -99,8 +99,23 @@ impl Participant {
 
     /// Advances the clock, if the service is Lookback's own server, because its latest restorable time lags by some minutes.
     pub(crate) async fn pass_the_lag(&mut self) {
-        let (host, body) = (self.service.host(), br#"{"advance_s":600}"#);
-        let request = wire::request("POST", "/_lookback/clock", &host, "dynamodb", "", body);
+        self.advance_clock(600).await;
+    }
+
+    /// Only Lookback's own server takes this request.
+    async fn advance_clock(&mut self, seconds: u32) {
+        let (host, body) = (
+            self.service.host(),
+            json!({"advance_s": seconds}).to_string(),
+        );
+        let request = wire::request(
+            "POST",
+            "/_lookback/clock",
+            &host,
+            "dynamodb",
+            "",
+            body.as_bytes(),
+        );
         let _ = self.caller.send(&request).await;
     }
 
@@ -121,6 +136,8 @@ impl Participant {
         let name = self.table(name);
         self.call_creating("CreateTable", &definition(&name))
             .await?;
+        // On a manual clock, the table would stay CREATING.
+        self.advance_clock(30).await;
         self.wait_until_active(&name).await
     }
 
