@@ -15,8 +15,8 @@ from .search import NOT_WORSE, SHORT_EXPLORE, SHORT_SOAK
 from .speed import RESTORES, builds
 
 ACTION = ".github/actions/check"
-# A case that a server with a single account fails.
-OTHER_ACCOUNT = "table/namesakes-in-two-accounts-keep-their-backups"
+# A case that a server with a short history fails.
+LONG_HISTORY = "pitr-cfg/earliest-is-35-days-ago-by-default"
 CONTAINERFILE = "conformance/packages/container/Containerfile"
 # A build backend that needs nothing from a registry. Its wheel has the script `emulator`.
 BACKEND = """
@@ -52,14 +52,14 @@ def bisection(shell: Shell, script: Part, start: Part, run: Part) -> None:
     """The commit in the middle does not start, and a later one has the defect."""
     builds(shell, main_restore_ms=50, change_restore_ms=50)
     git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", "-c", "commit.gpgsign=false"]
-    options = ["", "", "--no-such-option", "", "--single-account", "--single-account"]
+    options = ["", "", "--no-such-option", "", "--history-hours 1", "--history-hours 1"]
     for number, option in enumerate(options):
         shell.emulator("emulator", f"--seed {number} {option}")
         tag = ["tag v1.0"] if number == 0 else []
         for words in ("init --initial-branch trunk", "add emulator", f"commit --message number-{number}", *tag):
             subprocess.run([*git, *words.split()], cwd=shell.folder, check=True, capture_output=True)
     shell.script("bin/make", "#!/bin/sh\n")
-    shell.write("bisect.sh", re.sub(r"--case \S+", f"--case {OTHER_ACCOUNT}", shell.text(script)))
+    shell.write("bisect.sh", re.sub(r"--case \S+", f"--case {LONG_HISTORY}", shell.text(script)))
     shell.replace("../bisect.sh", "bisect.sh")
     shell.own.programs.add("git")
     shell.run(start, 0, "number-2")

@@ -19,9 +19,9 @@ def gate(shell: Shell, arguments: str, status: int | tuple[int, ...]) -> str:
     return shell.run(f"{PEER} gate {arguments}", status)
 
 
-def titles(output: str) -> set[str]:
-    """Return the reds of a gate."""
-    return set(re.findall("^got worse: (.*)", output, re.M))
+def reds_of(output: str) -> set[str]:
+    """Return what the change has returned in each red of a gate."""
+    return set(re.findall("^  change +(.*)", output, re.M))
 
 
 @example("results", "peer gate")
@@ -32,9 +32,9 @@ def track_record(shell: Shell, command: Part) -> None:
     for release, fixed, arguments in rows:
         name, baseline, change, case = arguments.split()
         require(release == f"{name} {change}", f"the command of {release} gates another release")
-        reds = titles(gate(shell, arguments, 1))
+        reds = reds_of(gate(shell, arguments, 1))
         if fixed != "not yet":
-            left = titles(gate(shell, f"{name} {baseline} {fixed} {case}", (0, 1)))
+            left = reds_of(gate(shell, f"{name} {baseline} {fixed} {case}", (0, 1)))
             require(reds - left, f"{name} {fixed} has not fixed: {reds}")
 
 
