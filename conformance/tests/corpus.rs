@@ -428,6 +428,19 @@ fn every_bug_in_the_track_record_is_still_an_expected_failure() {
     }
 }
 
+#[test]
+fn the_case_of_each_real_fix_is_in_the_quick_profile() {
+    let (corpus, fixes) = (corpus(), page("corpus/fixes.tsv"));
+    let ids = fixes
+        .lines()
+        .skip(1)
+        .map(|it| it.split('\t').nth(4).unwrap());
+    for id in ids.filter(|it| *it != "none") {
+        let case = corpus.cases.iter().find(|it| it.id == id);
+        assert!(case.is_some_and(|it| !it.is_slow()), "{id}");
+    }
+}
+
 /// `docs/results.md` refers to `explore --known` for these.
 #[test]
 fn the_table_of_known_differences_names_every_undecided_cause() {
