@@ -1,36 +1,17 @@
 //! The command `lookback`.
 //!
 //! Exit statuses: 0 nothing unexpected, 1 unexpected verdicts, 2 usage or setup error, 3 an expected verdict is missing, 130
-//! interrupted. [`history::run`], [`soak::run`], [`explore::run`] and [`verify_export::run`] document their own; `simulate`
+//! interrupted. `history`, `soak`, `explore` and `verify-export` document their own; `simulate`
 //! returns the exit status of the program `lookback-simulate`.
 
 pub mod args;
-mod aws;
-mod baseline;
-mod bench;
-mod cases;
-mod check;
-mod clauses;
-mod compare;
-mod connection;
-mod drill;
-mod explore;
-mod history;
+mod level_soak;
 mod modes;
 mod more_commands;
 mod overview;
-mod owned;
 mod packaged;
-mod profile;
-mod progress;
-mod rehearse;
-mod setup;
 mod sibling;
-mod soak;
 mod sweep;
-mod table;
-mod triage;
-mod verify_export;
 
 use std::process::ExitCode;
 
@@ -38,17 +19,22 @@ use clap::parser::ValueSource;
 use clap::{FromArgMatches, Subcommand};
 pub use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED};
 // Former names, kept for compatibility.
+use lookback_bench::cli as bench;
 #[allow(deprecated)]
 pub use lookback_command::{NOT_MADE, NotMade};
-use lookback_command::{listen, log, print, report_error, report_usage_error};
+use lookback_command::{log, print, report_error, report_usage_error};
+use lookback_explore::cli as explore;
+use lookback_history as history;
+use lookback_runner::cli::{cases, check, clauses, compare, table, triage};
+use lookback_service::connection::{self, At};
+use lookback_soak_command as soak;
+use lookback_verify_export::cli as verify_export;
 use tracing::Level;
 
 use crate::aws::environment::Environment;
-use crate::corpus::{Corpus, Source};
 use crate::s3::Location;
 use crate::{case, report, serve};
 use args::{AwsArgs, Cli, Command, SchemaOf};
-use connection::At;
 use more_commands::MoreCommands;
 
 /// Runs the command.
@@ -130,8 +116,8 @@ async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
         return report_error(&error);
     }
     let result = match cli.command {
-        None => check::run(&cli.check).await,
-        Some(Command::Check(args)) => check::run(&args).await,
+        None => check::run(&cli.check, Box::pin(level_soak::run(&cli.check))).await,
+        Some(Command::Check(args)) => check::run(&args, Box::pin(level_soak::run(&args))).await,
         Some(Command::Compare(args)) => compare::run(&args),
         Some(Command::Triage(args)) => triage::run(&args),
         Some(Command::Cases(args)) => cases::run(&args).map(|()| 0),
@@ -148,7 +134,7 @@ async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
         }
         Some(Command::History(args)) => history::run(&args),
         Some(Command::Bench(args)) => bench::run(&args).await,
-        Some(Command::Explore(args)) => explore::run(&args).await,
+        Some(Command::Explore(args)) => explore::run(&args, table_of_paths).await,
         Some(Command::Soak(args)) => soak::run(&args).await,
         // These two forward their arguments to a separate executable.
         Some(Command::Simulate(args)) => sibling::run("simulate", &args.words),
@@ -169,18 +155,9 @@ async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
     }
 }
 
-/// Finds and loads the corpus.
-fn load_corpus(folder: Option<&std::path::Path>) -> Result<(Source, Corpus), CommandError> {
-    let corpus_source = Source::find(folder)?;
-    // In Lookback's own checkout, that goes without saying.
-    if let (None, Source::Folder(found)) = (folder, &corpus_source)
-        && !found.with_file_name("conformance").is_dir()
-    {
-        lookback_command::print_diagnostic(&format!(
-            "note: the cases are those in {}, not the built-in ones",
-            found.display()
-        ));
-    }
-    let corpus = Corpus::load(&corpus_source)?;
-    Ok((corpus_source, corpus))
+/// The table of `check`, for an exploration.
+fn table_of_paths(summary: &lookback_explore::recovery::Summary) -> String {
+    let rows = summary.table_of_paths().into_iter();
+    let rows = rows.map(|(name, counts)| (name, counts.map(|it| (it.right, it.wrong, it.no_data))));
+    report::paths::table_of_counts(rows)
 }

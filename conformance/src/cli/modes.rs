@@ -2,9 +2,8 @@
 
 use lookback_command::modes::Unread::{AllBut, Only};
 use lookback_command::modes::{Given, Mode};
-
-use super::explore::args::MODEL;
-use crate::verify_export::table::SCHEME;
+use lookback_explore::cli::args::MODEL;
+use lookback_verify_export::table::SCHEME;
 
 /// `check` is also the program without a command.
 const CHECK: &[&str] = &["check", ""];

@@ -4,9 +4,9 @@ use std::process::ExitCode;
 
 use clap::Subcommand;
 use lookback_command::{log, report_error};
+use lookback_drill::cli as drill;
+use lookback_fault_search::cli as rehearse;
 use tracing::Level;
-
-use super::{drill, rehearse};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum MoreCommands {

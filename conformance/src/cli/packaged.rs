@@ -1,10 +1,10 @@
 //! Commands for packagers: shell completions, the manual page and a health check.
 
+use crate::target::http::HttpClient;
 use clap_complete::Shell;
+use lookback_command::{CommandError, print};
 
 use super::args::{Cli, HealthArgs};
-use super::{CommandError, print};
-use crate::target::http::HttpClient;
 
 /// Prints the completions of a shell.
 pub fn completions(shell: Shell) {

@@ -1,14 +1,14 @@
 //! `lookback simulate` and `lookback report` delegate to `lookback-simulate`, a separate program because it needs madsim.
 
-use std::env::{consts::EXE_SUFFIX, current_exe};
+use std::env::consts::EXE_SUFFIX;
+use std::env::current_exe;
 use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 use std::process::Command;
 
 use clap::Args;
-
-use super::CommandError;
+use lookback_command::CommandError;
 
 /// The name of the executable to delegate to.
 const PROGRAM: &str = "lookback-simulate";

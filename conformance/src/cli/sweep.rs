@@ -6,14 +6,17 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::args::{AwsArgs, SweepArgs};
-use super::{CommandError, EXIT_ERROR, print, setup};
 use crate::aws::clean::{CleanupReport, clean, dry_run};
 use crate::aws::names::{ResourceFilter, now_ms};
 use crate::aws::shared_bucket::SharedBucket;
 use crate::target::Target;
 use lookback_client::RateLimitedTarget;
+use lookback_command::{CommandError, EXIT_ERROR, print};
 use lookback_drill::sweep::Sweep;
+use lookback_service::aws::args::AwsArgs;
+use lookback_service::setup;
+
+use args::SweepArgs;
 
 /// The exit status if something could not be deleted.
 const EXIT_LEFTOVERS: u8 = 1;

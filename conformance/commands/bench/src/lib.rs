@@ -14,6 +14,8 @@
 
 pub mod artefacts;
 pub mod call;
+#[doc(hidden)]
+pub mod cli;
 mod compat;
 pub mod field;
 #[doc(hidden)]

@@ -196,31 +196,6 @@ fn body(case: &Case) -> String {
     script.text()
 }
 
-/// The steps of a case file, a short line for each; empty if the file cannot be read. Of a long case, the middle is left out.
-#[doc(hidden)]
-pub fn outline(path: &std::path::Path) -> String {
-    const LINES_MAX: usize = 24;
-    const LINE_CHARS_MAX: usize = 160;
-    let text = std::fs::read_to_string(path).unwrap_or_default();
-    let case = crate::case::load::parse("", "", &text);
-    let steps = case.iter().flat_map(|case| &case.steps).enumerate();
-    let mut lines = Vec::from_iter(steps.map(|(index, step)| {
-        let line = match step {
-            Step::Call(call) => format!("{} {}", call.call, call.input),
-            step => step.label(),
-        };
-        format!(
-            "  {index:>3}  {}\n",
-            lookback_client::shortened(&line, LINE_CHARS_MAX)
-        )
-    }));
-    if let Some(more @ 2..) = lines.len().checked_sub(LINES_MAX) {
-        let middle = LINES_MAX / 2..LINES_MAX / 2 + more;
-        lines.splice(middle, [format!("       ({more} more)\n")]);
-    }
-    lines.concat()
-}
-
 fn write_cleanup(script: &mut Script, case: &Case) {
     let steps = flattened(&case.steps);
     script.line("clean_up() {");

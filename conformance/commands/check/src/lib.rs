@@ -8,6 +8,8 @@
 //! The other modules are the earlier stages of a run, which `lookback_cases` describes.
 
 pub mod check;
+#[cfg(feature = "embedded")]
+pub mod cli;
 mod command_error;
 mod compat;
 pub mod explain;

@@ -14,6 +14,8 @@
 
 mod checkpoint;
 mod cleanup;
+#[doc(hidden)]
+pub mod cli;
 mod compare;
 mod description;
 mod drill;

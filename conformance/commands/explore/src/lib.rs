@@ -14,6 +14,8 @@ pub mod baseline;
 mod batch;
 pub mod campaign;
 pub mod case_file;
+#[doc(hidden)]
+pub mod cli;
 mod compat;
 pub mod corpus;
 pub mod coverage;

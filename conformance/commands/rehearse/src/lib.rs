@@ -4,6 +4,8 @@
 //! A [`Runner`] runs the command once on a fresh server. A [`Search`] tries many seeds, shrinks the first failure and checks
 //! that it repeats. Its [`Verdict`] gives the report and the exit status.
 
+#[doc(hidden)]
+pub mod cli;
 mod environment;
 mod process;
 mod report;

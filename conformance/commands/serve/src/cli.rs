@@ -7,8 +7,8 @@ use std::process::ExitCode;
 
 use clap::builder::ArgPredicate;
 use lookback_protocol::time::{HOUR_US, SECOND_US};
-use lookback_reference::{Choices, Service, Settings, Throttling};
-use serde::{Deserialize, Serialize};
+use lookback_reference::{Service, Settings, Throttling};
+pub use lookback_reference_server::ChoiceMode;
 
 use crate::resources;
 use crate::scenario::{Scenario, Session};
@@ -17,30 +17,6 @@ use crate::server::threads::Threads;
 use crate::server::{Accounts, Config, Running, Server, new_service};
 use crate::storage::Location;
 use lookback_command::{CommandError, Signals, report_error};
-
-/// How the model decides what the documentation leaves open.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum ChoiceMode {
-    /// A backup holds the items as they were at its request; delays are short and fixed.
-    Exact,
-    /// What the live service was recorded to do: restores take 200 seconds.
-    Typical,
-    /// The worst legal behaviour, derived from --seed: a backup reads each item at a different time.
-    Adversarial,
-}
-
-impl ChoiceMode {
-    /// The reference model's policy, in this mode, for behaviour that DynamoDB's documentation leaves open.
-    pub fn choices(self, seed: u64) -> Choices {
-        let choices = match self {
-            Self::Exact => Choices::exact(),
-            Self::Typical => Choices::typical(),
-            Self::Adversarial => Choices::adversarial(seed),
-        };
-        Choices { seed, ..choices }
-    }
-}
 
 /// Which request rate limits the model enforces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -298,6 +274,8 @@ fn exposure_warning(ip: IpAddr) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
+
+    use lookback_reference::Choices;
 
     use super::*;
 

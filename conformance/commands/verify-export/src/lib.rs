@@ -2,6 +2,8 @@
 //!
 //! Everything but [`text`] is the work of `lookback_verifier`.
 
+#[doc(hidden)]
+pub mod cli;
 pub mod text;
 
 pub use lookback_verifier::*;

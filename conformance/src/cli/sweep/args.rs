@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::Args;
-
 use crate::aws::names;
-use crate::cli::args::{AwsArgs, Seconds, age, seconds};
-use crate::cli::connection::At;
+use clap::Args;
+use lookback_service::aws::args::AwsArgs;
+use lookback_service::connection::At;
+use lookback_service::values::{Seconds, age, seconds};
 
 pub const SWEEP_EXAMPLES: &str = "\
 Examples:

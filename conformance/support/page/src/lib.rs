@@ -1,5 +1,7 @@
 //! The frame of every HTML report.
 
+pub mod history;
+
 use lookback_checker::picture;
 use maud::{Markup, PreEscaped};
 

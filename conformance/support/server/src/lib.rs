@@ -4,11 +4,13 @@
 //! - [`scenario`] injects the faults and worst-case legal behaviours of `lookback rehearse`.
 //! - [`storage`] holds the buckets and runs exports and imports.
 
+mod choice_mode;
 mod compat;
 pub mod scenario;
 pub mod server;
 pub mod storage;
 pub mod trust;
 
+pub use choice_mode::ChoiceMode;
 // Former names, kept for compatibility.
 pub use compat::s3;

@@ -6,6 +6,7 @@
 //! - Files: [`read`], and the atomic [`write()`].
 //! - Interrupts: [`listen`].
 
+mod bar;
 mod compat;
 mod error;
 mod help;
@@ -21,11 +22,15 @@ mod shard;
 mod shell;
 mod signals;
 
+#[doc(hidden)]
+pub use bar::Bar;
 // Former names, kept for compatibility.
 pub use compat::*;
 pub use error::{CommandError, EXIT_ERROR, INTERRUPTED, chain, report_error, report_usage_error};
 pub use help::with_short_help;
 pub use log::log;
+#[doc(hidden)]
+pub use output::columns;
 pub use output::{print, print_verbatim, read, replace_section, write};
 pub use plural::counted;
 #[doc(hidden)]

@@ -1,10 +1,21 @@
 //! Standard output and files.
 
 use std::fs;
-use std::io::{self, Write as _};
+use std::io::{self, IsTerminal as _, Write as _};
 use std::path::Path;
 
 use crate::CommandError;
+
+/// The line width in CI logs.
+const LOG_COLUMNS: usize = 120;
+
+/// The width of the terminal or CI log; `None` for a pipe, whose lines are not wrapped.
+#[doc(hidden)]
+pub fn columns() -> Option<usize> {
+    let terminal = terminal_size::terminal_size().filter(|_| std::io::stdout().is_terminal());
+    let log = std::env::var_os("CI").map(|_| LOG_COLUMNS);
+    terminal.map(|(width, _)| width.0.into()).or(log)
+}
 
 /// Prints [sanitised](crate::sanitised) text. A closed pipe is ignored.
 pub fn print(text: &str) {

@@ -25,6 +25,10 @@ fn each_stage_of_the_drill_uses_only_earlier_ones() {
     for entry in folder.read_dir().unwrap() {
         let path = entry.unwrap().path();
         let module = path.file_stem().unwrap().to_str().unwrap();
+        // The command line comes after every stage, and uses the crate as others do.
+        if module == "cli" {
+            continue;
+        }
         for found in import.captures_iter(&source(&path)) {
             for used in found.get(1).or(found.get(2)).unwrap().as_str().split(',') {
                 assert!(rank(used.trim()) <= rank(module), "{module} uses {used}");

@@ -8,11 +8,10 @@
 mod answer;
 mod cases;
 mod head;
-pub mod history;
 mod matrix;
 
 use lookback_gate::baseline::Comparison;
-pub use lookback_page::document;
+pub use lookback_page::{document, history};
 use maud::{PreEscaped, html};
 
 use super::changes::between;

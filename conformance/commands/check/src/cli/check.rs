@@ -1,0 +1,462 @@
+//! `lookback check`: runs the selected cases, prints the report, and returns its exit status.
+
+mod against;
+mod case_files;
+mod clock;
+mod execute;
+mod options;
+pub(super) mod output;
+mod recount;
+mod replay;
+mod rerun;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
+
+use crate::cli::progress::Progress;
+use lookback_command::{
+    CommandError, EXIT_ERROR, INTERRUPTED, Signals, listen, print, print_diagnostic,
+};
+use lookback_gate::baseline::publish_error;
+use lookback_service::owned::Completion;
+use lookback_service::setup::TargetSetup;
+use lookback_service::{aws, setup};
+
+use super::args::CheckArgs;
+use super::profile::Profile;
+use super::{load_corpus, profile};
+use crate::case::Case;
+use crate::check::{ExpectationFile, Selection};
+use crate::corpus::{Corpus, Source};
+use crate::expectations::Standing;
+use crate::recording::Recorder;
+use crate::report::paths::TableOfPaths;
+use crate::report::{Judged, TargetReport};
+use crate::resume::{ResumeStore, invocation};
+use crate::run::{CaseResult, Options, PathQuestion, Shared, UnsupportedCapabilities};
+use crate::{explain, specification, traces};
+use case_files::CaseFile;
+use output::Output;
+
+/// Runs the command and returns its exit status. `soak` is awaited if the level of `--level` needs one.
+///
+/// # Errors
+/// An option or a file is invalid, or the target is unreachable.
+pub async fn run(
+    args: &CheckArgs,
+    soak: impl Future<Output = Result<u8, CommandError>>,
+) -> Result<u8, CommandError> {
+    let case_files = case_files::find(&args.case_files)?;
+    let (corpus_source, mut corpus) = load_corpus(args.corpus.as_deref())?;
+    let selection = args.selection(&corpus_source, &mut corpus, &case_files)?;
+    if let Some(id) = &args.explain {
+        let named_alike = case_files.iter().filter(|it| it.root.is_none());
+        let files = &Vec::from_iter(named_alike.map(|it| it.path.clone()));
+        let endpoint = args.at.endpoint.as_deref();
+        print(&match specification::of_clause(&corpus, id) {
+            Some(clause) => clause,
+            None => explain::script_by_name(&mut corpus, id, files, endpoint, args.verbose)?,
+        });
+        return Ok(0);
+    }
+    if let Some(path) = &args.replay {
+        return replay::run(args, path, &corpus_source, &corpus, &selection, &case_files).await;
+    }
+
+    let mut check = Check::prepare(args, &corpus_source, &corpus, &selection, &case_files)?;
+    if args.against.name().is_some() {
+        let ended = Box::pin(check.run_against_baseline()).await;
+        return ended.inspect_err(|error| publish_error("check", args.junit.as_ref(), error));
+    }
+    if let Some(status) = check.report_if_complete()? {
+        return Ok(status);
+    }
+    let cost = args.estimate_cost(&corpus.cases, &check.cases);
+    aws::confirm_cost(&args.aws, args.budget, &args.at.region, cost).await?;
+    let mut signals = (listen()?, listen()?);
+    let Some(setup) = check.connect(&mut signals.0).await? else {
+        return Ok(INTERRUPTED);
+    };
+    let results = check.run_cases(&setup, signals).await?;
+    let status = check.report(&setup, results, soak).await;
+    if let Some(server) = setup.embedded_server {
+        server.shutdown().await;
+    }
+    status
+}
+
+/// One run of the command, with its options and files validated.
+struct Check<'a> {
+    args: &'a CheckArgs,
+    corpus_source: &'a Source,
+    corpus: &'a Corpus,
+    selection: &'a Selection,
+    /// The selected cases; with `--resume`, those that have no verdict yet.
+    cases: Vec<&'a Case>,
+    declared_unsupported: UnsupportedCapabilities,
+    expectation_file: ExpectationFile,
+    resume_store: Option<Arc<ResumeStore>>,
+    output: Output,
+}
+
+/// What running the cases has yielded.
+struct Results {
+    runs: Vec<CaseResult>,
+    /// The number of cases that this invocation has run.
+    case_count: usize,
+    completion: Completion,
+    options: Options,
+    recorder: Option<Arc<Recorder>>,
+    took_s: f64,
+}
+
+impl<'a> Check<'a> {
+    /// Validates options and files before the target is contacted, because a run may take long.
+    fn prepare(
+        args: &'a CheckArgs,
+        corpus_source: &'a Source,
+        corpus: &'a Corpus,
+        selection: &'a Selection,
+        case_files: &[CaseFile],
+    ) -> Result<Self, CommandError> {
+        setup::require_address(
+            args.target.as_deref(),
+            args.is_external() || args.in_process,
+        )?;
+        let declared_unsupported = UnsupportedCapabilities::declare(&args.lacks, &corpus.cases)
+            .map_err(|why| CommandError(format!("--lacks: {why}")))?;
+        let output = args.output(selection, case_files)?;
+        let mut expectation_file = args.expectation_file(corpus_source)?;
+        if !selection.is_by_name() && args.is_external() {
+            expectation_file.set_measured_with(match args.start_cmd {
+                Some(_) => clock::START_CMD,
+                None => "endpoint",
+            });
+        }
+        let mut cases = selection.apply(&corpus.cases)?;
+        let is_excluded = |id: &&String| cases.iter().all(|case| case.id != **id);
+        for id in selection.ids.iter().filter(is_excluded) {
+            print_diagnostic(&format!(
+                "warning: {id} is not run, because --filter, --level or --tier excludes it"
+            ));
+        }
+        for filter in selection.unused_filters(&cases) {
+            print_diagnostic(&format!("warning: --filter {filter} selects no case"));
+        }
+        if args.aws.aws || args.resume.is_some() {
+            selection.drop_slow_cases(&mut cases, |case| args.has_time_for(case, false))?;
+        }
+        let resume_store = args.resume_store(corpus)?;
+        if let Some(resume_store) = &resume_store {
+            cases = invocation::unjudged(resume_store, corpus, &cases);
+        }
+        Ok(Self {
+            args,
+            corpus_source,
+            corpus,
+            selection,
+            cases,
+            declared_unsupported,
+            expectation_file,
+            resume_store,
+            output,
+        })
+    }
+
+    /// Reports a run of `--resume` whose cases all have their verdicts. The service is not contacted: it may no longer exist.
+    fn report_if_complete(&mut self) -> Result<Option<u8>, CommandError> {
+        let Some(store) = &self.resume_store else {
+            return Ok(None);
+        };
+        let Some(notice) = invocation::completion_notice(store, &self.cases) else {
+            return Ok(None);
+        };
+        print(&notice);
+        let runs = invocation::with_earlier_results(store, Vec::new());
+        let update_message = self.update_expectations(&runs, &Options::new())?;
+        let report = self.report_of(&runs, None, 0.0);
+        let outcome = self.output.outcome(&report);
+        self.output.print(&report, &outcome, self.corpus);
+        print(&update_message);
+        self.output.write(&report, &outcome, self.corpus)?;
+        Ok(Some(outcome.status))
+    }
+
+    /// Connects to the target, or starts it. Returns `None` if a signal comes first.
+    async fn connect(
+        &mut self,
+        signals: &mut Signals,
+    ) -> Result<Option<TargetSetup>, CommandError> {
+        let expectations = self.expectation_file.expectations().into_iter();
+        let known_to_lack = expectations.flat_map(|file| file.lacks.iter().copied());
+        let missing_capabilities: Vec<_> = self
+            .declared_unsupported
+            .needs()
+            .chain(known_to_lack)
+            .collect();
+        let setup = tokio::select! {
+            setup = self.args.set_up_target(missing_capabilities) => setup?,
+            () = signals.next() => {
+                print_diagnostic("interrupted: nothing was begun");
+                return Ok(None);
+            }
+        };
+        if let Some(location) = &mut self.output.location {
+            *location = aws::Location::new(&self.args.at.region, &setup.account_description);
+        }
+        setup.check_shared_clock(&self.args.at).await?;
+        Ok(Some(setup))
+    }
+
+    /// The cases that this run may leave out, each with those that replace it. Expectations hold a case to its verdict, and
+    /// the quick profile has time for every case with little data.
+    fn replacements(&self) -> BTreeMap<String, Vec<String>> {
+        let may_leave_out = self.args.profile == Profile::Quick
+            && self.selection.ids.is_empty()
+            && self.args.record.is_none();
+        let file = self.expectation_file.expectations();
+        let is_costly = |id: &String| {
+            let mut cases = self.cases.iter();
+            self.args.is_smoke() || cases.any(|it| it.id == *id && it.has_bulk_data())
+        };
+        let mut replacements = self.corpus.replacements();
+        replacements.retain(|id, _| {
+            may_leave_out
+                && is_costly(id)
+                && !file
+                    .is_some_and(|it| it.ran.contains_key(id) || it.expectations.contains_key(id))
+        });
+        replacements
+    }
+
+    /// How many cases have not run because their replacements found every item right.
+    fn replaced_count(&self, runs: &[CaseResult]) -> usize {
+        let run = |id: &String| runs.iter().find(|it| it.id == *id);
+        let is_right = |id| run(id).is_some_and(CaseResult::has_only_right_items);
+        let replacements = self.replacements();
+        let replaced = self.cases.iter().filter(|case| {
+            let ids = replacements.get(&case.id);
+            run(&case.id).is_none() && ids.is_some_and(|it| it.iter().all(is_right))
+        });
+        replaced.count()
+    }
+
+    /// Runs the cases for which the target's clock leaves time, and cleans up.
+    async fn run_cases(
+        &mut self,
+        setup: &TargetSetup,
+        signals: (Signals, Signals),
+    ) -> Result<Results, CommandError> {
+        let (args, mut cases) = (self.args, self.cases.clone());
+        let policy = args.policy(self.corpus, &self.expectation_file, Some(setup));
+        let mut options = args.run_options(policy, self.resume_store.clone());
+        let (target, movable_clock) = (setup.target(), setup.description.movable_clock);
+        match &self.resume_store {
+            Some(store) => {
+                invocation::prepare(store, target.as_ref(), &options, &cases, print_diagnostic)
+                    .await?
+            }
+            None => self.selection.drop_slow_cases(&mut cases, |case| {
+                let expectations = self.expectation_file.expectations();
+                args.has_time_for(case, movable_clock)
+                    && (movable_clock || clock::is_comparable(args, case, expectations))
+            })?,
+        }
+        let account = &setup.account_description;
+        let create = |path| {
+            Recorder::create(
+                path,
+                target.as_ref(),
+                &cases,
+                &options,
+                &args.lacks,
+                account,
+            )
+        };
+        let recorder = args.record.as_deref().map(create).transpose()?;
+        let shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
+        let shared = shared.with_started_service(setup.started.is_some());
+        let shared = shared.with_replacements(self.replacements());
+        let shared = shared.in_smoke(self.selection.smoke.is_some());
+
+        // Expectations and recordings are about every case, and not only about the table of paths.
+        let is_first_look =
+            self.selection.smoke.is_some() && !self.output.has_expectations && recorder.is_none();
+        let shared = shared.for_first_look(is_first_look);
+        options.shared = Arc::new(shared.with_recorder(recorder.clone()));
+        // Each of its cases has run alone anyway, so only a server error or a lost connection is worth a second run.
+        if is_first_look && movable_clock && setup.started.is_some() {
+            (options.policy, options.expecting) = (None, None);
+        }
+        let table = TableOfPaths(self.corpus);
+        let question = is_first_look.then_some(&table as &dyn PathQuestion);
+
+        let started = Instant::now();
+        let watch = execute::Watch {
+            question,
+            ..execute::Watch::of(Progress::of(Some("cases"), cases.len(), &options))
+        };
+        let (mut runs, completion) =
+            execute::run_cases(args, setup, &cases, &options, watch, signals).await?;
+        let took_s = started.elapsed().as_secs_f64();
+        if let Some(store) = &self.resume_store {
+            runs = invocation::with_earlier_results(store, runs);
+        }
+        Ok(Results {
+            runs,
+            case_count: cases.len(),
+            completion,
+            options,
+            recorder,
+            took_s,
+        })
+    }
+
+    /// Adds the checks that go beyond the cases, prints and writes the report, and returns the exit status.
+    async fn report(
+        &mut self,
+        setup: &TargetSetup,
+        mut results: Results,
+        soak: impl Future<Output = Result<u8, CommandError>>,
+    ) -> Result<u8, CommandError> {
+        let update_message = match results.completion.is_complete() {
+            true => self.update_expectations(&results.runs, &results.options)?,
+            false => String::new(),
+        };
+        let unsteady = self.recount(setup, &mut results).await?;
+        let report = self.report_of(&results.runs, Some(setup), results.took_s);
+        let mut report = report.edited(|it| {
+            let cases = it.cases.iter_mut().filter(|it| unsteady.contains(&it.id));
+            cases.for_each(|it| it.standing = Standing::Expected);
+        });
+        // Some conformance levels also require a passing soak.
+        let mut soak_status = Ok(0);
+        if let Some(level) = self.selection.level.filter(|level| level.soak) {
+            soak_status = soak.await;
+            if matches!(soak_status, Ok(0)) {
+                report = report.edited(|it| it.record_passed_soak(level));
+            }
+        }
+        // A full run also checks that the recorded histories in the corpus still get their known verdicts.
+        let is_full_run = !self.selection.is_by_name()
+            && self.selection.level.is_none()
+            && self.selection.smoke.is_none();
+        let history_verdicts = is_full_run
+            .then(|| traces::replay(self.corpus_source))
+            .transpose();
+        let replay_status = history_verdicts.as_ref().map_or(EXIT_ERROR, |it| {
+            u8::from(!traces::all_as_before(it.as_deref().unwrap_or_default()))
+        });
+        let outcome = self
+            .output
+            .outcome(&report)
+            .and_soak_status(*soak_status.as_ref().unwrap_or(&EXIT_ERROR))
+            .and(
+                replay_status,
+                "recorded histories do not have their known verdicts",
+            )
+            .and_shutdown_status(results.completion.status(0));
+        let outcome = match results.recorder.as_ref().and_then(|it| it.problem()) {
+            Some(problem) => outcome.and(EXIT_ERROR, &problem),
+            None => outcome,
+        };
+        let throttles_on_aws = setup.aws.as_ref().map_or(0, |it| it.throttles());
+        let outcome = output::with_throttles(
+            outcome,
+            results.options.shared.throttles() + throttles_on_aws,
+        );
+
+        let ids = report.cases.iter().map(|it| it.id.as_str());
+        if self
+            .expectation_file
+            .expectations()
+            .is_some_and(|it| it.is_of_earlier_release(ids))
+        {
+            print(
+                "The expectations are from an earlier release, so only a step down counts. --update-expectations renews them.\n\
+                 Until then, other wrong data in a case that has changed is not judged.\n\n",
+            );
+        }
+        self.output.print(&report, &outcome, self.corpus);
+        for id in unsteady {
+            print(&format!(
+                "unsteady    {id}: its known loss varies from run to run\n"
+            ));
+        }
+        self.print_hints(&report, &results);
+        print(&update_message);
+        self.output.write(&report, &outcome, self.corpus)?;
+        if let Some(store) = &self.resume_store {
+            print(&invocation::finish(store)?);
+        }
+        // These errors come last, so that the results of the cases are reported in any event.
+        soak_status?;
+        if let Some(history_verdicts) = history_verdicts? {
+            // They say nothing about the service, so they are worth a line only if Lookback has changed its mind.
+            if self.args.verbose || history_verdicts.iter().any(|it| it.difference.is_some()) {
+                print(&traces::text(&history_verdicts));
+            }
+        }
+        if self.selection.smoke.is_some() {
+            let spared_count = match results.completion.is_complete() {
+                true => results.case_count.saturating_sub(results.runs.len()),
+                false => 0,
+            };
+            print(&profile::left_out_by_smoke(
+                self.selection,
+                self.corpus,
+                spared_count,
+                self.replaced_count(&results.runs),
+            ));
+        }
+        Ok(outcome.status)
+    }
+
+    fn print_hints(&self, report: &Judged, results: &Results) {
+        if !report.target.movable_clock && self.resume_store.is_none() {
+            print(&clock::unseen(self.args, &self.cases, &results.runs));
+        }
+        if report.exit_status() != 0 {
+            // Suggests `--lacks` for capabilities that the target rejected in two cases or more, or in the only case.
+            let lacks = results.options.shared.lacks();
+            for suggestion in lacks.suggestions(results.case_count.min(2)).values() {
+                print(&format!("hint: {suggestion}\n"));
+            }
+        }
+        print(
+            &self
+                .expectation_file
+                .unknown_cases_warning(&self.corpus.cases),
+        );
+        print(
+            &self
+                .expectation_file
+                .missing_differences_warning(&Vec::from_iter(results.runs.iter().map(Into::into))),
+        );
+    }
+
+    fn update_expectations(
+        &mut self,
+        runs: &[CaseResult],
+        options: &Options,
+    ) -> Result<String, CommandError> {
+        let (versions, cases) = (&self.args.target_version, &self.corpus.cases);
+        self.expectation_file
+            .record(versions, runs, cases, &options.prefix)
+    }
+
+    /// `setup` is absent if the target was not contacted.
+    fn report_of(&self, runs: &[CaseResult], setup: Option<&TargetSetup>, took_s: f64) -> Judged {
+        let (args, description) = (self.args, setup.map(|it| &it.description));
+        let target = TargetReport {
+            name: description.map_or_else(|| args.resumed_target_name(), |it| it.name.clone()),
+            url: description.map_or(&args.at.endpoint, |it| &it.url).clone(),
+            versions: Vec::new(),
+            movable_clock: description.is_some_and(|it| it.movable_clock),
+        };
+        let info = args.run_info(self.selection, &self.expectation_file, target, took_s);
+        let policy = args.policy(self.corpus, &self.expectation_file, setup);
+        self.output.report(self.corpus, runs, &policy, info)
+    }
+}

@@ -1,0 +1,265 @@
+//! `check` beside a baseline: runs the selection on both builds, and then the turns that their trial asks for.
+
+mod build;
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use futures::FutureExt as _;
+use futures::future::join_all;
+use lookback_command::Bar;
+use lookback_command::{CommandError, INTERRUPTED, Signals, counted, listen, print_diagnostic};
+use lookback_gate::baseline::{Comparison, Scope, Standing};
+use lookback_service::baseline::{creates_no_table, of_baseline};
+use tokio::sync::oneshot;
+
+use super::Check;
+use crate::case::Case;
+use crate::check::{BuildRun, Suspects, table_probe};
+use crate::cli::args::CheckArgs;
+use crate::report::against::conclude;
+use build::Build;
+
+/// How often a case runs again in which a time-out or a throttle has left the baseline without a verdict.
+const RETRIES: usize = 2;
+/// Up to this many seconds, the cases of a turn run on one process.
+const SHORT_TURN_S: f64 = 10.0;
+
+struct Builds<'a> {
+    baseline: Build<'a>,
+    change: Build<'a>,
+    cases: Vec<&'a Case>,
+    /// What each case has taken in the first run of the change.
+    took_s: BTreeMap<String, f64>,
+    signals: Signals,
+    started: Instant,
+}
+
+/// Runs both builds side by side, so that they have the same load. Neither is abandoned, so that both clean up.
+async fn both<T>(
+    baseline: impl Future<Output = Result<T, CommandError>>,
+    change: impl Future<Output = Result<T, CommandError>>,
+) -> Result<[T; 2], CommandError> {
+    let (baseline, change) = tokio::join!(baseline, change);
+    Ok([baseline.map_err(of_baseline)?, change?])
+}
+
+impl Builds<'_> {
+    fn is_interrupted(&mut self) -> bool {
+        let has_signal = self.signals.next().now_or_never().is_some();
+        self.change.is_interrupted.update(|it| it || has_signal);
+        self.change.is_interrupted.get() || self.baseline.is_interrupted.get()
+    }
+
+    async fn first_runs(&mut self) -> Result<[BuildRun; 2], CommandError> {
+        let (has_ended, end) = oneshot::channel::<()>();
+        let baseline = self
+            .baseline
+            .first_run(&self.cases, false)
+            .inspect(|_| drop(has_ended));
+        let change = async {
+            let run = self.change.first_run(&self.cases, true).await;
+            let bar = Bar::new(1, "runs", "waiting for the baseline");
+            let _ = end.await;
+            bar.finish();
+            run
+        };
+        let runs = both(baseline, change).await?;
+        self.took_s = runs[1]
+            .results
+            .iter()
+            .map(|it| (it.id.clone(), it.took_s))
+            .collect();
+        Ok(runs)
+    }
+
+    /// Rejects a baseline that cannot create a table, beside which every change would pass.
+    async fn require_tables(&self, of_baseline: &BuildRun) -> Result<(), CommandError> {
+        let has_table = |run: &BuildRun| run.results.iter().any(|it| it.trail.has_created_table());
+        let Some(probe) = table_probe().filter(|_| !has_table(of_baseline)) else {
+            return Ok(());
+        };
+        // The change gets the probe too, so that both have had the same work.
+        let cases = [&probe];
+        let [run, _] = both(
+            self.baseline.turn(&cases, true),
+            self.change.turn(&cases, true),
+        )
+        .await?;
+        let failed = run
+            .results
+            .into_iter()
+            .find(|it| !it.trail.has_created_table());
+        failed.map_or(Ok(()), |it| Err(creates_no_table(it)))
+    }
+
+    async fn turn(&self, ids: &[impl AsRef<str>]) -> Result<[BuildRun; 2], CommandError> {
+        let case = |id: &str| self.cases.iter().copied().find(|it| it.id == id);
+        let cases = Vec::from_iter(ids.iter().filter_map(|id| case(id.as_ref())));
+        let took_s: f64 = cases.iter().filter_map(|it| self.took_s.get(&it.id)).sum();
+        let is_short = took_s <= SHORT_TURN_S;
+        both(
+            self.baseline.turn(&cases, is_short),
+            self.change.turn(&cases, is_short),
+        )
+        .await
+    }
+
+    fn tell(&self, work: &str) {
+        print_diagnostic(&format!(
+            "progress: {work}, {} s",
+            self.started.elapsed().as_secs()
+        ));
+    }
+
+    /// Repeats cases until every suspect has its standing.
+    async fn decide(&mut self, suspects: &mut Suspects) -> Result<(), CommandError> {
+        for _ in 0..RETRIES {
+            let ids = suspects.unanswered_ids();
+            if !ids.is_empty() && !self.is_interrupted() {
+                self.tell(&format!(
+                    "again {} without a verdict on the baseline",
+                    counted(ids.len(), "case")
+                ));
+                let runs = self.turn(&ids).await?;
+                suspects.note_answers(runs);
+            }
+        }
+        if suspects.trial.next_turns(1, true).is_empty() || self.is_interrupted() {
+            return Ok(());
+        }
+        let [one, other] = both(self.baseline.turns_max(), self.change.turns_max()).await?;
+        while let turns @ [first, ..] = &suspects.trial.next_turns(one.min(other), true)[..]
+            && !self.is_interrupted()
+        {
+            let count = counted(first.suspects.len(), "difference");
+            let runs = match first.scope {
+                Scope::Alone => {
+                    self.tell(&format!(
+                        "{} of {count} on each build",
+                        counted(turns.len(), "repetition")
+                    ));
+                    let ids = Vec::from_iter(turns.iter().map(|it| suspects.ids_of(it)));
+                    join_all(ids.iter().map(|it| self.turn(it))).await
+                }
+                Scope::WholeRun => {
+                    self.tell(&format!(
+                        "the whole run again, for {count} that did not recur alone"
+                    ));
+                    let cases = &self.cases;
+                    vec![
+                        both(
+                            self.baseline.whole_run(cases, false),
+                            self.change.whole_run(cases, true),
+                        )
+                        .await,
+                    ]
+                }
+            };
+            for (turn, runs) in turns.iter().zip(runs) {
+                suspects.note_turn(turn, runs?);
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Check<'_> {
+    /// Runs the gate, reports it, and returns the exit status.
+    pub(super) async fn run_against_baseline(&self) -> Result<u8, CommandError> {
+        let (args, started, mut signals) = (self.args, Instant::now(), listen()?);
+        if let Some(level) = self.selection.level.filter(|it| it.soak) {
+            return Err(CommandError(format!(
+                "--level {} needs a soak; run `lookback check` without it, and `lookback soak --faults`, each with the baseline",
+                level.name
+            )));
+        }
+        let (start_cmd, at) = args.against.in_place_of(&args.start_cmd, &args.at)?;
+        let of_main = CheckArgs {
+            start_cmd,
+            at,
+            ..args.clone()
+        };
+        let connected = async {
+            let baseline = async { Build::connect(of_main, self).await.map_err(of_baseline) };
+            tokio::try_join!(baseline, Build::connect(args.clone(), self))
+        };
+        let (baseline, change) = tokio::select! {
+            builds = connected => builds?,
+            () = signals.next() => return Ok(INTERRUPTED),
+        };
+        // A change that has lost its clock is not judged where the baseline is.
+        let has_clock = [&baseline, &change]
+            .iter()
+            .any(|it| it.setup.description.movable_clock);
+        let mut cases = self.cases.clone();
+        self.selection
+            .drop_slow_cases(&mut cases, |case| args.has_time_for(case, has_clock))?;
+        let mut builds = Builds {
+            baseline,
+            change,
+            cases,
+            took_s: BTreeMap::new(),
+            signals,
+            started,
+        };
+        let runs = builds.first_runs().await?;
+        if !builds.is_interrupted() {
+            builds.require_tables(&runs[0]).await?;
+        }
+        let results = runs.each_ref().map(|it| it.results.clone());
+        let mut suspects = Suspects::new(args.tier(), &args.accept, runs);
+        Box::pin(builds.decide(&mut suspects)).await?;
+        if builds.is_interrupted() {
+            print_diagnostic("interrupted: the builds are not compared");
+            return Ok(INTERRUPTED);
+        }
+
+        let took_s = started.elapsed().as_secs_f64();
+        let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
+        let mut comparison = Comparison {
+            baseline: args.against.name().unwrap_or_default().to_owned(),
+            change: change.cloned().unwrap_or_default(),
+            extent: format!("{} in {took_s:.0} s", counted(builds.cases.len(), "case")),
+            ..Comparison::default()
+        };
+        let reports = results.map(|it| self.report_of(&it, Some(&builds.change.setup), took_s));
+        let command = super::rerun::whole_command(args);
+        let (report, outcome) =
+            conclude(&suspects, self.corpus, reports, &command, &mut comparison);
+        self.warn_of_needless_accepts(&suspects);
+        self.output
+            .publish(&comparison, &report, &outcome, self.corpus)?;
+        if comparison
+            .entries
+            .iter()
+            .any(|it| it.standing == Standing::Worse)
+        {
+            print_diagnostic(
+                "hint: --accept CASE lets a case pass that may get worse (docs/ci.md)",
+            );
+        }
+        Ok(outcome.status)
+    }
+
+    /// A name may come from a commit that cannot be changed any more, so it is no error.
+    fn warn_of_needless_accepts(&self, suspects: &Suspects) {
+        let sightings = suspects.sightings();
+        for id in &self.args.accept {
+            let is_worse = sightings
+                .iter()
+                .any(|it| it.standing == Standing::Accepted && it.case_id() == id);
+            let mut firsts = suspects.cases().filter_map(<[_]>::first);
+            let why = match firsts.find(|[_, change]| change.run.id == *id) {
+                Some([baseline, change])
+                    if is_worse || change.is_behind(baseline) || baseline.is_indeterminate() =>
+                {
+                    continue;
+                }
+                Some(_) => "that case has not got worse",
+                None => "no such case has run; give an id as the report prints it",
+            };
+            print_diagnostic(&format!("warning: --accept {id}: {why}"));
+        }
+    }
+}

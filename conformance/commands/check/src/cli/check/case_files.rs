@@ -1,0 +1,108 @@
+//! The files that `--case-file` names, directly or by their folder.
+
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use lookback_command::CommandError;
+use lookback_gate::folder::Contents;
+use serde_json::Value;
+
+use crate::check::case_file_id;
+use crate::expectations::OWN;
+
+const OPTION: &str = "--case-file";
+/// How much of a file with another ending is searched for a case.
+const SAMPLE_BYTES: u64 = 1 << 20;
+
+/// A file of the user's cases.
+#[derive(Clone, Debug)]
+pub struct CaseFile {
+    pub path: PathBuf,
+    pub id: String,
+    /// The folder that was given, if the file is in a subfolder. Its id then has the path from there, since names repeat.
+    pub root: Option<PathBuf>,
+}
+
+impl CaseFile {
+    fn new(path: PathBuf, folder: Option<&Path>) -> Self {
+        let below = folder.and_then(|it| path.parent()?.strip_prefix(it).ok());
+        let groups = below.into_iter().flatten();
+        let groups = String::from_iter(groups.map(|it| format!("{}/", it.to_string_lossy())));
+        Self {
+            id: case_file_id(&path).replacen(OWN, &format!("{OWN}{groups}"), 1),
+            root: folder.filter(|_| !groups.is_empty()).map(Path::to_owned),
+            path,
+        }
+    }
+}
+
+/// The files at and below these paths. Says what it leaves out.
+///
+/// # Errors
+/// A folder has no case, or one that cannot be read.
+pub fn find(paths: &[PathBuf]) -> Result<Vec<CaseFile>, CommandError> {
+    let mut files = Vec::new();
+    for path in paths {
+        if path.is_dir() {
+            let found = in_folder(path)?.into_iter();
+            files.extend(found.map(|it| CaseFile::new(it, Some(path))));
+        } else {
+            files.push(CaseFile::new(path.clone(), None));
+        }
+    }
+    Ok(files)
+}
+
+fn in_folder(folder: &Path) -> Result<Vec<PathBuf>, CommandError> {
+    let error =
+        |path: &Path, why: &str| CommandError(format!("{OPTION} {}: {why}", path.display()));
+    let mut contents = Contents::of(OPTION, folder)?;
+    if let Some(path) = contents.other_files.iter().find(|it| is_misnamed_case(it)) {
+        return Err(error(
+            path,
+            "this seems to be a case; save it as a .json file, or add .disabled to its name",
+        ));
+    }
+    let others = contents.json_files.extract_if(.., |it| is_other_json(it));
+    contents.other_files.extend(others);
+    contents.print_left_out(OPTION, folder);
+    match contents.json_files.is_empty() {
+        true => Err(error(folder, "this folder has no JSON file with a case")),
+        false => Ok(contents.json_files),
+    }
+}
+
+/// Whether it is surely no case, but a schema, a report or data. In doubt the file is loaded, which says what is wrong with it.
+fn is_other_json(path: &Path) -> bool {
+    let text = lookback_command::read(path).unwrap_or_default();
+    let Ok(value) = serde_json::from_str::<Value>(&text) else {
+        return false;
+    };
+    let schema = value.get("$schema").and_then(Value::as_str);
+    let is_schema = schema.is_some_and(|it| it.contains("json-schema.org"));
+    let is_empty = value.as_object().is_some_and(|it| it.is_empty());
+    let has_steps = text.contains("\"steps\"");
+    match is_schema {
+        true => value.get("steps").is_none(),
+        false => !is_empty && !has_steps && value.get("title").is_none(),
+    }
+}
+
+/// Whether it has the members of a case, as JSON or YAML. A page or a program that only quotes one begins otherwise.
+fn is_misnamed_case(path: &Path) -> bool {
+    let mut sample = Vec::new();
+    let read =
+        std::fs::File::open(path).and_then(|it| it.take(SAMPLE_BYTES).read_to_end(&mut sample));
+    // Without its zero bytes, ASCII in UTF-16 reads as UTF-8.
+    sample.retain(|byte| *byte != 0);
+    let text = String::from_utf8_lossy(&sample);
+    let lines = || text.trim_start_matches(['\u{feff}', '\u{fffd}']).lines();
+    let first = lines()
+        .map(str::trim)
+        .find(|it| !it.is_empty() && !it.starts_with("//"));
+    let has = |member: &&str| match first.is_some_and(|it| it.starts_with('{')) {
+        true => text.contains(member),
+        false => lines().any(|it| it.split_once(':').is_some_and(|(name, _)| name == *member)),
+    };
+    read.is_ok() && ["steps", "clauses"].iter().all(has)
+}

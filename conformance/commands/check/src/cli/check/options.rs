@@ -1,0 +1,335 @@
+//! Converts the options of `lookback check` into the runner's types.
+
+use std::sync::Arc;
+
+use lookback_command::{CommandError, counted};
+use lookback_launch::started::Launcher;
+use lookback_reference::Settings;
+use lookback_reference_server::ChoiceMode;
+use lookback_service::aws::Location;
+use lookback_service::setup::{TargetSetup, model_settings};
+
+use super::case_files::CaseFile;
+use super::output::Output;
+use crate::aws::cost::Estimate;
+use crate::aws::plan::estimate_cases;
+use crate::case::{Case, Need, lint};
+use crate::check::{
+    ExpectationFile, ExpectationFileError, Selection, SmokeProfile, add_case_file_as,
+};
+use crate::cli::args::CheckArgs;
+use crate::corpus::{Corpus, Source};
+use crate::expectations::standing::Rules;
+use crate::expectations::{Policy, Standing};
+use crate::report::file::ReportFile;
+use crate::report::{RunInfo, TargetReport};
+use crate::resume::{ResumeStore, TargetIdentity};
+use crate::run::{Options, RerunPolicy, Shared, UnsupportedCapabilities, Verdict};
+
+/// The default number of concurrent cases on a real clock.
+const JOBS: usize = 8;
+/// The default limit on the instances of a started service with a movable clock.
+const INSTANCES: usize = 16;
+
+impl CheckArgs {
+    /// Whether the target is a service outside this process.
+    pub(super) fn is_external(&self) -> bool {
+        self.at.endpoint.is_some() || self.aws.aws || self.start_cmd.is_some()
+    }
+
+    pub(super) fn job_count(&self, has_movable_clock: bool) -> usize {
+        let default = if has_movable_clock { INSTANCES } else { JOBS };
+        self.jobs.map_or(default, usize::from)
+    }
+
+    /// The ids of the cases that fail in the report of `--failed`.
+    fn failed_ids(&self, corpus: &Corpus) -> Result<Vec<String>, CommandError> {
+        let Some(path) = &self.failed else {
+            return Ok(Vec::new());
+        };
+        let (path_text, mut ids) = (path.display(), Vec::new());
+        let mut cases = ReportFile::read(path)?.report.cases;
+        cases.retain(|it| it.verdict != Verdict::Pass);
+        // A red gate is about what got worse, and not about the known failures beside it.
+        match cases.iter().any(|it| it.standing == Standing::Unexpected) {
+            true => cases.retain(|it| matches!(it.standing, Standing::Unexpected | Standing::Weak)),
+            false => cases.retain(|it| it.verdict == Verdict::Fail),
+        }
+        for case in cases {
+            match corpus.cases.iter().any(|it| it.id == case.id) {
+                true => ids.push(case.id),
+                false => {
+                    return Err(CommandError(format!(
+                        "--failed: {} fails in {path_text}, but is not in the catalogue; give its file with --case-file",
+                        case.id
+                    )));
+                }
+            }
+        }
+        match ids.is_empty() {
+            true => Err(CommandError(format!(
+                "--failed: no case fails in {path_text}; run all again, without this option"
+            ))),
+            false => Ok(ids),
+        }
+    }
+
+    /// The requested cases. Those of `--case-file` are added to the corpus.
+    pub(super) fn selection(
+        &self,
+        corpus_source: &Source,
+        corpus: &mut Corpus,
+        case_files: &[CaseFile],
+    ) -> Result<Selection, CommandError> {
+        let mut selection = Selection::default();
+        selection.ids.clone_from(&self.cases);
+        selection.filters.clone_from(&self.filters);
+        selection.level = self.level;
+        // Without a soak, a level that builds on others cannot be reached anyway.
+        selection.has_lower_levels = !self.aws.aws && self.replay.is_none();
+        selection.tier = self.tier();
+        for file in case_files {
+            selection
+                .ids
+                .extend(add_case_file_as(corpus, &file.path, &file.id)?);
+        }
+        selection.ids.extend(self.failed_ids(corpus)?);
+        // No profile leaves out a case that is requested by id.
+        if self.is_smoke() && selection.ids.is_empty() {
+            selection.smoke = Some(SmokeProfile::read(corpus_source)?);
+        }
+        if !selection.ids.is_empty() {
+            // Lint the cases that were named, which may just have been edited.
+            // With a misspelt clause id, a case would count as only weakly supported, and
+            // its failure would not affect the exit status.
+            let findings = lint::cases(corpus).into_iter();
+            for finding in findings.filter(|finding| selection.ids.contains(&finding.about)) {
+                lookback_command::print_diagnostic(&format!(
+                    "warning: {} {}",
+                    finding.about, finding.text
+                ));
+            }
+        }
+        Ok(selection)
+    }
+
+    /// The requested reports. The baseline is read now, because the run may overwrite its file.
+    pub(super) fn output(
+        &self,
+        selection: &Selection,
+        case_files: &[CaseFile],
+    ) -> Result<Output, CommandError> {
+        let baseline = self
+            .baseline
+            .as_deref()
+            .map(|path| ReportFile::read_judged_baseline(path, selection.tier));
+        let output = Output {
+            // A case that is requested by id shows its differences even if they are known.
+            verbose: self.verbose || (!selection.ids.is_empty() && self.failed.is_none()),
+            baseline: baseline.transpose()?,
+            case_files: case_files.to_vec(),
+            level: self.level,
+            gates_on_level: self.gate_on_level,
+            has_expectations: self.expectations.is_some() || self.target.is_some(),
+            location: self.aws.aws.then(|| Location::new(&self.at.region, "")),
+            json: self.json.clone(),
+            junit: self.junit.clone(),
+            html: self.html.clone(),
+            badge: self.badge.clone(),
+        };
+        output.check_paths(
+            self.record.as_ref(),
+            [self.replay.as_ref(), self.expectations.as_ref()],
+        )?;
+        Ok(output)
+    }
+
+    pub(super) fn expectation_file(
+        &self,
+        corpus_source: &Source,
+    ) -> Result<ExpectationFile, ExpectationFileError> {
+        ExpectationFile::open(
+            corpus_source,
+            self.expectations.as_deref(),
+            self.target.as_deref(),
+            self.update_expectations,
+        )
+    }
+
+    /// Locks and reads the state file that `--resume` names.
+    pub(super) fn resume_store(
+        &self,
+        corpus: &Corpus,
+    ) -> Result<Option<Arc<ResumeStore>>, CommandError> {
+        let Some(path) = &self.resume else {
+            return Ok(None);
+        };
+        if !self.is_external() {
+            return Err(CommandError(
+                "--resume needs --endpoint or --aws: the run's own reference server ends with it"
+                    .to_owned(),
+            ));
+        }
+        let url = self.at.endpoint.as_deref().unwrap_or_default();
+        let identity = TargetIdentity {
+            target: self.resumed_target_name(),
+            endpoint: url.trim_end_matches('/').to_owned(),
+            region: self.at.region.clone(),
+            access_key: if self.aws.aws {
+                String::new()
+            } else {
+                self.at.access_key.clone()
+            },
+        };
+        let store = ResumeStore::open(path, &identity)?;
+        store.check_cases(|id| corpus.cases.iter().find(|case| case.id == id))?;
+        Ok(Some(Arc::new(store)))
+    }
+
+    /// The name that identifies the target in the state file of `--resume`.
+    pub(super) fn resumed_target_name(&self) -> String {
+        let default = if self.aws.aws { "aws" } else { "endpoint" };
+        self.target.as_deref().unwrap_or(default).to_owned()
+    }
+
+    /// Describes the run and estimates its cost on AWS.
+    pub(super) async fn estimate_cost(
+        &self,
+        all_cases: &[Case],
+        selected: &[&Case],
+    ) -> Result<(String, Estimate), CommandError> {
+        let unsupported =
+            UnsupportedCapabilities::declare(&self.lacks, all_cases).map_err(CommandError)?;
+        let cases = selected
+            .iter()
+            .copied()
+            .filter(|case| self.resume.is_some() || case.waits_s() <= self.wait_s_max());
+        let estimate = estimate_cases(cases, unsupported).await;
+        let estimate = estimate.map_err(|error| CommandError(error.to_string()))?;
+        Ok((counted(selected.len(), "case"), estimate))
+    }
+
+    /// Connects to the service that the options name, or starts the reference model if they name none.
+    pub(super) async fn set_up_target(
+        &self,
+        missing_capabilities: impl IntoIterator<Item = Need>,
+    ) -> Result<TargetSetup, CommandError> {
+        if self.aws.aws {
+            return TargetSetup::on_aws(&self.aws, &self.at, missing_capabilities).await;
+        }
+        if let Some(command) = &self.start_cmd {
+            let lacks = missing_capabilities.into_iter().collect();
+            let (mut launcher, first) =
+                Launcher::start_first(command, self.at.connect_options(), lacks).await?;
+            if self.persistent {
+                launcher.expect_persistence(&first);
+            }
+            return Ok(TargetSetup::on_started((launcher, first)));
+        }
+        match &self.at.endpoint {
+            Some(url) => {
+                let name = self.target.as_deref().unwrap_or("endpoint");
+                let endpoint = self.at.connect(url, name).await?;
+                Ok(TargetSetup::on_endpoint(
+                    endpoint.without(missing_capabilities),
+                ))
+            }
+            None if self.in_process => Ok(TargetSetup::in_process(self.model_settings())),
+            None => {
+                TargetSetup::on_embedded_server(self.model_settings(), self.at.identities()).await
+            }
+        }
+    }
+
+    pub(super) fn model_settings(&self) -> Settings {
+        model_settings(
+            self.choices.unwrap_or(ChoiceMode::Exact),
+            self.seed.unwrap_or(0),
+        )
+    }
+
+    /// How verdicts are compared with the expected ones. `setup` is absent if the target was not contacted.
+    pub(super) fn policy(
+        &self,
+        corpus: &Corpus,
+        file: &ExpectationFile,
+        setup: Option<&TargetSetup>,
+    ) -> Policy {
+        let has_expected_verdicts =
+            file.expectations().is_some() || setup.is_some_and(|it| it.is_reference);
+        let rules = Rules {
+            // Whether an unexpectedly unsupported case fails the run. The in-process model is exempt: it has no HTTP, so some
+            // cases are always unsupported there.
+            wants_everything: has_expected_verdicts && setup.is_none_or(|it| it.description.http),
+            expectations: file.expectations().cloned(),
+            strict: self.strict,
+        };
+        Policy::new(corpus, &rules, self.tier())
+    }
+
+    pub(super) fn run_options(&self, policy: Policy, store: Option<Arc<ResumeStore>>) -> Options {
+        let wait_s_max = self.wait_s_max();
+        Options {
+            wait_s_max,
+            poll_s_max: self.poll_s_max(),
+            policy: Some(Arc::new(policy.clone())),
+            expecting: Some(policy.into_rerun_policy(self.update_expectations)),
+            ..store.map_or_else(Options::new, |store| Options::resumable(store, wait_s_max))
+        }
+    }
+
+    /// For runs that are compared with each other. A second run that replaces the first would hide what strikes by chance.
+    pub(super) fn options_without_reruns(
+        &self,
+        corpus: &Corpus,
+        setup: &TargetSetup,
+    ) -> Result<Options, CommandError> {
+        let lacks = UnsupportedCapabilities::declare(&self.lacks, &corpus.cases);
+        let shared = Shared::with_unsupported(lacks.map_err(CommandError)?)
+            .with_started_service(setup.started.is_some())
+            .in_smoke(self.is_smoke())
+            .beside_baseline(self.against.name().is_some());
+        Ok(Options {
+            wait_s_max: self.wait_s_max(),
+            poll_s_max: self.poll_s_max(),
+            shared: Arc::new(shared),
+            expecting: Some(RerunPolicy {
+                expects: Arc::new(|_| true),
+                proofs: usize::MAX,
+            }),
+            ..Options::new()
+        })
+    }
+
+    /// The header of the report.
+    pub(super) fn run_info(
+        &self,
+        selection: &Selection,
+        file: &ExpectationFile,
+        mut target: TargetReport,
+        took_s: f64,
+    ) -> RunInfo {
+        // The results of the embedded model are never reported under the name or the version of another service.
+        if self.is_external() {
+            let expectations = file.expectations();
+            let recorded_name = expectations
+                .map(|it| it.target.clone())
+                // The name in the file defaults to that of the file, which is usually `lookback.json`.
+                .filter(|it| !it.is_empty() && it != "lookback");
+            target.name = self.target.clone().or(recorded_name).unwrap_or(target.name);
+            target.versions = expectations
+                .map(|it| it.versions.clone())
+                .unwrap_or_default();
+        }
+        let profile = match selection.is_by_name() {
+            true => "selection",
+            false => self.profile_name(),
+        };
+        RunInfo {
+            target,
+            profile: profile.to_owned(),
+            took_s,
+            repeat: super::rerun::command(self),
+        }
+    }
+}

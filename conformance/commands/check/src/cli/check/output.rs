@@ -1,0 +1,225 @@
+//! The output of `check`: terminal text, report files, and annotations and a summary for GitHub Actions.
+
+use std::borrow::Cow;
+use std::path::PathBuf;
+
+use lookback_command::{CommandError, columns, counted, print, print_verbatim};
+use lookback_gate::actions::{append_job_summary, is_in_github_actions};
+use lookback_gate::baseline::{Comparison, Files};
+use lookback_gate::files::{check_report_paths, write_junit, write_report};
+use lookback_service::aws::Location;
+
+use crate::corpus::Corpus;
+use crate::expectations::Policy;
+use crate::report::levels::Level;
+use crate::report::terminal::Layout;
+use crate::report::{
+    Judged, Outcome, RunInfo, actions, changes, json, junit, levels, page, terminal,
+};
+use crate::run::CaseResult;
+
+/// The reports that the user has asked for.
+pub struct Output {
+    pub verbose: bool,
+    /// An earlier report to compare with.
+    pub baseline: Option<Judged>,
+    /// The user's own case files, which the printed rerun commands must name.
+    pub case_files: Vec<super::case_files::CaseFile>,
+    /// The level of `--level`.
+    pub level: Option<Level>,
+    /// Whether that level alone decides the exit status.
+    pub gates_on_level: bool,
+    /// Whether the verdicts are compared with an expectation file.
+    pub has_expectations: bool,
+    /// Set with `--aws`.
+    pub location: Option<Location>,
+    pub json: Option<PathBuf>,
+    pub junit: Option<PathBuf>,
+    pub html: Option<PathBuf>,
+    pub badge: Option<PathBuf>,
+}
+
+impl Output {
+    /// Builds the report of a run.
+    pub fn report(
+        &self,
+        corpus: &Corpus,
+        runs: &[CaseResult],
+        policy: &Policy,
+        info: RunInfo,
+    ) -> Judged {
+        // The command line that reruns a case.
+        let command = info.repeat.clone();
+        let mut report = Judged::of_results(corpus, runs, policy, info.clone());
+        if let Some(level) = self
+            .level
+            .filter(|level| level.soak && !self.gates_on_level)
+        {
+            // The cases of the levels below count for the level, but not for the exit status.
+            let own_runs = Vec::from_iter(runs.iter().filter(|run| level.has(&run.id)).cloned());
+            let levels = report.levels.clone();
+            report =
+                Judged::of_results(corpus, &own_runs, policy, info).edited(|it| it.levels = levels);
+        }
+        report.edited(|it| super::rerun::add_case_file_options(&command, &self.case_files, it))
+    }
+
+    /// The outcome of the cases.
+    pub fn outcome(&self, report: &Judged) -> Outcome {
+        match self.level.filter(|_| self.gates_on_level) {
+            Some(level) => Outcome::of_level(report, level),
+            None => Outcome::of(report),
+        }
+    }
+
+    /// The report for people: the target's name, or the versions that a page shows instead, are followed by the location.
+    fn located<'r>(&self, report: &'r Judged) -> Cow<'r, Judged> {
+        if self.location.is_none() {
+            return Cow::Borrowed(report);
+        }
+        Cow::Owned(report.clone().edited(|it| {
+            let target = &mut it.target;
+            for name in target
+                .versions
+                .last_mut()
+                .into_iter()
+                .chain([&mut target.name])
+            {
+                *name = Location::add_to_text(self.location.as_ref(), name);
+            }
+        }))
+    }
+
+    /// Prints the report.
+    pub fn print(&self, report: &Judged, outcome: &Outcome, corpus: &Corpus) {
+        let layout = Layout {
+            verbose: self.verbose,
+            columns: columns(),
+            groups: is_in_github_actions(),
+        };
+        print_verbatim(&terminal::of_run(
+            &self.located(report),
+            layout,
+            outcome,
+            self.has_expectations && !self.gates_on_level,
+            corpus,
+        ));
+        if let Some(level) = self.level
+            && (Outcome::of_level(report, level).status == 0) != (self.outcome(report).status == 0)
+        {
+            print(
+                "hint: the exit status is that of the cases; with --gate-on-level, only the level decides it\n",
+            );
+        }
+    }
+
+    /// Checks before the run that the report files and the file of `--record` can be written, and that none of them is the
+    /// input file of `--replay`.
+    ///
+    /// # Errors
+    /// A file is unwritable, or is named for two reports.
+    pub fn check_paths(
+        &self,
+        record: Option<&PathBuf>,
+        inputs: [Option<&PathBuf>; 2],
+    ) -> Result<(), CommandError> {
+        let files = [&self.json, &self.junit, &self.html, &self.badge];
+        let files = || files.into_iter().flatten().chain(record);
+        inputs
+            .into_iter()
+            .try_for_each(|input| check_report_paths(files(), input))
+    }
+
+    /// Prints the changes since the baseline, and writes the report files.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn write(
+        &self,
+        report: &Judged,
+        outcome: &Outcome,
+        corpus: &Corpus,
+    ) -> Result<(), CommandError> {
+        let baseline = self.baseline.as_ref();
+        if let Some(baseline) = baseline {
+            print(&format!(
+                "\nsince the baseline\n{}",
+                changes::render(baseline, report)
+            ));
+        }
+        self.write_files(report, outcome, corpus, None)?;
+        let report = &self.located(report);
+        if let Some(path) = &self.junit {
+            write_junit(path, junit::render(report, outcome))?;
+        }
+        if is_in_github_actions() {
+            print_verbatim(&actions::render_annotations(report));
+            let changes = baseline.map(|baseline| changes::between(baseline, report));
+            append_job_summary(&actions::render_summary(
+                report,
+                changes.as_deref(),
+                outcome,
+            ))?;
+        }
+        Ok(())
+    }
+
+    /// Prints how the service compares with the build of its baseline, and writes the report files.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn publish(
+        &self,
+        comparison: &Comparison,
+        report: &Judged,
+        outcome: &Outcome,
+        corpus: &Corpus,
+    ) -> Result<(), CommandError> {
+        let files = Files {
+            junit: self.junit.as_ref(),
+            html: None,
+        };
+        comparison.publish("check", files, columns(), report.took_s)?;
+        self.write_files(report, outcome, corpus, Some(comparison))
+    }
+
+    /// Writes the files that have every case: the JSON, the page and the badge.
+    fn write_files(
+        &self,
+        report: &Judged,
+        outcome: &Outcome,
+        corpus: &Corpus,
+        comparison: Option<&Comparison>,
+    ) -> Result<(), CommandError> {
+        if let Some(path) = &self.json {
+            let location = self.location.as_ref();
+            let region = location.map(|it| it.region.as_str());
+            let account = location.and_then(|it| it.account.as_deref());
+            write_report(
+                path,
+                &json::render(report, outcome, region, account, comparison),
+            )?;
+        }
+        if let Some(path) = &self.html {
+            let gate = match comparison {
+                Some(comparison) => page::Gate::Baseline(comparison),
+                None if self.has_expectations => page::Gate::Expectations,
+                None => page::Gate::None,
+            };
+            let (report, earlier) = (self.located(report), self.baseline.as_ref());
+            write_report(path, &page::render(&report, corpus, earlier, outcome, gate))?;
+        }
+        if let Some(path) = &self.badge {
+            write_report(path, &levels::badge(&report.levels))?;
+        }
+        Ok(())
+    }
+}
+
+/// Adds the number of throttles to the result, which every summary shows.
+pub fn with_throttles(mut outcome: Outcome, count: usize) -> Outcome {
+    if count > 0 {
+        outcome.text += &format!("; {} throttled", counted(count, "request"));
+    }
+    outcome
+}

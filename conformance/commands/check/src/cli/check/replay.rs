@@ -1,0 +1,105 @@
+//! `lookback check --replay`: evaluates recorded requests and responses, and reports them like a
+//! live run.
+
+use std::path::Path;
+use std::time::Instant;
+
+use crate::cli::progress::Progress;
+use lookback_command::{CommandError, counted, print};
+use lookback_gate::outcome::NOT_JUDGED;
+
+use crate::check::Selection;
+use crate::cli::args::CheckArgs;
+use crate::corpus::{Corpus, Source};
+use crate::recording::Recording;
+use crate::report::terminal::FEW_CASES;
+use crate::run::Options;
+
+/// Evaluates the selected cases of the recording, and returns the exit status.
+pub async fn run(
+    args: &CheckArgs,
+    path: &Path,
+    corpus_source: &Source,
+    corpus: &Corpus,
+    selection: &Selection,
+    case_files: &[super::case_files::CaseFile],
+) -> Result<u8, CommandError> {
+    let output = args.output(selection, case_files)?;
+    let mut expectation_file = args.expectation_file(corpus_source)?;
+    let recording = Recording::open(path)?;
+    let mut cases = selection.apply(&corpus.cases)?;
+    // A case that is selected by id or by conformance level is inconclusive if it was not recorded. Other unrecorded cases
+    // are skipped.
+    if selection.ids.is_empty() && selection.level.is_none() {
+        cases.retain(|case| recording.case_ids().contains(&case.id));
+    }
+    let is_unknown =
+        |id: &&String| !selection.is_by_name() && !corpus.cases.iter().any(|case| case.id == **id);
+    let unknown_case = recording.case_ids().iter().find(is_unknown);
+    let unknown_case = unknown_case.map(|id| {
+        format!(
+            "the recorded case {id:?} is not in the catalogue: give its --case-file or --corpus"
+        )
+    });
+
+    let (started, options) = (Instant::now(), Options::new());
+    let mut progress = Progress::of(Some("cases"), cases.len(), &options);
+    let replay = recording
+        .replay(&cases, |run| progress.record_finished_case(&run.into()))
+        .await;
+    progress.finish();
+    let replay = replay?;
+    // The comparison with the model lists every failure again. That is the purpose of a recording only if it is of DynamoDB.
+    let failures = replay.runs.iter().filter(|run| run.failure.is_some());
+    let is_summed_up = output.has_expectations || failures.count() > FEW_CASES;
+    match replay.text.split_once("\n\n") {
+        Some((origin, _)) if is_summed_up && !output.verbose && !replay.is_aws => print(&format!(
+            "{origin}\n{} changed since the recording; --verbose compares it with the model.\n\n",
+            counted(replay.changed.len(), "verdict")
+        )),
+        _ => print(&replay.text),
+    }
+    if replay.unrecorded == 0 {
+        print(&expectation_file.record(
+            &args.target_version,
+            &replay.results,
+            &corpus.cases,
+            &replay.prefix,
+        )?);
+    }
+
+    let info = args.run_info(
+        selection,
+        &expectation_file,
+        replay.target,
+        started.elapsed().as_secs_f64(),
+    );
+    let report = output.report(
+        corpus,
+        &replay.results,
+        &args.policy(corpus, &expectation_file, None),
+        info,
+    );
+    let inconclusive_reasons = [
+        unknown_case,
+        (replay.unrecorded > 0).then(|| {
+            format!(
+                "the recording cannot decide {} of the cases",
+                replay.unrecorded
+            )
+        }),
+        selection
+            .level
+            .filter(|level| level.soak)
+            .map(|_| "the level needs a soak, which is not recorded".to_owned()),
+    ];
+    let outcome = inconclusive_reasons
+        .iter()
+        .flatten()
+        .fold(output.outcome(&report), |outcome, reason| {
+            outcome.and(NOT_JUDGED, reason)
+        });
+    output.print(&report, &outcome, corpus);
+    output.write(&report, &outcome, corpus)?;
+    Ok(outcome.status)
+}

@@ -1,0 +1,134 @@
+//! Builds the command line that a report prints for rerunning a case.
+
+use std::path::PathBuf;
+
+use lookback_command::{program, quote, relative};
+use lookback_reference_server::ChoiceMode;
+use lookback_service::connection::REGION;
+
+use super::case_files::CaseFile;
+use crate::cli::args::CheckArgs;
+use crate::report::Report;
+use crate::tier::Tier;
+
+/// The command line that reruns a case, without the option that selects the case.
+pub fn command(args: &CheckArgs) -> String {
+    let mut arguments = vec![program(), "check".to_owned()];
+    arguments.extend(args.against.option());
+    let mut option = |name: &str, value: Option<&str>| {
+        if let Some(value) = value {
+            arguments.push(format!("--{name} {}", quote(value)));
+        }
+    };
+    option("endpoint", args.at.endpoint.as_deref());
+    option("start-cmd", args.start_cmd.as_deref());
+    option("target", args.target.as_deref());
+    let path = |path: &PathBuf| relative(path).display().to_string();
+    option(
+        "expectations",
+        args.expectations.as_ref().map(path).as_deref(),
+    );
+    option("clock-url", args.at.clock_url.as_deref());
+    option("replay", args.replay.as_ref().map(path).as_deref());
+    option("ca-bundle", args.at.ca_bundle.as_ref().map(path).as_deref());
+    if args.is_external() && !args.aws.aws {
+        option(
+            "access-key",
+            args.at.access_key_for_rerun().map(String::as_str),
+        );
+    }
+    option(
+        "region",
+        Some(args.at.region.as_str()).filter(|region| args.aws.aws || *region != REGION),
+    );
+    option("choices", args.choices.and_then(choice_mode_name));
+    option("seed", args.seed.map(|seed| seed.to_string()).as_deref());
+    option("corpus", args.corpus.as_ref().map(path).as_deref());
+    option(
+        "s3-endpoint",
+        args.at
+            .s3_endpoint
+            .as_deref()
+            .filter(|_| args.at.endpoint.is_some() || args.start_cmd.is_some()),
+    );
+    option(
+        "max-wait",
+        args.max_wait.map(|it| it.0.to_string()).as_deref(),
+    );
+    option(
+        "tier",
+        (args.tier() != Tier::default()).then(|| args.tier().word()),
+    );
+    // The features that the target is declared not to offer.
+    for name in &args.lacks {
+        option("lacks", Some(name));
+    }
+    if args.persistent {
+        arguments.push("--persistent".to_owned());
+    }
+    if args.strict {
+        arguments.push("--strict".to_owned());
+    }
+    if args.in_process {
+        arguments.push("--in-process".to_owned());
+    }
+    arguments.join(" ") + &args.aws.rerun_options()
+}
+
+/// The command line that repeats a whole run beside a baseline.
+pub fn whole_command(args: &CheckArgs) -> String {
+    let path = |path: &PathBuf| relative(path).display().to_string();
+    let options = [
+        ("profile", vec![args.profile_name().to_owned()]),
+        (
+            "level",
+            Vec::from_iter(args.level.map(|it| it.name.to_owned())),
+        ),
+        ("case", args.cases.clone()),
+        ("filter", args.filters.clone()),
+        ("case-file", args.case_files.iter().map(path).collect()),
+        ("failed", args.failed.iter().map(path).collect()),
+        ("jobs", args.jobs.iter().map(ToString::to_string).collect()),
+    ];
+    let options = options.iter().flat_map(|(name, values)| {
+        values
+            .iter()
+            .map(move |it| format!(" --{name} {}", quote(it)))
+    });
+    command(args) + &String::from_iter(options)
+}
+
+/// For cases loaded from the user's files, makes the rerun command pass `--case-file`, which also
+/// selects the case.
+pub fn add_case_file_options(command: &str, case_files: &[CaseFile], report: &mut Report) {
+    for CaseFile { path, id, root } in case_files {
+        // A file in a subfolder has its id only as a part of the folder that was given.
+        let file = quote(
+            &relative(root.as_ref().unwrap_or(path))
+                .display()
+                .to_string(),
+        );
+        let is_id_of_a_case_file = |id: &str| case_files.iter().any(|it| it.id == id);
+        for case in &mut report.cases {
+            if case.id == *id {
+                let filter = root.as_ref().map(|_| format!(" --filter {}", quote(id)));
+                case.repeat = format!("{command} --case-file {file}{}", filter.unwrap_or_default());
+            } else if !is_id_of_a_case_file(&case.id)
+                && case.id.rsplit_once('-').is_some_and(|(stem, _)| stem == id)
+            {
+                // The file expands into one case per dataset, with the id `<file id>-<dataset>`.
+                case.repeat = format!("{command} --case-file {file} --filter {}", quote(&case.id));
+            }
+        }
+    }
+}
+
+/// The value of `--choices`, which sets how the reference model behaves where the documentation leaves it open; `None` for
+/// the default.
+fn choice_mode_name(choice: ChoiceMode) -> Option<&'static str> {
+    match choice {
+        ChoiceMode::Exact => None,
+        ChoiceMode::Typical => Some("typical"),
+        ChoiceMode::Adversarial => Some("adversarial"),
+    }
+}

@@ -1,0 +1,146 @@
+//! `--profile`: which cases a run has time for, and how long they may wait.
+
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::{ArgMatches, Args, Command, FromArgMatches, ValueEnum};
+use lookback_command::counted;
+
+use super::args::CheckArgs;
+use crate::case::Case;
+use crate::check::Selection;
+use crate::corpus::Corpus;
+
+/// The longest total wait of a case in the quick profile, in seconds. A backup or an export may include writes within a minute of
+/// its request (CONSISTENCY-001), so its content cannot be checked with a shorter wait.
+const QUICK_WAITS_S: f64 = 61.0;
+/// The quick profile's time limit for polling a status, in seconds.
+const QUICK_POLLS_S: f64 = 15.0;
+
+const SMOKE: &str = "smoke";
+const QUICK: &str = "quick";
+const FULL: &str = "full";
+
+/// The set of cases to run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+pub enum Profile {
+    /// Cases that wait a minute at most, without the largest datasets; all cases on a movable clock.
+    Quick,
+    /// All cases.
+    #[default]
+    Full,
+}
+
+/// Parses `--profile`. The smoke profile is a part of the quick one, with the same time limits.
+pub(super) fn profile_parser() -> impl TypedValueParser<Value = Profile> {
+    PossibleValuesParser::new([SMOKE, QUICK, FULL]).map(|name| match name.as_str() {
+        FULL => Profile::Full,
+        _ => Profile::Quick,
+    })
+}
+
+/// Whether `--profile` is `smoke`, which the released enum [`Profile`] cannot say. It adds no option of its own.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Smoke(bool);
+
+impl FromArgMatches for Smoke {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let mut names = matches.get_raw("profile").into_iter().flatten();
+        Ok(Self(names.any(|name| name == SMOKE)))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+impl Args for Smoke {
+    fn augment_args(command: Command) -> Command {
+        command
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        command
+    }
+}
+
+impl CheckArgs {
+    pub(super) fn is_smoke(&self) -> bool {
+        self.smoke.0
+    }
+
+    pub(super) fn profile_name(&self) -> &'static str {
+        match self.profile {
+            _ if self.is_smoke() => SMOKE,
+            Profile::Quick => QUICK,
+            Profile::Full => FULL,
+        }
+    }
+
+    /// Whether `--profile` includes a case. With a movable clock waits are free: at `--endpoint` all cases are included, and
+    /// with `--start-cmd` those that wait are included if their data is small, or serves several paths.
+    pub fn has_time_for(&self, case: &Case, has_movable_clock: bool) -> bool {
+        // With these options a wait for the lag would take place, instead of ending its case as unsupported.
+        let waits_s = match self.aws.aws || self.resume.is_some() || case.has_bulk_data() {
+            true => case.waits_s(),
+            false => case.waits_s_without_lag(),
+        };
+        match self.profile {
+            Profile::Full => true,
+            Profile::Quick if has_movable_clock && self.start_cmd.is_none() => true,
+            Profile::Quick if waits_s <= QUICK_WAITS_S => !case.is_slow(),
+            Profile::Quick => {
+                let is_cheap = !case.has_bulk_data() || case.has_shared_table();
+                has_movable_clock && !case.is_slow() && is_cheap
+            }
+        }
+    }
+
+    /// The longest real wait of a case, in seconds.
+    pub fn wait_s_max(&self) -> f64 {
+        let default = match self.profile {
+            // Some incremental exports need two hours. With --resume, such cases are suspended until a later run instead.
+            _ if self.aws.aws && self.resume.is_none() => 7200.0,
+            // On AWS a restore takes minutes, and up to half an hour under load.
+            _ if self.aws.aws => 1800.0,
+            Profile::Quick => QUICK_WAITS_S,
+            Profile::Full => 90.0,
+        };
+        self.max_wait.as_ref().map_or(default, |seconds| seconds.0)
+    }
+
+    /// The quick profile's shorter time limit for polling a status, in seconds: on emulators a status changes either quickly or
+    /// never. `None` in the full profile, with `--aws` and with `--max-wait`; then [`Self::wait_s_max`] applies.
+    pub fn poll_s_max(&self) -> Option<f64> {
+        let is_quick = self.profile == Profile::Quick && !self.aws.aws;
+        (is_quick && self.max_wait.is_none()).then_some(QUICK_POLLS_S)
+    }
+}
+
+/// The last line of a smoke run: what it has left out of the selection, and how to run that. `spared_count` cases of the profile
+/// have not run: `replaced_count` because others have shown the same, and the rest because their paths were already wrong.
+pub(super) fn left_out_by_smoke(
+    selection: &Selection,
+    corpus: &Corpus,
+    spared_count: usize,
+    replaced_count: usize,
+) -> String {
+    let mut whole = selection.clone();
+    whole.smoke = None;
+    let is_left_out = |case: &&Case| whole.includes(case) && !selection.includes(case);
+    let outside_count = corpus.cases.iter().filter(is_left_out).count();
+    let parts = [
+        (outside_count, "(errors, settings, real timers, more data)"),
+        (
+            spared_count.saturating_sub(replaced_count),
+            "of paths that were already wrong",
+        ),
+    ];
+    let parts = parts.iter().filter(|(count, _)| *count > 0);
+    match Vec::from_iter(parts.map(|(count, what)| format!("{} {what}", counted(*count, "case")))) {
+        parts if parts.is_empty() => String::new(),
+        parts => format!(
+            "smoke left out {}: run most with --profile quick, all with --profile full\n",
+            parts.join(" and ")
+        ),
+    }
+}

@@ -1,0 +1,61 @@
+//! `lookback table`: prints Markdown tables that compare the test results of several services.
+
+use lookback_command::{CommandError, print};
+
+use super::args::TableArgs;
+use super::load_corpus;
+use crate::expectations::Expectations;
+use crate::report::file::ReportFile;
+use crate::report::paths;
+use crate::report::paths::Row;
+use crate::report::table::{Column, MARKS, markdown, replace_section, totals};
+
+/// Tabulates the given reports or, without any, the known results of every service in the corpus. The tables are printed,
+/// or with `--into` replace the marked sections of a file.
+///
+/// # Errors
+/// A file is unreadable or not a report, or the output file has no table markers.
+pub fn run(args: &TableArgs) -> Result<(), CommandError> {
+    let (corpus_source, corpus) = load_corpus(args.corpus.as_deref())?;
+    let (mut result_columns, mut recovery_rows) = (Vec::new(), Vec::new());
+    for path in &args.reports {
+        let report = ReportFile::read(path)?.judged_if_complete();
+        result_columns.push(Column::from(&*report));
+        recovery_rows.push(Row::of_judged(&corpus, &report));
+    }
+    if args.reports.is_empty() {
+        for name in Expectations::names(&corpus_source)? {
+            if let Some(expectations) = Expectations::load(&corpus_source, &name)? {
+                result_columns.push(Column::of_expectations(&corpus, &expectations));
+                recovery_rows.push(Row::of_expectations(&corpus, &expectations));
+            }
+        }
+    }
+    let results_table = if args.totals {
+        totals(&result_columns)
+    } else {
+        markdown(&result_columns)
+    };
+    // Shows, for each service and each kind of backup, export or import, whether the right data comes back.
+    let recovery_table = paths::markdown(&recovery_rows);
+    let Some(path) = &args.into else {
+        print(&if args.totals {
+            results_table
+        } else {
+            format!("{results_table}\n{recovery_table}")
+        });
+        return Ok(());
+    };
+    let to_error = |reason: String| CommandError(format!("{}: {reason}", path.display()));
+    let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
+    let with_results_table = replace_section(&text, MARKS, &results_table);
+    let with_recovery_table = replace_section(
+        with_results_table.as_ref().unwrap_or(&text),
+        paths::MARKS,
+        &recovery_table,
+    );
+    let text = with_recovery_table.or(with_results_table).ok_or_else(|| {
+        to_error("has no place for a table; put <!-- table:begin --> and <!-- table:end --> on lines of their own".to_owned())
+    })?;
+    lookback_command::write(path, &text)
+}

@@ -1,0 +1,128 @@
+//! `lookback triage`: groups the unexpected verdicts of a report by cause, and lets the user add each group to the file
+//! of known verdicts (the expectations).
+
+use std::io::{BufRead, IsTerminal};
+use std::path::PathBuf;
+
+use clap::Args;
+use lookback_command::{CommandError, columns, print};
+
+use crate::expectations::{Expectations, Expected, Standing};
+use crate::report::file::ReportFile;
+use crate::report::{JudgedCase, causes, terminal};
+use crate::run::Verdict;
+
+/// The end of the help text.
+pub const EXAMPLES: &str = "\
+Examples:
+  lookback check --endpoint http://127.0.0.1:8000 --expectations lookback.json \\
+    --json report.json
+  lookback triage report.json --expectations lookback.json
+
+Cases with the same cause are shown as a group, data first. Type a reason to list the group as known, Enter to \
+leave it, s to split it into single cases, q to stop.
+
+Exit status: 0 every unexpected verdict was settled, 1 some are left, 2 a file cannot be used.";
+
+/// The options of `lookback triage`.
+#[derive(Clone, Debug, Args)]
+pub struct TriageArgs {
+    /// The report, as `lookback check --json` wrote it
+    #[arg(value_name = "REPORT")]
+    pub report: PathBuf,
+    /// The file of known verdicts to update; created if missing
+    #[arg(long, value_name = "FILE")]
+    pub expectations: PathBuf,
+}
+
+/// Prompts for each group of unexpected verdicts and returns the exit status. The file is saved after each of the user's choices.
+///
+/// # Errors
+/// A file cannot be read or written.
+pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
+    let file = ReportFile::read(&args.report)?;
+    let (is_complete, report) = (file.is_complete, file.judged());
+    // Without `--target`, a report is named after its kind of connection, which is no name for the file.
+    let is_named = |case: &JudgedCase| case.repeat.contains(" --target ");
+    let name = Some(report.target.name.as_str()).filter(|_| report.cases.iter().any(is_named));
+    let mut expectations = Expectations::read(&args.expectations)?
+        .unwrap_or_else(|| Expectations::empty(&args.expectations, name));
+    // Failure details are compared and saved only if the report is known to have all of them (`is_complete`).
+    let unexpected: Vec<&JudgedCase> = report
+        .cases
+        .iter()
+        .filter(|case| {
+            case.standing == Standing::Unexpected
+                && !expectations.expects(
+                    &case.id,
+                    case.verdict,
+                    case.failure.as_ref().filter(|_| is_complete),
+                )
+        })
+        .collect();
+    let mut answers = std::io::stdin().lock().lines();
+    let mut unresolved = unexpected.len();
+    let mut groups = causes::for_triage(&unexpected);
+    let mut position = 0;
+    while let Some((title, cases)) = groups.pop_front() {
+        let Some(case) = cases.first() else { continue };
+        position += 1;
+        let case_text = terminal::of_case(case, columns());
+        print(&format!(
+            "\n[{position} of {}] {title}\n{case_text}",
+            position + groups.len()
+        ));
+        for other_case in cases.iter().skip(1) {
+            print(&format!("  also      {}\n", other_case.id));
+        }
+        let (pronoun, split_hint) = match cases.len() {
+            1 => ("it".to_owned(), ""),
+            count => (format!("all {count}"), " s splits the group,"),
+        };
+        let action = match case.verdict {
+            Verdict::Pass => format!("y takes {pronoun} off the known verdicts"),
+            _ => format!("A reason lists {pronoun} as known"),
+        };
+        print(&format!(
+            "{action}, Enter leaves {pronoun},{split_hint} q stops: "
+        ));
+        let Some(answer) = answers.next().transpose().ok().flatten() else {
+            break;
+        };
+        if !std::io::stdin().is_terminal() {
+            print("\n");
+        }
+        match answer.trim() {
+            "q" => break,
+            "" => continue,
+            "s" => {
+                position -= 1;
+                for case in cases.iter().rev() {
+                    groups.push_front((title.clone(), vec![*case]));
+                }
+            }
+            answer if case.verdict == Verdict::Pass && !matches!(answer, "y" | "yes") => continue,
+            reason => {
+                for case in &cases {
+                    let expected = Expected {
+                        verdict: case.verdict,
+                        reason: reason.to_owned(),
+                    };
+                    expectations.expect(
+                        &case.id,
+                        expected,
+                        case.failure.as_ref().filter(|_| is_complete),
+                    );
+                }
+                lookback_command::write(&args.expectations, &expectations.text())?;
+                unresolved -= cases.len();
+            }
+        }
+    }
+    print(&format!(
+        "{} settled, {unresolved} left; known verdicts are in {}\n",
+        unexpected.len() - unresolved,
+        args.expectations.display()
+    ));
+    Ok(u8::from(unresolved > 0))
+}

@@ -1,0 +1,468 @@
+//! The options of `lookback explore`. Item programs read and write items;
+//! recovery programs back up, restore, export and import tables.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::builder::Resettable;
+use clap::{ArgGroup, Args, ValueEnum};
+use lookback_cases::run::{Shared, UnsupportedCapabilities};
+use lookback_cases::tier::Tier;
+use lookback_command::{CommandError, Shard, quote};
+use lookback_reference::Settings;
+use lookback_reference_server::ChoiceMode;
+use lookback_service::aws::args::{AwsArgs, BudgetArgs};
+use lookback_service::baseline::BaselineArgs;
+use lookback_service::connection::At;
+use lookback_service::values::start_command;
+
+use crate::{recovery, save};
+
+/// The text after the short help.
+pub const EXAMPLES: &str = "\
+Examples:
+  lookback explore --seed 7        the reference server, compared with the model
+  lookback explore --start-cmd 'moto_server -p {port}' --focus recovery \\
+    --regressions found/
+  lookback explore --baseline-cmd 'main/emulator -p {port}' \\
+    --start-cmd './emulator -p {port}' --minutes 2
+
+A new difference is shrunk and saved as a case (docs/exploration.md).
+
+Exit status: 0 no new difference, 1 a new difference, 2 the run could not be made, 3 not everything was \
+compared, 130 interrupted.";
+
+/// The text after the long help.
+pub const MORE_EXAMPLES: &str = "\
+Examples:
+  lookback explore --seed 7        the reference server, compared with the model
+  lookback explore --start-cmd 'moto_server -p {port}' --focus recovery \\
+    --regressions found/
+  lookback explore --baseline-cmd 'main/emulator -p {port}' \\
+    --start-cmd './emulator -p {port}' --minutes 2
+  lookback explore --endpoint http://127.0.0.1:8000 --expectations known.json \\
+    --update-expectations
+  lookback explore --endpoint http://127.0.0.1:8000 --focus items --tier data \\
+    --keep-going
+  lookback explore --endpoint http://127.0.0.1:5001 \\
+    --against http://127.0.0.1:5004 --steps 5000
+  lookback explore --endpoint model --choices adversarial --seed 7 --shard 0/4
+  lookback explore --aws --region eu-west-1 --seed 7     the plan and its cost
+  lookback explore --report found.json --target moto     classify a report again
+
+A new difference is shrunk and saved as a case (docs/exploration.md).
+
+Exit status: 0 no new difference, 1 a new difference, 2 the run could not be made, 3 not everything was \
+compared, 130 interrupted.";
+
+/// The endpoint name that selects the in-process model.
+pub const MODEL: &str = "model";
+
+/// Which programs run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[non_exhaustive]
+pub enum Focus {
+    /// Recovery programs, then item programs
+    All,
+    /// Backups, restores, exports and imports
+    Recovery,
+    /// Reads, writes and table operations, also malformed ones
+    Items,
+}
+
+// Headings of options that only `--help` shows.
+const RECOVERY: &str = "Recovery programs";
+const SHRINKING: &str = "Shrinking";
+const KNOWN: &str = "Known differences";
+
+/// The options of `lookback explore`. Hidden ones are for maintainers: docs/CONTRIBUTING.md.
+#[derive(Clone, Debug, Args)]
+#[group(skip)]
+#[command(
+    group(ArgGroup::new("goes_on").args(["keep_going", "minutes"]).multiple(true)),
+    group(lookback_service::aws::args::never_beside(&["minutes", "choices"])),
+    group(lookback_service::connection::never_beside(&["agree"])),
+    mut_arg("endpoint", |arg| arg.value_parser(url_or_model).help("The service to explore: a URL, or model [default: a reference server on a free loopback port]")),
+    mut_group("baseline_build", |group| group.conflicts_with_all(["expectations", "aws", "choices", "report", "target", "sdk", "known", "agree"])),
+    mut_arg("aws", |arg| arg.conflicts_with("choices")),
+    mut_arg("budget", |arg| arg.conflicts_with("shrink_tries")),
+    mut_arg("access_key", |arg| arg.requires(Resettable::Reset)),
+    mut_arg("secret_key", |arg| arg.requires(Resettable::Reset))
+)]
+pub struct ExploreArgs {
+    #[command(flatten)]
+    pub at: At,
+    /// Start the service on port {port} by this command, and move its clock
+    #[arg(long, value_name = "COMMAND", value_parser = start_command, display_order = 0)]
+    #[arg(conflicts_with_all = ["endpoint", "clock_url", "aws", "choices", "report"])]
+    pub start_cmd: Option<String>,
+    #[command(flatten)]
+    pub(crate) baseline: BaselineArgs,
+    #[command(flatten)]
+    pub aws: AwsArgs,
+    #[command(flatten)]
+    pub budget: BudgetArgs,
+    /// Which programs run [default: all; items with --against URL; recovery with --choices]
+    #[arg(long, value_enum)]
+    pub focus: Option<Focus>,
+    /// Replay the cases in this folder first, and save new findings there
+    #[arg(long, value_name = "DIR", conflicts_with = "traces")]
+    pub regressions: Option<PathBuf>,
+    /// What it is compared with: a URL, or model
+    #[arg(long, value_name = "URL", default_value = "model", value_parser = url_or_model)]
+    pub against: String,
+    /// The seed of the programs [default: that of --expectations, else the time]
+    #[arg(long, value_name = "N")]
+    pub seed: Option<u64>,
+    /// Start programs until they have N steps, and finish each; with --focus all, recovery programs get N/10 more [default: 10000; 1000 for recovery on a real clock]
+    #[arg(long, value_name = "N")]
+    pub steps: Option<u64>,
+    /// Keep going for this time, shrinking included, or until --steps; slow services can exceed it
+    ///
+    /// The last fifth is for shrinking. With --focus all, recovery programs get three quarters of the rest. A run also exceeds
+    /// the time if it has not yet judged each path, or decided whether a difference from the baseline is chance.
+    #[arg(long, value_name = "N", value_parser = lookback_service::values::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
+    pub(crate) minutes: Option<f64>,
+    /// Continue after a new difference, and group differences by cause
+    #[arg(long)]
+    pub keep_going: bool,
+    /// Concurrent programs [default: 8 item programs, 16 recovery programs; 1 on a shared movable clock; with --start-cmd, up to 4 processes for each core]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
+    pub jobs: Option<u16>,
+    /// Classify differences by what is known of this target: corpus/exploration/NAME.json
+    #[arg(long, value_name = "NAME")]
+    pub target: Option<String>,
+    /// Write the report as JSON: item programs at the top level, recovery programs under "recovery"
+    ///
+    /// `outcome` is the verdict of the whole run, and `not_compared` lists the essential comparisons that it could not make.
+    /// There are no totals: the counts at the top level are those of item programs, whose differences are under `differences`
+    /// and `causes`. Those of recovery programs and saved cases are under `findings`. With a baseline, `against_baseline` has
+    /// the comparison, which alone decides the outcome.
+    #[arg(long, value_name = "FILE")]
+    pub json: Option<PathBuf>,
+    /// Run part K of N of the programs, with K from 0; needs --seed
+    #[arg(
+        long,
+        value_name = "K/N",
+        default_value = "0/1",
+        requires = "seed",
+        conflicts_with = "update_expectations",
+        help_heading = "Parallel jobs"
+    )]
+    pub shard: Shard,
+    /// The differences that the service is known to have; only others fail the run
+    #[arg(long, value_name = "FILE", help_heading = KNOWN)]
+    pub expectations: Option<PathBuf>,
+    /// Keep going, and write the seed and all causes to the file of --expectations
+    #[arg(long, requires = "expectations", conflicts_with_all = ["minutes", "baseline_build"], help_heading = KNOWN)]
+    pub update_expectations: bool,
+    /// Write the report as JUnit XML
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["known", "agree"], help_heading = KNOWN)]
+    pub(crate) junit: Option<PathBuf>,
+    /// With a baseline: write the comparison as one page of HTML
+    #[arg(long, value_name = "FILE", conflicts_with = "report", help_heading = KNOWN)]
+    pub(crate) html: Option<PathBuf>,
+    /// Check only this tier and the more important ones: data, behaviour or wording
+    #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN)]
+    pub tier: Tier,
+    /// A feature or operation that the service does not offer, such as system-backups (docs/reports.md); may be repeated
+    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = RECOVERY)]
+    pub lacks: Vec<String>,
+    /// On a real clock: the seconds that a program may wait in all, and for each status [default: 75; 7200 with --aws]
+    #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400), help_heading = RECOVERY)]
+    pub max_wait: Option<u64>,
+    /// Use only tables of a few items: faster, but misses defects that need much data
+    #[arg(long, help_heading = RECOVERY)]
+    pub small_data: bool,
+    /// Send recovery programs through aws-sdk-dynamodb; needs a build with --features sdk
+    ///
+    /// The SDK builds and retries the requests, and the report names the responses that it cannot parse. A request of a saved
+    /// case bypasses the SDK if it has a member that recovery programs do not use.
+    #[arg(long, help_heading = RECOVERY)]
+    pub sdk: bool,
+    /// How the explored model or reference server decides what the documentation leaves open
+    #[arg(long, value_enum, help_heading = RECOVERY)]
+    pub choices: Option<ChoiceMode>,
+    /// With --keep-going or --minutes: shrink the first N causes [default: 0; 3 with --minutes or a baseline; 8 with --regressions]
+    #[arg(long, value_name = "N", requires = "goes_on", help_heading = SHRINKING)]
+    pub shrink: Option<usize>,
+    /// Maximum number of attempts to shrink one program [default: 1500; 0 with --aws, because each is billed]
+    #[arg(long, value_name = "N", default_value = "1500", hide_default_value = true, default_value_if("aws", "true", "0"), help_heading = SHRINKING)]
+    pub shrink_tries: u32,
+    /// Where shrunk programs are written as cases [default: traces/ of the corpus]
+    #[arg(long, value_name = "DIR", help_heading = SHRINKING)]
+    pub traces: Option<PathBuf>,
+    /// Write the figures of this run into corpus/exploration/NAME.json
+    #[arg(long, requires = "target", hide = true)]
+    pub update: bool,
+    /// With --update: the version that was measured, such as "moto 5.1.0"; may be repeated
+    #[arg(
+        long,
+        value_name = "TEXT",
+        requires = "update",
+        conflicts_with = "agree",
+        hide = true
+    )]
+    pub target_version: Vec<String>,
+    /// Reclassify the --json report of an earlier run, and run nothing
+    #[arg(long, value_name = "FILE", help_heading = KNOWN)]
+    pub report: Option<PathBuf>,
+    /// Print the responses on which at least three targets (or both, if there are two) agree and the model differs, and run
+    /// nothing; repeat --agree with the --json report of each target
+    #[arg(
+        long,
+        value_name = "FILE",
+        conflicts_with_all = ["endpoint", "target", "keep_going", "json", "report", "known", "update"],
+        hide = true
+    )]
+    pub agree: Vec<PathBuf>,
+    /// Print the known differences of all targets as Markdown, and run nothing
+    #[arg(long, hide = true)]
+    pub known: bool,
+    /// With --known: write them into this file, between <!-- exploration:begin --> and <!-- exploration:end -->
+    #[arg(long, value_name = "FILE", requires = "known", conflicts_with_all = ["junit", "agree"], hide = true)]
+    pub into: Option<PathBuf>,
+    /// The folder with cases/ and exploration/ [default: corpus/ here or above, else as built in]
+    #[arg(long, value_name = "DIR", help_heading = KNOWN)]
+    pub corpus: Option<PathBuf>,
+}
+
+/// The times after the start at which the recovery programs, all programs, and the run end.
+pub(super) struct TimeBudget {
+    pub for_recovery: Duration,
+    pub for_search: Duration,
+    pub whole: Duration,
+}
+
+/// The share of `--minutes` that is kept for shrinking, and the share of the rest that recovery programs get beside item programs.
+const SHARE_OF_SHRINKING: f64 = 0.2;
+const SHARE_OF_RECOVERY: f64 = 0.75;
+/// More than any run reaches.
+const STEPS_WITHOUT_LIMIT: u64 = 1 << 56;
+
+impl ExploreArgs {
+    /// Which kinds of programs to run. Fails if the options contradict each other.
+    pub(super) fn focus(&self) -> Result<Focus, CommandError> {
+        let focus = self.focus.unwrap_or(if self.against != MODEL {
+            Focus::Items
+        } else if self.choices.is_some() {
+            Focus::Recovery
+        } else {
+            Focus::All
+        });
+        let problem = if focus != Focus::Items && self.against != MODEL {
+            "recovery programs are compared with the model; leave out --against, or add --focus items"
+        } else if self.choices.is_some() && (focus != Focus::Recovery || self.url().is_some()) {
+            "--choices is for recovery programs on the model or the reference server; leave it out"
+        } else if self.aws.aws && self.at.endpoint.as_deref() == Some(MODEL) {
+            "--aws cannot explore the model; leave out --endpoint"
+        } else if self.sdk && focus == Focus::Items {
+            "--sdk checks recovery programs; use --focus recovery"
+        } else if self.html.is_some() && self.baseline.name().is_none() {
+            "--html shows a comparison with a baseline; add --baseline-cmd, or use --junit or --json"
+        } else {
+            return Ok(focus);
+        };
+        Err(CommandError(problem.to_owned()))
+    }
+
+    /// The endpoint, unless it names the in-process model.
+    fn url(&self) -> Option<&str> {
+        self.at.endpoint.as_deref().filter(|it| *it != MODEL)
+    }
+
+    pub(super) fn keeps_going(&self) -> bool {
+        self.keep_going || self.update_expectations || self.minutes.is_some()
+    }
+
+    pub(super) fn item_steps(&self) -> u64 {
+        self.steps.unwrap_or(match self.minutes {
+            Some(_) => STEPS_WITHOUT_LIMIT,
+            None => 10_000,
+        })
+    }
+
+    /// How the time of `--minutes` is divided.
+    pub(super) fn budget_of_time(&self) -> Option<TimeBudget> {
+        let whole = Duration::from_secs_f64(self.minutes? * 60.0);
+        let for_search = match self.save_options().findings_max {
+            0 => whole,
+            _ => whole.mul_f64(1.0 - SHARE_OF_SHRINKING),
+        };
+        let for_recovery = match self.focus() {
+            Ok(Focus::All) => for_search.mul_f64(SHARE_OF_RECOVERY),
+            _ => for_search,
+        };
+        Some(TimeBudget {
+            for_recovery,
+            for_search,
+            whole,
+        })
+    }
+
+    /// Which findings are minimised and saved as cases, and where.
+    pub(super) fn save_options(&self) -> save::Options {
+        let findings_max = self.shrink.unwrap_or(if self.regressions.is_some() {
+            8
+        } else if self.minutes.is_some() || self.baseline.name().is_some() {
+            3
+        } else {
+            usize::from(!self.keep_going)
+        });
+        save::Options {
+            folder: self.regressions.clone().or_else(|| self.traces.clone()),
+            target: self.target.clone(),
+            findings_max,
+            // With `--shrink`, several findings may be saved for one kind of backup, restore or export.
+            repeats_kinds: self.shrink.is_some(),
+            keeps_going: self.keep_going || self.minutes.is_some(),
+            tries_max: self.shrink_tries,
+            ..save::Options::default()
+        }
+    }
+
+    /// The settings that the reference model gets when it is the service under test. They decide undocumented behaviour.
+    pub(super) fn model_settings(&self, seed: u64) -> Settings {
+        Settings {
+            choices: self
+                .choices
+                .map(|mode| mode.choices(seed))
+                .unwrap_or_default(),
+            ..Settings::default()
+        }
+    }
+
+    pub(super) fn unsupported(&self) -> Result<UnsupportedCapabilities, CommandError> {
+        UnsupportedCapabilities::declare(&self.lacks, &[])
+            .map_err(|error| CommandError(format!("--lacks: {error}")))
+    }
+
+    /// The settings of the recovery programs. `prefix` starts the names of the resources that they create.
+    pub(super) fn recovery_settings(
+        &self,
+        seed: u64,
+        has_movable_clock: bool,
+        prefix: Option<&str>,
+    ) -> Result<recovery::Settings, CommandError> {
+        let unsupported = self.unsupported()?;
+        // Recovery programs get a tenth of the steps if item programs run too, and by default on a real clock.
+        let uses_tenth_of_steps =
+            self.focus()? == Focus::All || (self.steps.is_none() && !has_movable_clock);
+        let mut settings = recovery::Settings::default();
+        settings.seed = seed;
+        settings.steps = self
+            .item_steps()
+            .div_ceil(if uses_tenth_of_steps { 10 } else { 1 });
+        settings.shard = self.shard;
+        settings.jobs = self.jobs.map_or(settings.jobs, usize::from);
+        settings.keeps_going = self.keeps_going();
+        settings.wait_s_max = self.max_wait.unwrap_or(if self.aws.aws {
+            7200
+        } else {
+            settings.wait_s_max
+        });
+        settings.programs.has_small_data = self.small_data;
+        // The state that all programs of the run share.
+        let shared =
+            Shared::with_unsupported(unsupported).beside_baseline(self.baseline.name().is_some());
+        settings.shared = Arc::new(match prefix {
+            Some(prefix) => shared.with_prefix(prefix),
+            None => shared,
+        });
+        Ok(settings)
+    }
+
+    pub(super) fn repeat_command(&self, seed: u64) -> String {
+        let options = [
+            ("endpoint", self.at.endpoint.clone()),
+            (
+                "against",
+                Some(self.against.clone()).filter(|it| it != MODEL),
+            ),
+            ("target", self.target.clone()),
+            ("focus", self.focus.and_then(value_name)),
+            ("choices", self.choices.and_then(value_name)),
+            ("seed", Some(seed.to_string())),
+            ("steps", self.steps.map(|it| it.to_string())),
+            ("minutes", self.minutes.map(|it| it.to_string())),
+            (
+                "shard",
+                (self.shard != Shard::default()).then(|| self.shard.to_string()),
+            ),
+            (
+                "tier",
+                (self.tier != Tier::default()).then(|| self.tier.word().to_owned()),
+            ),
+            ("lacks", Some(self.lacks.join(","))),
+            ("expectations", self.expectations.as_deref().map(path_text)),
+            ("regressions", self.regressions.as_deref().map(path_text)),
+        ];
+        let flags = [
+            (self.keep_going || self.update_expectations, " --keep-going"),
+            (self.small_data, " --small-data"),
+            (self.sdk, " --sdk"),
+        ];
+        let flags: String = flags
+            .into_iter()
+            .filter_map(|(is_set, flag)| is_set.then_some(flag))
+            .collect();
+        self.command_line("explore", &options) + &flags
+    }
+
+    /// The command that runs a saved case on the explored service.
+    pub(super) fn check_command(&self, case: &Path) -> String {
+        self.command_line(
+            "check",
+            &[
+                ("endpoint", self.url().map(str::to_owned)),
+                ("case-file", Some(path_text(case))),
+            ],
+        )
+    }
+
+    fn command_line(&self, name: &str, options: &[(&str, Option<String>)]) -> String {
+        let connection_options = [
+            ("start-cmd", self.start_cmd.clone()),
+            ("s3-endpoint", self.at.s3_endpoint.clone()),
+            ("clock-url", self.at.clock_url.clone()),
+            ("ca-bundle", self.at.ca_bundle.as_deref().map(path_text)),
+            (
+                "access-key",
+                // A key from the environment is not printed.
+                (!self.at.has_environment_keys).then(|| self.at.access_key.clone()),
+            ),
+            ("region", Some(self.at.region.clone())),
+            ("max-wait", self.max_wait.map(|it| it.to_string())),
+        ];
+        let arguments = options
+            .iter()
+            .chain(&connection_options)
+            .filter_map(|(name, value)| {
+                Some(format!(
+                    " --{name} {}",
+                    quote(value.as_deref().filter(|it| !it.is_empty())?)
+                ))
+            });
+        let baseline = self.baseline.option().map(|it| format!(" {it}"));
+        format!(
+            "lookback {name}{}",
+            String::from_iter(arguments.chain(baseline))
+        ) + &self.aws.rerun_options()
+    }
+}
+
+fn value_name(value: impl ValueEnum) -> Option<String> {
+    Some(value.to_possible_value()?.get_name().to_owned())
+}
+
+fn path_text(path: &Path) -> String {
+    path.display().to_string()
+}
+
+fn url_or_model(text: &str) -> Result<String, String> {
+    if text == MODEL {
+        return Ok(text.to_owned());
+    }
+    lookback_service::values::url(text).map_err(|error| format!("{error}, or model"))
+}

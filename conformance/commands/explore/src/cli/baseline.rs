@@ -1,0 +1,223 @@
+//! `lookback explore` as the gate of a change against its baseline.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Instant;
+
+use lookback_cases::case::Case;
+use lookback_command::{
+    CommandError, INTERRUPTED, Signals, columns, counted, listen, print_diagnostic,
+};
+use lookback_gate::baseline::{Comparison, Entry, Files, Standing};
+use lookback_service::baseline::{creates_no_table, of_baseline};
+use lookback_service::owned::supervise;
+
+use super::Session;
+use super::args::Focus;
+use super::monitor::Monitor;
+use super::services::Service;
+use crate::baseline::{Build, Builds, Saved};
+use crate::campaign::{CampaignResult, Pair};
+use crate::exploration::Exploration;
+use crate::known::Matchers;
+use crate::recovery::Summary;
+use crate::report::{Report, RunInfo};
+
+impl Session<'_> {
+    /// Compares the two builds, and then deletes what is left in those that outlive the run.
+    pub(super) async fn explore_against_baseline(
+        &self,
+        matchers: Matchers,
+        seed: u64,
+        regression_cases: &[Case],
+    ) -> Result<u8, CommandError> {
+        let args = self.args;
+        let (command, at) = args.baseline.in_place_of(&args.start_cmd, &args.at)?;
+        let baseline = async {
+            let service = Service::open(command.as_deref(), at, args, seed).await;
+            service.map_err(of_baseline)
+        };
+        let change = Service::open(args.start_cmd.as_deref(), args.at.clone(), args, seed);
+        let (baseline, change) = tokio::try_join!(baseline, change)?;
+        if baseline.has_movable_clock != change.has_movable_clock {
+            return Err(CommandError(
+                "only one build has a clock that moves, so they cannot run the same programs; add --lacks movable-clock"
+                    .to_owned(),
+            ));
+        }
+        let reference = self.connect_reference(&change).await?;
+        let services = [&change, &baseline, &reference];
+        let owned = Vec::from_iter(services.iter().filter_map(|it| it.owned.as_ref()));
+        for run in &owned {
+            run.check_clock().await?;
+        }
+        print_diagnostic(&format!("seed {seed}"));
+        let (signals, supervisor_signals) = (listen()?, listen()?);
+        let work = self.compare(services, matchers, seed, regression_cases, signals);
+        let (status, completion) = supervise(&owned, supervisor_signals, work).await;
+        Ok(completion.status(status.unwrap_or(Ok(INTERRUPTED))?))
+    }
+
+    async fn compare(
+        &self,
+        [change, baseline, reference]: [&Service; 3],
+        matchers: Matchers,
+        seed: u64,
+        regression_cases: &[Case],
+        signals: Signals,
+    ) -> Result<u8, CommandError> {
+        let (args, focus) = (self.args, self.args.focus()?);
+        let (pair, mut plan) = self.plan_item_programs(change, reference, matchers, seed)?;
+        // Once the job is red, the rest of `--minutes` is better spent on shrinking.
+        plan.keeps_going = args.keep_going;
+        let build = |name, service: &Service| {
+            let mut settings = self.recovery_settings(seed, service)?;
+            settings.gate.judges_whole_programs = true;
+            let shared = Arc::clone(&settings.shared);
+            let pair = Pair {
+                target: service.item_factory(),
+                prefix: format!("{}-0", service.prefix),
+                ..pair.clone()
+            };
+            let explorer = service.explorer(args, settings);
+            Ok::<_, CommandError>((
+                Build {
+                    name,
+                    explorer,
+                    pair,
+                },
+                shared,
+            ))
+        };
+        let (changed, of_change) = build("the change", change)?;
+        let (unchanged, of_baseline) = build("the baseline", baseline)?;
+        let settings = self.recovery_settings(seed, change)?;
+        let control = self.control(&settings);
+        let mut monitor = Monitor::new(
+            signals,
+            &control,
+            vec![of_change, of_baseline],
+            settings.ends_at,
+        );
+        let builds = Builds::new(&changed, &unchanged, args.tier, &plan, &control);
+
+        let (mut summary, mut items) = (Summary::default(), CampaignResult::default());
+        let recovery = builds.decide(async {
+            builds.replay(regression_cases, &mut summary).await?;
+            match focus {
+                Focus::Items => Ok(()),
+                _ => builds.explore_recovery(&mut summary).await,
+            }
+        });
+        let total = args.shard.share(settings.steps);
+        monitor
+            .run_recovery(&changed.explorer, total, recovery)
+            .await?;
+        let started = Instant::now();
+        if focus != Focus::Recovery {
+            let total = args.shard.share(plan.steps);
+            let search = builds.decide(builds.explore_items(args.shard));
+            items = monitor
+                .run("item steps", &control.steps, total, search)
+                .await?;
+        }
+        if let Some(probe) = builds.failed_table_probe().await? {
+            return Err(creates_no_table(probe));
+        }
+        let (command, took_s) = (args.repeat_command(seed), started.elapsed().as_secs_f64());
+        let options = args.save_options();
+        let folder = options.folder_in(&self.corpus_source);
+        let saving = builds.save(&folder, &options, &command);
+        let saved = monitor.watch(|| "shrinking".to_owned(), saving).await?;
+
+        // As without a baseline, item programs alone judge a service that has no recovery.
+        let mut entries = builds
+            .entries(summary.programs > 0, focus != Focus::Recovery)
+            .await;
+        // No step is blamed for a crash in a clean-up.
+        let crashes =
+            |service: &Service| service.started.as_ref().map_or(0, |it| it.1.crash_count());
+        if crashes(change) > 0 && crashes(baseline) == 0 {
+            let title = format!(
+                "the change has crashed {}, and the baseline never",
+                counted(crashes(change), "time")
+            );
+            entries.push(
+                Entry::new(Standing::Undecided, title)
+                    .with("hint", "`lookback check` names the request"),
+            );
+        }
+        let total_s = self.started.elapsed().as_secs_f64();
+        let comparison = Comparison {
+            baseline: args.baseline.name().unwrap_or_default().to_owned(),
+            change: (args
+                .start_cmd
+                .as_ref()
+                .or(args.at.endpoint.as_ref())
+                .cloned())
+            .unwrap_or_default(),
+            extent: format!(
+                "{} of seed {seed} in {total_s:.0} s",
+                extent(&summary, &items)
+            ),
+            entries: (entries.into_iter())
+                .map(|it| self.with_command(it, &saved, &command))
+                .collect(),
+            ..Comparison::default()
+        };
+        let files = Files {
+            junit: args.junit.as_ref(),
+            html: args.html.as_ref(),
+        };
+        let status = comparison.publish("explore", files, columns(), total_s)?;
+        if let Some(path) = &args.json {
+            let info = RunInfo {
+                target: &change.name,
+                against: &reference.name,
+                seed,
+                took_s,
+                command: &command,
+            };
+            let mut run = Exploration::new(Report::new(info, items), summary);
+            run.against_baseline = Some(comparison);
+            lookback_command::write(path, &run.json())?;
+        }
+        Ok(match control.ended.load(Ordering::Relaxed) {
+            true => INTERRUPTED,
+            false => status,
+        })
+    }
+
+    /// Adds the saved case of an entry, and the command that runs it; without one, the `command` that repeats the run.
+    fn with_command(&self, mut entry: Entry, saved: &[Saved], command: &str) -> Entry {
+        let saved = saved.iter().find(|it| it.title == entry.title);
+        if let Some(Saved { path, .. }) = saved.filter(|_| entry.standing == Standing::Worse) {
+            let (count, outline) = super::outline(path);
+            let outline = Vec::from_iter(outline.lines().map(str::trim_start)).join("\n");
+            let text = format!(
+                "{}, saved as {}\n{outline}",
+                counted(count, "step"),
+                path.display()
+            );
+            entry = entry.with("shrunk to", text);
+            entry.repeat = Some(self.args.check_command(path));
+        } else if entry.standing <= Standing::Undecided {
+            entry.repeat = Some(command.to_owned());
+        }
+        entry
+    }
+}
+
+/// What has run on the change.
+fn extent(summary: &Summary, items: &CampaignResult) -> String {
+    let counts = [
+        (summary.replayed, "saved case"),
+        (summary.programs, "recovery program"),
+        (items.programs, "item program"),
+    ];
+    let counts = counts.into_iter().filter(|(count, _)| *count > 0);
+    match Vec::from_iter(counts.map(|(count, noun)| counted(count, noun))) {
+        parts if parts.is_empty() => "no program".to_owned(),
+        parts => parts.join(" and "),
+    }
+}

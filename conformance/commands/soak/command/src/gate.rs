@@ -1,0 +1,76 @@
+//! Compares the runs of one invocation, the saved ones included, with `--expectations`.
+
+use std::collections::BTreeSet;
+
+use lookback_cases::aws::names::now_ms;
+use lookback_command::CommandError;
+use lookback_gate::causes::{Gate, Options};
+use lookback_soak::{Expectations, Report};
+
+use crate::args::SoakArgs;
+
+pub struct SoakGate<'a> {
+    args: &'a SoakArgs,
+    gate: Gate<'a>,
+    /// The seed of the run that the options ask for.
+    pub seed: u64,
+    expectations: Expectations,
+    /// The causes of the runs so far.
+    seen: BTreeSet<String>,
+    /// The causes by which older expectations list some of `seen`.
+    seen_formerly: BTreeSet<String>,
+}
+
+impl<'a> SoakGate<'a> {
+    /// Tries the output files, and reads the expectations.
+    pub fn open(args: &'a SoakArgs) -> Result<Self, CommandError> {
+        let options = Options {
+            command: "soak",
+            expectations: args.expectations.as_ref(),
+            update_expectations: args.update_expectations,
+            junit: args.junit.as_ref(),
+        };
+        let gate = Gate::open(options, &[&args.history, &args.json, &args.html])?;
+        let expectations = gate.file_to_read()?.map(Expectations::read).transpose()?;
+        let seed = args.seed.or(expectations.as_ref().map(|it| it.seed));
+        Ok(Self {
+            args,
+            gate,
+            seed: seed.unwrap_or_else(|| now_ms() % 1_000_000),
+            expectations: expectations.unwrap_or_default(),
+            seen: BTreeSet::new(),
+            seen_formerly: BTreeSet::new(),
+        })
+    }
+
+    /// Takes the expected violations out of a report, and keeps its results for the last lines.
+    pub fn compare(&mut self, report: &mut Report) {
+        if self.args.expectations.is_none() {
+            return report.compare(None, &mut self.gate);
+        }
+        report.judge_remaining_paths(self.args.search_steps);
+        self.seen.extend(report.causes());
+        if self.args.update_expectations {
+            self.expectations = self.expectations.updated(self.seed, &self.seen);
+            self.gate
+                .set_update(self.expectations.text(), self.expectations.all().len());
+        }
+        self.seen_formerly
+            .extend(report.former_causes().into_values().flatten());
+        self.gate.set_unseen(
+            self.expectations
+                .unseen(&(&self.seen | &self.seen_formerly)),
+        );
+        report.compare(Some(&self.expectations.all()), &mut self.gate);
+    }
+
+    /// See [`Gate::set_incomplete`].
+    pub fn set_incomplete(&mut self, reason: &str) {
+        self.gate.set_incomplete(reason);
+    }
+
+    /// See [`Gate::close`].
+    pub fn close(self, ended: Result<u8, CommandError>) -> Result<u8, CommandError> {
+        self.gate.close(ended)
+    }
+}

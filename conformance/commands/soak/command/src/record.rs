@@ -1,0 +1,228 @@
+//! Starts a service, and records one run on it.
+
+use std::time::{Duration, Instant};
+
+use lookback_checker::Contract;
+use lookback_checker::history::{Header, VERSION};
+use lookback_command::{CommandError, Signals, counted, listen, print_diagnostic};
+use lookback_launch::started::Launcher;
+use lookback_service::aws::Location;
+use lookback_service::owned::{Completion, supervise};
+use lookback_soak::run::Progress;
+use lookback_soak::{MissingCapabilities, Options, Plan, Recorded, Report, soak_with};
+
+use crate::args::SoakArgs;
+use crate::target::SoakTarget;
+use crate::{LoadSettings, command};
+
+/// A service that is ready for a run.
+pub struct Started {
+    soak_target: SoakTarget,
+    options: Options,
+    signals: [Signals; 2],
+}
+
+/// A run after its clean-up.
+pub struct Recording {
+    pub run: Result<Run, Unrecorded>,
+    pub completion: Completion,
+    pub soak_target: SoakTarget,
+}
+
+/// Why there is nothing to judge.
+pub enum Unrecorded {
+    /// A second signal came.
+    Abandoned,
+    /// The service has stopped following the moved clock.
+    Clock(String),
+}
+
+/// A history that is not judged yet. Judging takes every core, so it waits until no load is running.
+pub struct Run {
+    recorded: Recorded,
+    about: String,
+    command: String,
+    took_s: f64,
+    has_ended: bool,
+}
+
+impl Run {
+    pub fn judge(self, contract: &Contract, search_steps_max: u64) -> Report {
+        let mut report = Report::judge(self.recorded, contract, search_steps_max);
+        (report.about, report.command) = (self.about, self.command);
+        report.took_s = self.took_s;
+        report.has_crashed = self.has_ended && report.recorded.interrupted;
+        report
+    }
+}
+
+impl Started {
+    /// `launcher` is kept from an earlier start of the same service, if there was one.
+    pub(super) async fn new(
+        args: &SoakArgs,
+        load: &LoadSettings,
+        launcher: &mut Option<Launcher>,
+    ) -> Result<Self, CommandError> {
+        let mut options = Options::default();
+        options.lacks = MissingCapabilities::declare(&args.lacks)
+            .map_err(|error| CommandError(format!("--lacks: {error}")))?;
+        let signals = [listen()?, listen()?];
+        let soak_target = SoakTarget::start(args, load, launcher).await?;
+        options.needs_real_time = !soak_target.is_embedded;
+        options.takes_every_path = load.profile_name == "drawn";
+        let instance = soak_target.instance.clone();
+        options.restarts = instance.filter(|_| args.persistent && load.faults);
+        Ok(Self {
+            soak_target,
+            options,
+            signals,
+        })
+    }
+
+    /// Whether the run will move the service's clock.
+    pub fn moves_clock(&self, args: &SoakArgs) -> bool {
+        let is_declined = args.lacks.iter().any(|name| name == "movable-clock");
+        self.soak_target.target.describe().movable_clock && !is_declined
+    }
+
+    /// Runs the load, and cleans up.
+    pub(super) async fn record(
+        mut self,
+        args: &SoakArgs,
+        load: &LoadSettings,
+        contract: &Contract,
+        progress: &Progress,
+    ) -> Result<Recording, CommandError> {
+        self.options.contract = Some(contract.clone());
+        let (soak_target, [mut signals, supervisor_signals]) = (self.soak_target, self.signals);
+        let command = command::repeat_command(args, load, contract);
+        let plan = Plan {
+            seed: load.seed,
+            profile: load.profile.clone(),
+            clients: load.clients,
+            seconds: load.seconds,
+            wait_s_max: args.max_wait,
+            prefix: soak_target.owned.as_ref().map_or_else(
+                || lookback_cases::run::Options::new().prefix,
+                |run| run.prefix.clone(),
+            ),
+            restart: args.restart_cmd.clone(),
+            header: Header {
+                version: VERSION,
+                lookback: Some(env!("CARGO_PKG_VERSION").to_owned()),
+                target: Some(soak_target.name.clone()),
+                seed: Some(load.seed),
+                contract: Some(contract.name.clone()),
+                command: Some(command.clone()),
+            },
+            file: args.history.clone(),
+        };
+        if args.at.endpoint.is_some() && !args.aws.aws {
+            print_diagnostic(&format!(
+                "every name of this run starts with {}",
+                plan.prefix
+            ));
+        }
+        let started = Instant::now();
+        let work = async {
+            let recorded = run_plan(&plan, &self.options, &soak_target, progress, &mut signals);
+            (recorded.await, started.elapsed().as_secs_f64())
+        };
+        let owned = Vec::from_iter(&soak_target.owned);
+        let (result, completion) = supervise(&owned, supervisor_signals, work).await;
+        let run = match result {
+            None => Err(Unrecorded::Abandoned),
+            Some((recorded, took_s)) => match inspect_service(&soak_target).await {
+                Err(why) => Err(Unrecorded::Clock(why)),
+                Ok(has_ended) => Ok(Run {
+                    recorded: recorded?,
+                    about: description(load, &soak_target),
+                    command,
+                    took_s,
+                    has_ended,
+                }),
+            },
+        };
+        Ok(Recording {
+            run,
+            completion,
+            soak_target,
+        })
+    }
+}
+
+/// Whether a started service has ended. The error says why its clock can no longer be trusted.
+async fn inspect_service(soak_target: &SoakTarget) -> Result<bool, String> {
+    let Some(instance) = &soak_target.instance else {
+        return Ok(false);
+    };
+    let has_ended = instance.has_ended();
+    if has_ended {
+        print_diagnostic(&format!(
+            "{} has ended. Its output ends with:\n{}",
+            soak_target.name,
+            instance.output_tail()
+        ));
+    }
+    let proved = instance.prove_clock_again().await;
+    proved.map(|_| has_ended).map_err(|why| why.to_string())
+}
+
+/// The run in one line.
+fn description(load: &LoadSettings, soak_target: &SoakTarget) -> String {
+    let about = format!(
+        "{}, seed {}: {} on {} for {} s{}",
+        soak_target.name,
+        load.seed,
+        counted(load.clients, "client"),
+        counted(load.profile.tables.len(), "table"),
+        load.seconds,
+        if load.faults { ", with faults" } else { "" }
+    );
+    let owned = soak_target.owned.as_ref();
+    Location::add_to_text(owned.and_then(|it| it.location.as_ref()), &about)
+}
+
+/// Runs the plan. The first signal, the end of a started service, or the expiry of the AWS credentials ends it early.
+async fn run_plan(
+    plan: &Plan,
+    options: &Options,
+    soak_target: &SoakTarget,
+    progress: &Progress,
+    signals: &mut Signals,
+) -> Result<Recorded, CommandError> {
+    let fault_proxy = soak_target
+        .fault_proxy
+        .as_ref()
+        .map(|(target, proxy)| (target.clone(), proxy));
+    let credentials_expired = async { Some(soak_target.owned.as_ref()?.until_expired().await) };
+    // Unless the run restarts the service, nothing does.
+    let instance = soak_target
+        .instance
+        .as_ref()
+        .filter(|_| options.restarts.is_none() && plan.restart.is_none());
+    let service_ended = async {
+        while !instance?.has_ended() {
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
+        Some(())
+    };
+    let stop = async {
+        tokio::select! {
+            () = signals.next() => {}
+            Some(()) = service_ended => {}
+            Some(_) = credentials_expired => {}
+        }
+    };
+    let soak_run = soak_with(
+        plan,
+        options,
+        soak_target.target.clone(),
+        fault_proxy,
+        progress,
+        stop,
+    );
+    soak_run
+        .await
+        .map_err(|error| CommandError(error.to_string()))
+}

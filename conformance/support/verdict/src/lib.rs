@@ -1,0 +1,32 @@
+//! The checker at the edge, for `history` and `soak`: reads histories and contracts, and prints verdicts.
+
+mod contract;
+#[doc(hidden)]
+pub mod file;
+#[doc(hidden)]
+pub mod run_summary;
+#[doc(hidden)]
+pub mod shown;
+
+use lookback_checker::history::{Header, Truncation};
+use lookback_checker::{Contract, Verdict};
+
+#[doc(hidden)]
+pub use contract::contract;
+use run_summary::RunSummary;
+
+/// A checked history: its verdict, with the metadata needed to report it.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct CheckedHistory {
+    /// The header of the history.
+    pub header: Header,
+    /// The contract that it was checked against.
+    pub contract: Contract,
+    /// The checker's verdict.
+    pub verdict: Verdict,
+    /// Where the file was truncated, if it was.
+    pub truncated: Option<Truncation>,
+    /// The history's faults and completeness. `None` in the report of `lookback soak`, which describes its run itself.
+    pub run_summary: Option<RunSummary>,
+}
