@@ -144,13 +144,13 @@ impl Session<'_> {
             s3_endpoint: None,
             ..self.args.at.clone()
         };
-        Service::connect(address, Default::default(), &target.prefix).await
+        Service::reference(address, &target.prefix).await
     }
 
     fn recovery_settings(&self, seed: u64, target: &Service) -> Result<Settings, CommandError> {
         let args = self.args;
         let mut settings =
-            args.recovery_settings(seed, target.has_movable_clock, Some(&target.prefix))?;
+            args.recovery_settings(seed, target.has_movable_clock(), Some(&target.prefix))?;
         settings.gate = self.expectations.gate(args.tier);
         settings.gate.judges_whole_programs |= args.update_expectations;
         settings.programs.has_situations =
@@ -307,6 +307,7 @@ impl Session<'_> {
             ));
         }
         let first = target
+            .setup
             .started
             .as_ref()
             .map(|(_, it)| it.prove_clock_again());
@@ -335,7 +336,7 @@ impl Session<'_> {
     ) -> Result<(Pair, Plan), CommandError> {
         let shares_movable_clock = [target, reference]
             .iter()
-            .any(|it| it.has_movable_clock && !it.is_in_process);
+            .any(|it| it.has_movable_clock() && !it.is_in_process());
         let pair = Pair {
             target: target.item_factory(),
             reference: reference.factory.clone(),
@@ -343,7 +344,7 @@ impl Session<'_> {
             matchers: Arc::new(matchers),
             // Programs of backups and restores are numbered from 1.
             prefix: format!("{}-0", target.prefix),
-            tears_down: !(target.is_in_process && reference.is_in_process),
+            tears_down: !(target.is_in_process() && reference.is_in_process()),
         };
         let plan = Plan {
             seed,
@@ -355,7 +356,7 @@ impl Session<'_> {
             keeps_going: self.args.keeps_going(),
             programs: Programs {
                 // Programs contain waits only if both clocks can be advanced.
-                gaps: target.has_movable_clock && reference.has_movable_clock,
+                gaps: target.has_movable_clock() && reference.has_movable_clock(),
                 ..Programs::default()
             },
         };
@@ -472,6 +473,5 @@ fn print_save_event(args: &ExploreArgs, event: Event<'_>) {
         Event::NotReproduced { cause, program, .. } => print(&format!(
             "\nprogram {program} does not show this again: {cause}\n"
         )),
-        _ => {}
     }
 }

@@ -1,17 +1,15 @@
-//! Code that `check`, `soak` and `explore` share on real DynamoDB: cost confirmation, the start of a run, and its location.
+//! Code that `check`, `soak` and `explore` share on real DynamoDB: cost confirmation, the command that cleans up, and the location.
 
 pub mod args;
 
 use std::fmt;
 
 use lookback_cases::aws::cost::Estimate;
-use lookback_cases::run::Options;
 use lookback_command::{CommandError, print, quote};
 use serde_json::json;
 
 use crate::aws::args::{AwsArgs, BudgetArgs};
 use crate::connection::At;
-use crate::owned::OwnedRun;
 
 /// Where a run on real DynamoDB took place. Each of its reports names it.
 pub struct Location {
@@ -127,17 +125,6 @@ pub fn sweep_command_with_connection(args: &AwsArgs, connection: &At, prefix: &s
         connection.endpoint.as_deref(),
         prefix,
     ) + &extra_options
-}
-
-/// Connects for a run of `lookback soak` or `lookback explore` on real DynamoDB.
-pub async fn start(args: &AwsArgs, connection: &At) -> Result<OwnedRun, CommandError> {
-    let (target, account) = crate::setup::connect_to_aws(args, connection, []).await?;
-    // The default options of a run hold a newly generated name prefix.
-    let prefix = Options::new().prefix;
-    let sweep = sweep_command_with_connection(args, connection, &prefix);
-    let mut run = OwnedRun::on_aws(target, &prefix, sweep).announced();
-    run.location = Some(Location::new(&connection.region, &account));
-    Ok(run)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Sets up the target of `lookback check`: an endpoint, AWS, the embedded server or the in-process model.
+//! Opens the service that the options name: AWS, a started process, an endpoint, the embedded server or the in-process model.
 
 use std::sync::Arc;
 
@@ -7,10 +7,10 @@ use lookback_cases::case::Need;
 use lookback_cases::target::endpoint::Endpoint;
 use lookback_cases::target::model::Model;
 use lookback_cases::target::{Description, Target, reference};
+use lookback_client::RateLimitedTarget;
 use lookback_client::account::describe_account;
 use lookback_client::connect::{ConnectError, connect_paced};
 use lookback_client::credentials::credentials;
-use lookback_client::{Identities, RateLimitedTarget};
 use lookback_command::CommandError;
 use lookback_launch::started::{Instance, Launcher};
 use lookback_reference::Settings;
@@ -18,11 +18,29 @@ use lookback_reference_server::ChoiceMode;
 use lookback_reference_server::server::Running;
 
 use crate::aws::args::AwsArgs;
+use crate::aws::{Location, sweep_command_with_connection};
 use crate::connection::At;
+use crate::owned::OwnedRun;
+
+/// What the options of a command say about its service. The first of `aws`, `start_cmd` and the endpoint that is given counts.
+pub struct Named<'a> {
+    pub aws: &'a AwsArgs,
+    pub start_cmd: Option<&'a str>,
+    pub at: &'a At,
+    /// What reports call an endpoint.
+    pub name: &'a str,
+    /// What the service is declared not to offer.
+    pub lacks: Vec<Need>,
+    /// The reference model, which is the service if no other is named.
+    pub model: Settings,
+    /// Whether each case gets a fresh model in this process, instead of the embedded server.
+    pub in_process: bool,
+}
 
 /// The target of a run.
 pub struct TargetSetup {
-    factory: Box<dyn Fn() -> Arc<dyn Target> + Send + Sync>,
+    /// Yields the target of one case or program.
+    pub factory: Arc<dyn Fn() -> Arc<dyn Target> + Send + Sync>,
     /// The target's name and capabilities.
     pub description: Description,
     /// Whether the target is the reference model, which must pass every case.
@@ -38,51 +56,62 @@ pub struct TargetSetup {
 }
 
 impl TargetSetup {
-    /// Connects to real DynamoDB.
+    /// Connects to the service, or starts it.
     ///
     /// # Errors
-    /// See [`connect_to_aws`].
-    pub async fn on_aws(
-        args: &AwsArgs,
-        connection: &At,
-        missing_capabilities: impl IntoIterator<Item = Need>,
-    ) -> Result<Self, CommandError> {
-        let (target, account_description) =
-            connect_to_aws(args, connection, missing_capabilities).await?;
-        let shared = target.clone();
+    /// It cannot be started, or does not respond.
+    pub async fn open(named: Named<'_>) -> Result<Self, CommandError> {
+        let Named { at, lacks, .. } = named;
+        if named.aws.aws {
+            let (target, account_description) = connect_to_aws(named.aws, at, lacks).await?;
+            return Ok(Self {
+                aws: Some(target.clone()),
+                account_description,
+                ..Self::on_target(target)
+            });
+        }
+        if let Some(command) = named.start_cmd {
+            let started = Launcher::start_first(command, at.connect_options(), lacks).await?;
+            return Ok(Self::on_started(started));
+        }
+        if let Some(url) = &at.endpoint {
+            let endpoint = at.connect(url, named.name).await?.without(lacks);
+            return Ok(Self::on_target(Arc::new(endpoint)));
+        }
+        let settings = named.model;
+        if named.in_process {
+            let factory = move || -> Arc<dyn Target> { Arc::new(Model::new(settings.clone())) };
+            let first = Self::on_target(factory());
+            return Ok(Self {
+                factory: Arc::new(factory),
+                is_reference: true,
+                ..first
+            });
+        }
+        let started = reference::start(settings, at.identities()).await;
+        let started = started.map_err(|error| CommandError(error.to_string()))?;
         Ok(Self {
-            description: target.describe().clone(),
-            factory: Box::new(move || shared.clone()),
-            is_reference: false,
-            aws: Some(target),
-            account_description,
-            embedded_server: None,
-            started: None,
+            is_reference: true,
+            embedded_server: Some(started.running),
+            ..Self::on_target(Arc::new(started.endpoint))
         })
-    }
-
-    /// Uses a service that is already connected.
-    pub fn on_endpoint(endpoint: Endpoint) -> Self {
-        Self::with_shared_endpoint(Arc::new(endpoint), false, None)
     }
 
     /// Uses a service that Lookback has started.
     pub fn on_started(started: (Launcher, Arc<Instance>)) -> Self {
-        let mut setup = Self::with_shared_endpoint(started.1.clone(), false, None);
+        let mut setup = Self::on_target(started.1.clone());
         // Its ports mean nothing after the run.
         setup.description.url = None;
         setup.started = Some(started);
         setup
     }
 
-    /// Gives each case a fresh model, which isolates it from the others.
-    pub fn in_process(settings: Settings) -> Self {
-        let factory = move || -> Arc<dyn Target> { Arc::new(Model::new(settings.clone())) };
-        let description = factory().describe().clone();
+    /// A setup in which all cases use the same target.
+    pub fn on_target(target: Arc<dyn Target>) -> Self {
         Self {
-            factory: Box::new(factory),
-            description,
-            is_reference: true,
+            description: target.describe().clone(),
+            factory: Arc::new(move || target.clone()),
+            is_reference: false,
             aws: None,
             embedded_server: None,
             started: None,
@@ -90,21 +119,21 @@ impl TargetSetup {
         }
     }
 
-    /// Starts the reference server.
-    ///
-    /// # Errors
-    /// The server cannot start.
-    pub async fn on_embedded_server(
-        settings: Settings,
-        identities: Identities,
-    ) -> Result<Self, CommandError> {
-        let started = reference::start(settings, identities).await;
-        let started = started.map_err(|error| CommandError(error.to_string()))?;
-        Ok(Self::with_shared_endpoint(
-            Arc::new(started.endpoint),
-            true,
-            Some(started.running),
-        ))
+    /// The guarded access of a run to a service that outlives it. `None` if the service ends with the run.
+    pub fn own(&self, args: &AwsArgs, at: &At, prefix: &str) -> Option<OwnedRun> {
+        let Some(target) = self.aws.clone() else {
+            return at
+                .endpoint
+                .as_ref()
+                .map(|_| OwnedRun::on_endpoint(self.target(), prefix, at));
+        };
+        let mut run = OwnedRun::on_aws(
+            target,
+            prefix,
+            sweep_command_with_connection(args, at, prefix),
+        );
+        run.location = Some(Location::new(&at.region, &self.account_description));
+        Some(run)
     }
 
     /// The target on which to run one test case: a fresh model with `--in-process`, otherwise the shared connection.
@@ -126,24 +155,6 @@ impl TargetSetup {
         match self.is_reference || is_proved {
             true => Ok(()),
             false => crate::owned::check_clock(self.target(), connection).await,
-        }
-    }
-
-    /// A setup in which all cases use the same endpoint.
-    fn with_shared_endpoint(
-        target: Arc<dyn Target>,
-        is_reference: bool,
-        embedded_server: Option<Running>,
-    ) -> Self {
-        let description = target.describe().clone();
-        Self {
-            factory: Box::new(move || target.clone()),
-            description,
-            is_reference,
-            aws: None,
-            embedded_server,
-            started: None,
-            account_description: String::new(),
         }
     }
 }

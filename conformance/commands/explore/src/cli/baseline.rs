@@ -39,7 +39,7 @@ impl Session<'_> {
         };
         let change = Service::open(args.start_cmd.as_deref(), args.at.clone(), args, seed);
         let (baseline, change) = tokio::try_join!(baseline, change)?;
-        if baseline.has_movable_clock != change.has_movable_clock {
+        if baseline.has_movable_clock() != change.has_movable_clock() {
             return Err(CommandError(
                 "only one build has a clock that moves, so they cannot run the same programs; add --lacks movable-clock"
                     .to_owned(),
@@ -135,8 +135,13 @@ impl Session<'_> {
             .entries(summary.programs > 0, focus != Focus::Recovery)
             .await;
         // No step is blamed for a crash in a clean-up.
-        let crashes =
-            |service: &Service| service.started.as_ref().map_or(0, |it| it.1.crash_count());
+        let crashes = |service: &Service| {
+            service
+                .setup
+                .started
+                .as_ref()
+                .map_or(0, |it| it.1.crash_count())
+        };
         if crashes(change) > 0 && crashes(baseline) == 0 {
             let title = format!(
                 "the change has crashed {}, and the baseline never",

@@ -12,7 +12,7 @@ use lookback_reference_server::ChoiceMode;
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Running, Server};
 use lookback_service::owned::{OwnedRun, check_clock};
-use lookback_service::{aws, setup};
+use lookback_service::setup::{self, Named, TargetSetup};
 use lookback_soak::faults::proxy::Proxy;
 
 use crate::LoadSettings;
@@ -46,44 +46,54 @@ impl SoakTarget {
         load: &LoadSettings,
         launcher: &mut Option<Launcher>,
     ) -> Result<Self, CommandError> {
-        if args.aws.aws {
-            if load.faults {
-                return Err(CommandError("a saved run with faults cannot be repeated with --aws; leave out --regressions".to_owned()));
-            }
-            let run = aws::start(&args.aws, &args.at).await?;
-            return Ok(Self {
-                target: run.target.clone(),
-                fault_proxy: None,
-                name: args.at.endpoint.clone().unwrap_or_else(|| "aws".to_owned()),
-                is_embedded: false,
-                owned: Some(run),
-                instance: None,
-                _embedded_server: None,
-            });
+        if args.aws.aws && load.faults {
+            return Err(CommandError(
+                "a saved run with faults cannot be repeated with --aws; leave out --regressions"
+                    .to_owned(),
+            ));
         }
-        let options = args.at.connect_options();
-        let mut instance = None;
         let lacks = UnsupportedCapabilities::declare(&args.lacks, &[]).map_err(CommandError)?;
-        if let Some(launcher) = launcher {
-            instance = Some(launcher.start().await?);
-        } else if let Some(command) = &args.start_cmd {
-            let first = Launcher::start_first(command, options.clone(), lacks.needs().collect());
-            (*launcher, instance) = Some(first.await?).unzip();
+        let (mut at, mut server) = (args.at.clone(), None);
+        let mut name = at.endpoint.clone().unwrap_or_else(|| "aws".to_owned());
+        if !args.aws.aws && args.start_cmd.is_none() && at.endpoint.is_none() {
+            at.endpoint = Some(server.insert(start_embedded_server(load).await?).url());
+            name = format!("reference ({})", mode_name(load.choices));
         }
-        let started = instance.as_ref().map(|it| it.describe());
-        let (url, server, name) = match started.map_or(&args.at.endpoint, |it| &it.url) {
-            Some(url) => (
-                url.clone(),
-                None,
-                started.map_or(url, |it| &it.name).clone(),
-            ),
+        let setup = match launcher.clone() {
+            Some(launcher) => {
+                let instance = launcher.start().await?;
+                TargetSetup::on_started((launcher, instance))
+            }
             None => {
-                let server = start_embedded_server(load).await?;
-                let name = format!("reference ({})", mode_name(load.choices));
-                (server.url(), Some(server), name)
+                TargetSetup::open(Named {
+                    aws: &args.aws,
+                    start_cmd: args.start_cmd.as_deref(),
+                    at: &at,
+                    name: &name,
+                    // The load leaves out the rest by itself.
+                    lacks: lacks.needs().filter(|_| args.start_cmd.is_some()).collect(),
+                    model: Default::default(),
+                    in_process: false,
+                })
+                .await?
             }
         };
-        let url = url.trim_end_matches('/').to_owned();
+        let (prefix, endpoint, options) =
+            (Options::new().prefix, setup.target(), at.connect_options());
+        // A request that the proxy delays, or that a restart cuts off, may create something after its call has ended.
+        let persistent = || {
+            args.persistent
+                .then(|| OwnedRun::on_endpoint(endpoint.clone(), &prefix, &at))
+        };
+        let owned = setup.own(&args.aws, &args.at, &prefix).or_else(persistent);
+        let owned = owned.map(|it| it.searching().announced());
+        let instance;
+        (*launcher, instance) = setup.started.unzip();
+        if instance.is_some() {
+            name.clone_from(&setup.description.name);
+        }
+        let url = endpoint.describe().url.as_deref().unwrap_or_default();
+        let url = url.trim_end_matches('/');
         let connect = async |url: &str, clock_url: Option<String>| match &instance {
             Some(instance) => instance.connect_through(url, clock_url).await,
             None => Ok(ConnectOptions {
@@ -93,11 +103,10 @@ impl SoakTarget {
             .connect(url, &name)
             .await?),
         };
-        let endpoint = connect(&url, options.clock_url.clone()).await?;
-        if server.is_none() {
+        if server.is_none() && !args.aws.aws {
             let lacks = lacks.needs().chain([Need::TwoAccounts, Need::TwoRegions]);
             let probed = Arc::new(
-                connect(&url, options.clock_url.clone())
+                connect(url, options.clock_url.clone())
                     .await?
                     .without(lacks),
             );
@@ -109,10 +118,11 @@ impl SoakTarget {
                     "--faults needs an http:// endpoint, but the endpoint is {url}"
                 )));
             }
-            let proxy = Proxy::start(&url, load.seed).await;
+            let proxy = Proxy::start(url, load.seed).await;
             let proxy = proxy.map_err(|error| CommandError(format!("--faults: {error}")))?;
             // Clock requests bypass the proxy, because their outcome must be certain.
-            let own_clock_url = endpoint
+            let direct = connect(url, options.clock_url.clone()).await?;
+            let own_clock_url = direct
                 .describe()
                 .movable_clock
                 .then(|| format!("{url}{}", clock::PATH));
@@ -123,17 +133,10 @@ impl SoakTarget {
         } else {
             None
         };
-        let endpoint: Arc<dyn Target> = match &instance {
-            Some(instance) => instance.clone(),
-            None => Arc::new(endpoint),
-        };
-        // A request that the proxy delays, or that a restart cuts off, may create something after its call has ended.
-        let own = || {
-            OwnedRun::on_endpoint(endpoint.clone(), &Options::new().prefix, &args.at).searching()
-        };
-        let owned = (args.at.endpoint.is_some() || args.persistent).then(own);
         Ok(Self {
-            target: owned.as_ref().map_or(endpoint, |it| it.target.clone()),
+            target: owned
+                .as_ref()
+                .map_or(endpoint.clone(), |it| it.target.clone()),
             fault_proxy,
             is_embedded: server.is_some(),
             name,

@@ -6,8 +6,7 @@ use std::sync::atomic::Ordering;
 use crate::cli::progress::Progress;
 use lookback_command::{CommandError, INTERRUPTED, Signals};
 use lookback_launch::no_tables::TableWatch;
-use lookback_service::aws::sweep_command_with_connection;
-use lookback_service::owned::{Completion, OwnedRun, supervise};
+use lookback_service::owned::{Completion, supervise};
 use lookback_service::setup::TargetSetup;
 
 use crate::aws::guard::{RunEnd, run_through};
@@ -42,20 +41,7 @@ pub async fn run_cases(
     watch: Watch<'_>,
     (signals, supervisor_signals): (Signals, Signals),
 ) -> Result<(Vec<CaseResult>, Completion), CommandError> {
-    let owned = match (&setup.aws, &args.at.endpoint) {
-        (Some(aws), _) => Some(OwnedRun::on_aws(
-            aws.clone(),
-            &options.prefix,
-            sweep_command_with_connection(&args.aws, &args.at, &options.prefix),
-        )),
-        (None, Some(_)) => Some(OwnedRun::on_endpoint(
-            setup.target(),
-            &options.prefix,
-            &args.at,
-        )),
-        // The service ends with the run.
-        (None, None) => None,
-    };
+    let owned = setup.own(&args.aws, &args.at, &options.prefix);
     let owned = owned.map(|it| it.resuming(options.keeper.clone()).announced());
     let guarded = owned
         .as_ref()

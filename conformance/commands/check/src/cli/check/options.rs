@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use lookback_command::{CommandError, counted};
-use lookback_launch::started::Launcher;
 use lookback_reference::Settings;
 use lookback_reference_server::ChoiceMode;
 use lookback_service::aws::Location;
-use lookback_service::setup::{TargetSetup, model_settings};
+use lookback_service::setup::{Named, TargetSetup, model_settings};
 
 use super::case_files::CaseFile;
 use super::output::Output;
@@ -214,31 +213,20 @@ impl CheckArgs {
         &self,
         missing_capabilities: impl IntoIterator<Item = Need>,
     ) -> Result<TargetSetup, CommandError> {
-        if self.aws.aws {
-            return TargetSetup::on_aws(&self.aws, &self.at, missing_capabilities).await;
+        let mut setup = TargetSetup::open(Named {
+            aws: &self.aws,
+            start_cmd: self.start_cmd.as_deref(),
+            at: &self.at,
+            name: self.target.as_deref().unwrap_or("endpoint"),
+            lacks: missing_capabilities.into_iter().collect(),
+            model: self.model_settings(),
+            in_process: self.in_process,
+        })
+        .await?;
+        if let Some((launcher, first)) = setup.started.as_mut().filter(|_| self.persistent) {
+            launcher.expect_persistence(first);
         }
-        if let Some(command) = &self.start_cmd {
-            let lacks = missing_capabilities.into_iter().collect();
-            let (mut launcher, first) =
-                Launcher::start_first(command, self.at.connect_options(), lacks).await?;
-            if self.persistent {
-                launcher.expect_persistence(&first);
-            }
-            return Ok(TargetSetup::on_started((launcher, first)));
-        }
-        match &self.at.endpoint {
-            Some(url) => {
-                let name = self.target.as_deref().unwrap_or("endpoint");
-                let endpoint = self.at.connect(url, name).await?;
-                Ok(TargetSetup::on_endpoint(
-                    endpoint.without(missing_capabilities),
-                ))
-            }
-            None if self.in_process => Ok(TargetSetup::in_process(self.model_settings())),
-            None => {
-                TargetSetup::on_embedded_server(self.model_settings(), self.at.identities()).await
-            }
-        }
+        Ok(setup)
     }
 
     pub(super) fn model_settings(&self) -> Settings {
