@@ -54,13 +54,13 @@ def claims() -> Iterator[tuple[Part, str]]:
     """Yield each part that another test runs, with that test."""
     followed = [it for it in blocks("ci") for step in ci_guide() if step.start() <= it.start < step.end()]
     tried = [it for it in blocks("drill") if "Try it" in it.section and it.language in ("sh", "text")]
-    first_check = [it for it in _parts(blocks("README")) if it.text.startswith("lookback check")][:1]
+    first_check = [it for it in _parts(blocks("README")) if it.text.startswith("cargo run -- check")]
     applied = [it for it in _parts(blocks("server")) if re.match("HTTP_PROXY=.* tofu apply", it.text)]
     for test, reading, parts in [
         ("conformance/packages/readme.py", "readers.readme_commands()", list(readme_commands())),
         ("conformance/packages/readme.py", "readers.readme_tests()", _parts(readme_tests())),
         ("conformance/packages/readme.py", "readers.readme_first_result()", _parts([readme_first_result()])),
-        ("conformance/packages/test", """grep -m 1 '^lookback check' "$ROOT/README.md\"""", first_check),
+        ("conformance/packages/test", """grep -m 1 '^cargo run -- check' "$ROOT/README.md\"""", first_check),
         ("conformance/packages/guide.py", "readers.recovery_guide()", _parts(recovery_guide())),
         ("conformance/tests/clients/gate_guide.py", "readers.ci_guide()", _parts(followed)),
         (

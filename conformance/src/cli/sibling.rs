@@ -84,7 +84,8 @@ fn with_original_argv0(process: Command) -> Command {
 fn cargo_run(root: &Path) -> Command {
     let mut cargo = Command::new("cargo");
     cargo
-        .args(["run", "--quiet", "--release", "--bin", PROGRAM])
+        .args(["run", "--quiet", "--bin", PROGRAM])
+        .args(lookback_command::IS_OPTIMISED.then_some("--release"))
         .arg("--manifest-path")
         .arg(root.join("Cargo.toml"))
         .arg("--")

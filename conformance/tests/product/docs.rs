@@ -142,7 +142,7 @@ fn the_crates_with_debug_assertions_are_tested_with_them() {
     }
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let manifest = std::fs::read_to_string(root.join("Cargo.toml")).unwrap();
-    let (_, overrides) = manifest.split_once("[profile.test.package]").unwrap();
+    let (_, overrides) = manifest.split_once("[profile.dev.package]").unwrap();
     let overrides = overrides.split("\n\n").next().unwrap();
     let library = regex::Regex::new(r#"(?m)^(\S+) = \{ path = "(.*?)""#).unwrap();
     let with_assertions = library
@@ -155,6 +155,40 @@ fn the_crates_with_debug_assertions_are_tested_with_them() {
     assert_eq!(
         BTreeSet::from_iter(with_assertions.map(|it| it[1].to_owned())),
         BTreeSet::from_iter(listed)
+    );
+}
+
+/// Another feature of one dependency would compile it again, and with it everything above it.
+#[test]
+fn cargo_test_reuses_the_dependencies_of_cargo_run() {
+    let tree = |options: &str| {
+        let mut cargo = std::process::Command::new(env!("CARGO"));
+        cargo.args(
+            "tree --frozen --prefix none --format {p}|{f}"
+                .split(' ')
+                .chain(options.split(' ')),
+        );
+        let output = cargo
+            .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."))
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let text = String::from_utf8(output.stdout)
+            .unwrap()
+            .replace(" (*)", "");
+        BTreeSet::from_iter(text.lines().map(str::to_owned))
+    };
+    let package = |line: &str| line.split('|').next().unwrap().to_owned();
+    let program = tree("--edges normal --package lookback-conformance");
+    let program = BTreeSet::from_iter(program.iter().map(|it| package(it)));
+    let (of_run, of_tests) = (tree("--edges normal"), tree("--edges normal,dev"));
+    let changed = of_run.difference(&of_tests).map(|it| package(it));
+    // `explore --sdk` is worth a second build of that crate: the SDK takes minutes.
+    let changed = changed.filter(|it| program.contains(it) && !it.starts_with("lookback-explore "));
+    assert_eq!(
+        Vec::from_iter(changed),
+        [""; 0],
+        "turn their features on in conformance/tests/fuzz/Cargo.toml"
     );
 }
 

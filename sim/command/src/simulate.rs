@@ -110,7 +110,9 @@ const PLANTED_BUG_SEED_COUNT: u64 = 100;
 /// # Errors
 /// The options or files are invalid.
 fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
+    const SLOWER: &str = "a simulation takes many times as long";
     if args.mutants {
+        lookback_command::note_if_unoptimised(SLOWER);
         return planted_bugs::run(args);
     }
     if let Some(path) = &args.plan {
@@ -139,7 +141,10 @@ fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     let has_regression = folder.map_or(Ok(false), regressions::replay)?;
     let status = match args.seed {
         Some(seed) => single_run::run(args, plan(&config, seed)?)?,
-        None => campaign::run(args, config)?,
+        None => {
+            lookback_command::note_if_unoptimised(SLOWER);
+            campaign::run(args, config)?
+        }
     };
     // Last, because the end of a log is what a failed job shows.
     if has_regression && status == 0 {

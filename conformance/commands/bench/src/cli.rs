@@ -121,6 +121,9 @@ fn read_report(path: &Path) -> Result<Outcome, CommandError> {
 
 /// Runs the comparison. `None` if it is interrupted.
 async fn run_benchmark(args: &BenchArgs) -> Result<Option<Outcome>, CommandError> {
+    lookback_command::note_if_unoptimised(
+        "the load generator and the reference server are slow, and the figures mislead",
+    );
     let (mut signals, supervisor_signals) = (listen()?, listen()?);
     let plan = Plan {
         limit: Duration::from_secs_f64(args.minutes * 60.0),

@@ -38,5 +38,7 @@ pub use process_group::{GroupSignal, ProcessGroup};
 pub use replace::{discard, replace};
 pub use sanitise::{print_diagnostic, sanitised};
 pub use shard::Shard;
+#[doc(hidden)]
+pub use shell::{IS_OPTIMISED, note_if_unoptimised};
 pub use shell::{program, quote, relative};
 pub use signals::{Signals, listen};

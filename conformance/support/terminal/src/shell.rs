@@ -13,12 +13,29 @@ pub fn quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
+/// Whether this program was built by `--release` or for a package.
+#[doc(hidden)]
+pub const IS_OPTIMISED: bool = option_env!("LOOKBACK_UNOPTIMISED").is_none();
+
+/// Says in one line what a command suffers from a build without optimisation, if this is one.
+#[doc(hidden)]
+pub fn note_if_unoptimised(consequence: &str) {
+    if !IS_OPTIMISED {
+        crate::print_diagnostic(&format!(
+            "note: this build is not optimised, so {consequence}; use `cargo run --release`"
+        ));
+    }
+}
+
 /// The command that starts this program, for use in suggested command lines.
 pub fn program() -> String {
     let path = std::env::args().next().unwrap_or_default();
     let is_in_cargo_target_dir = path.contains("/release/") || path.contains("/debug/");
     if is_in_cargo_target_dir && std::env::var_os("CARGO").is_some() {
-        "cargo run --release --".to_owned()
+        format!(
+            "cargo run{} --",
+            if IS_OPTIMISED { " --release" } else { "" }
+        )
     } else if path.is_empty() {
         "lookback".to_owned()
     } else {
