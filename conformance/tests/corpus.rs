@@ -368,9 +368,12 @@ fn a_case_without_a_clause_is_rejected() {
     assert!(error.unwrap_err().to_string().contains("cites no clause"));
 }
 
+/// With a case that no emulator has run, too: its author needs none.
 #[test]
 fn the_documented_emulator_tables_match_the_expectation_files() {
-    let (source, corpus) = (source(), corpus());
+    let (source, mut corpus) = (source(), corpus());
+    let new = r#"{"title": "t", "clauses": ["WIRE-001"], "steps": [{"call": "ListTables"}]}"#;
+    corpus.cases.extend(corpus_with_case(new).cases);
     let names = Expectations::names(&source).unwrap();
     let columns: Vec<Column> = names
         .iter()

@@ -187,7 +187,11 @@ impl Expectations {
     /// Whether the file shows that a case which it does not list was not measured.
     #[doc(hidden)]
     pub fn lacks_verdict_of(&self, id: &str) -> bool {
-        !self.ran.is_empty() && !self.ran.contains_key(id) && !self.expectations.contains_key(id)
+        let is_unknown = match self.ran.is_empty() {
+            true => self.age_of(id) == Age::NoEntry,
+            false => !self.ran.contains_key(id),
+        };
+        is_unknown && !self.expectations.contains_key(id)
     }
 
     /// Begins an update with this catalogue. The first update notes all its cases, so that a run of a few cases does not make
