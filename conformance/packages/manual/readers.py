@@ -7,6 +7,8 @@ from .pages import PAGES, Block, Part, block, blocks, require, source
 
 # The sentence of docs/ci.md after which the fix is undone.
 UNDO = "Take your line out again"
+# The example of docs/recovery.md that needs OpenTofu.
+PLAN_TEST = "# test_plan.py"
 
 
 def readme_commands() -> Iterator[Part]:
@@ -32,7 +34,7 @@ def readme_first_result() -> Block:
 
 def recovery_guide() -> Iterator[Block]:
     """Yield the files, tests, rehearsals and outputs of docs/recovery.md. A rehearsal is run for an output."""
-    every = blocks("recovery")
+    every = [it for it in blocks("recovery") if not it.text.startswith(PLAN_TEST)]
     for it, following in zip(every, [*(it.language for it in every[1:]), ""], strict=True):
         is_rehearsal = it.text.startswith("lookback") and following == "text"
         is_command = it.language == "sh" and len(it.parts) == 1
@@ -73,6 +75,7 @@ def claims() -> Iterator[tuple[Part, str]]:
             """grep -m 1 '^HTTP_PROXY=.* tofu apply' "$ROOT/docs/server.md\"""",
             applied[:1],
         ),
+        ("conformance/tests/clients/opentofu.sh", f"/^{PLAN_TEST}/", _parts([block("recovery", PLAN_TEST)])),
     ]:
         require(reading in source(test), f"{test} no longer reads its page by: {reading}")
         starters = source(".ci/run") + source("conformance/packages/test")

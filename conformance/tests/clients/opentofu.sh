@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # OpenTofu with the AWS provider against the reference server: applies opentofu/*.tf in two stages, requires an empty plan
-# after each, and destroys everything.
+# after each, and destroys everything. Then the same for opentofu/plan/, and the test of that plan in docs/recovery.md.
 #
 #   conformance/tests/clients/opentofu.sh
 #
@@ -62,6 +62,22 @@ END
 was_called TagResource || die "the provider did not tag the restored table"
 tofu plan -detailed-exitcode || die "the last plan is not empty"
 tofu destroy -auto-approve
+
+say "A backup plan"
+rm "$WORK"/*.tf "$WORK/terraform.tfvars"
+cp "$ROOT/conformance/tests/clients/opentofu/plan/plan.tf" "$WORK"
+tofu apply -auto-approve
+# The vaults then hold points, which have to be deleted with them.
+curl -sS --fail "$ENDPOINT/_lookback/clock" -d '{"advance_s": 172800}' >/dev/null
+tofu plan -detailed-exitcode || die "the plan of the backup plan is not empty"
+tofu destroy -auto-approve
+
+say "Forty days of it, by the test of docs/recovery.md"
+install_clients
+awk '/^```/ { on = 0 } /^# test_plan.py/ { on = 1 } on' "$ROOT/docs/recovery.md" >"$WORK/test_plan.py"
+(cd "$WORK" && env -i HOME="$WORK" PATH="$(dirname "$BINARY"):$TOFU/bin:/usr/bin:/bin" HTTPS_PROXY="$ENDPOINT" TF_INPUT=0 \
+  AWS_EC2_METADATA_DISABLED=true PYTHONPATH="$ROOT/conformance/packages/python/src" \
+  "$CLIENTS/bin/python" -B -m pytest -q -p lookback_dynamodb.plugin test_plan.py)
 
 stop_server
 say "OpenTofu applied, planned no change and destroyed"

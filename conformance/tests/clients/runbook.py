@@ -59,7 +59,7 @@ def call_what_is_not_served() -> None:
     for service, method, name in [
         ("dynamodb", "list_global_tables", "ListGlobalTables"),
         ("dynamodbstreams", "list_streams", "ListStreams of DynamoDB Streams"),
-        ("backup", "list_backup_plans", "/backup/plans"),
+        ("backup", "list_restore_testing_plans", "/restore-testing/plans"),
         ("cloudwatch", "describe_alarms", "DescribeAlarms"),
         ("ec2", "describe_regions", "DescribeRegions of ec2"),
         ("kms", "list_keys", "ListKeys of kms"),

@@ -1,11 +1,11 @@
-//! AWS Backup for tables: vaults, recovery points, and the jobs that create, copy and restore them.
+//! AWS Backup for tables: vaults, recovery points, the jobs that create, copy and restore them, and the plans that start jobs.
 //!
 //! A recovery point pins a snapshot of its table's items, as a backup of DynamoDB does, and a copy pins the same one. A
 //! job gets its times when it is accepted, and its status follows from them. What it does at those times is an `event`,
 //! which runs when the model's clock passes it. DynamoDB's rules know nothing of this module.
 //!
-//! Points are those of *advanced DynamoDB backup*. Roles are not checked, tags are not kept, and all accounts count as
-//! one organization. "Rule N" cites `corpus/aws-backup.md`.
+//! Points are those of *advanced DynamoDB backup*. Roles are not checked, and all accounts count as one
+//! organization. "Rule N" cites `corpus/aws-backup.md`.
 
 mod backup_job;
 mod choices;
@@ -13,13 +13,21 @@ mod content;
 mod copy_job;
 mod error;
 mod event;
+mod firing;
 mod input;
 mod job;
 mod lifecycle;
+mod lock;
 mod page;
+mod plan;
 mod point;
 mod policy;
 mod restore_job;
+mod rule;
+mod schedule;
+mod selection;
+mod settings;
+mod tags;
 mod vault;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,7 +54,7 @@ const REMARKS_MAX: usize = 5;
 
 type Handler = fn(&mut Service, &Call<'_>, &Input) -> Result<Value, Error>;
 
-const OPERATIONS: [(&str, Handler); 19] = [
+const OPERATIONS: [(&str, Handler); 39] = [
     ("CreateBackupVault", vault::create),
     ("DescribeBackupVault", vault::describe),
     ("DeleteBackupVault", vault::delete),
@@ -66,6 +74,26 @@ const OPERATIONS: [(&str, Handler); 19] = [
     ("DescribeRestoreJob", restore_job::describe),
     ("ListRestoreJobs", restore_job::list),
     ("PutRestoreValidationResult", restore_job::put_validation),
+    ("GetBackupVaultAccessPolicy", vault::get_policy),
+    ("DeleteBackupVaultAccessPolicy", vault::delete_policy),
+    ("PutBackupVaultLockConfiguration", lock::put),
+    ("DeleteBackupVaultLockConfiguration", lock::delete),
+    ("ListCopyJobs", copy_job::list),
+    ("GetRestoreJobMetadata", restore_job::metadata),
+    ("CreateBackupPlan", plan::create),
+    ("UpdateBackupPlan", plan::update),
+    ("GetBackupPlan", plan::get),
+    ("DeleteBackupPlan", plan::delete),
+    ("ListBackupPlans", plan::list),
+    ("CreateBackupSelection", selection::create),
+    ("GetBackupSelection", selection::get),
+    ("DeleteBackupSelection", selection::delete),
+    ("ListBackupSelections", selection::list),
+    ("TagResource", tags::add),
+    ("UntagResource", tags::remove),
+    ("ListTags", tags::list),
+    ("DescribeRegionSettings", settings::describe),
+    ("UpdateRegionSettings", settings::update),
 ];
 
 /// The state of AWS Backup in every account and region.
@@ -77,7 +105,7 @@ pub(crate) struct AwsBackup {
     remarks: Vec<String>,
 }
 
-/// What one account has in one region. Vaults go by their names, points by their ARNs, and jobs by their ids.
+/// What one account has in one region. Vaults go by their names, points by their ARNs, and jobs and plans by their ids.
 #[derive(Debug, Default)]
 struct Holdings {
     vaults: BTreeMap<String, vault::Vault>,
@@ -85,6 +113,12 @@ struct Holdings {
     backup_jobs: BTreeMap<String, backup_job::BackupJob>,
     copy_jobs: BTreeMap<String, copy_job::CopyJob>,
     restore_jobs: BTreeMap<String, restore_job::RestoreJob>,
+    plans: BTreeMap<String, plan::Plan>,
+    settings: settings::Settings,
+    /// The ids of the backup jobs whose end is still to come, by the ARN of their table.
+    unfinished_backups: BTreeMap<String, Vec<String>>,
+    /// The ids of the jobs of plans, by the time after which they are forgotten and their serial numbers.
+    scheduled_jobs: BTreeMap<(i64, u64), String>,
     /// The request that started a job and its response, by the operation and the IdempotencyToken.
     tokens: BTreeMap<(&'static str, String), (Input, Value)>,
 }
@@ -152,7 +186,8 @@ impl Service {
             let found = OPERATIONS.into_iter().find(|(name, _)| *name == operation);
             let (name, handler) = found.ok_or_else(|| Error::not_served(operation))?;
             let input = Input::parse(body)?;
-            let call = self.begin_call(now_us, caller, name)?;
+            // Under its own name, TagResource would share the rate limit of DynamoDB's.
+            let call = self.begin_call(now_us, caller, TARGET_PREFIX)?;
             match name.starts_with("Start") {
                 true => job::start_once(self, &call, name, input, handler),
                 false => handler(self, &call, &input),

@@ -4,6 +4,7 @@
 //! members, and `__type` in an error. So guards, retries, faults and the model need no second form. A client translates just
 //! before it sends, and the reference server as soon as it has received. "Rule N" cites `corpus/aws-backup.md`.
 
+use lookback_protocol::wire::OPERATION_NAMES;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde_json::{Map, Value};
 
@@ -26,7 +27,7 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
 
 /// The operation, its method and its path. A segment that begins with a capital stands for that member.
 #[rustfmt::skip]
-const ROUTES: [(&str, &str, &str); 19] = [
+const ROUTES: [(&str, &str, &str); 39] = [
     ("CreateBackupVault", "PUT", "/backup-vaults/BackupVaultName"),
     ("DescribeBackupVault", "GET", "/backup-vaults/BackupVaultName"),
     ("DeleteBackupVault", "DELETE", "/backup-vaults/BackupVaultName"),
@@ -46,15 +47,41 @@ const ROUTES: [(&str, &str, &str); 19] = [
     ("DescribeRestoreJob", "GET", "/restore-jobs/RestoreJobId"),
     ("ListRestoreJobs", "GET", "/restore-jobs/"),
     ("PutRestoreValidationResult", "PUT", "/restore-jobs/RestoreJobId/validations"),
+    ("GetBackupVaultAccessPolicy", "GET", "/backup-vaults/BackupVaultName/access-policy"),
+    ("DeleteBackupVaultAccessPolicy", "DELETE", "/backup-vaults/BackupVaultName/access-policy"),
+    ("PutBackupVaultLockConfiguration", "PUT", "/backup-vaults/BackupVaultName/vault-lock"),
+    ("DeleteBackupVaultLockConfiguration", "DELETE", "/backup-vaults/BackupVaultName/vault-lock"),
+    ("ListCopyJobs", "GET", "/copy-jobs/"),
+    ("GetRestoreJobMetadata", "GET", "/restore-jobs/RestoreJobId/metadata"),
+    ("CreateBackupPlan", "PUT", "/backup/plans/"),
+    ("UpdateBackupPlan", "POST", "/backup/plans/BackupPlanId"),
+    ("GetBackupPlan", "GET", "/backup/plans/BackupPlanId/"),
+    ("DeleteBackupPlan", "DELETE", "/backup/plans/BackupPlanId"),
+    ("ListBackupPlans", "GET", "/backup/plans/"),
+    ("CreateBackupSelection", "PUT", "/backup/plans/BackupPlanId/selections/"),
+    ("GetBackupSelection", "GET", "/backup/plans/BackupPlanId/selections/SelectionId"),
+    ("DeleteBackupSelection", "DELETE", "/backup/plans/BackupPlanId/selections/SelectionId"),
+    ("ListBackupSelections", "GET", "/backup/plans/BackupPlanId/selections/"),
+    ("TagResource", "POST", "/tags/ResourceArn"),
+    ("UntagResource", "POST", "/untag/ResourceArn"),
+    ("ListTags", "GET", "/tags/ResourceArn/"),
+    ("DescribeRegionSettings", "GET", "/account-settings"),
+    ("UpdateRegionSettings", "PUT", "/account-settings"),
 ];
 
 /// The members of a query that are no filter. The name of a filter has `By` before that of its parameter.
-const PLAIN_MEMBERS: [&str; 4] = [
+const PLAIN_MEMBERS: [&str; 5] = [
+    "VersionId",
     "NextToken",
     "MaxResults",
     "BackupVaultAccountId",
     "ManagedByAWSBackupOnly",
 ];
+
+/// The other methods have their members in the query.
+fn has_body(method: &str) -> bool {
+    matches!(method, "PUT" | "POST")
+}
 
 fn is_member(segment: &str) -> bool {
     segment.starts_with(|it: char| it.is_ascii_uppercase())
@@ -70,9 +97,13 @@ fn with_first_letter(name: &str, change: fn(&str) -> String) -> String {
     change(first) + rest
 }
 
-/// Whether this is one of the operations of AWS Backup that Lookback knows.
-pub fn is_operation(name: &str) -> bool {
+fn has_route(name: &str) -> bool {
     ROUTES.iter().any(|it| it.0 == name)
+}
+
+/// Whether this name alone means an operation of AWS Backup that Lookback knows. TagResource, say, is DynamoDB's too.
+pub fn is_operation(name: &str) -> bool {
+    has_route(name) && !OPERATION_NAMES.contains(&name)
 }
 
 /// A request for an operation of AWS Backup.
@@ -87,7 +118,7 @@ pub fn request(operation: &str, body: &Value) -> Request {
 pub(crate) fn operation(request: &Request) -> Option<&str> {
     let is_plain = request.headers.is_empty() && request.method.is_none() && request.path.is_none();
     let operation = request.target.as_deref()?.strip_prefix(TARGET_PREFIX);
-    operation.filter(|it| is_plain && is_operation(it))
+    operation.filter(|it| is_plain && has_route(it))
 }
 
 /// The HTTP form of a [`request`]. `None` for any other.
@@ -106,7 +137,7 @@ pub fn to_http(request: &Request) -> Option<Request> {
         false => segment.to_owned(),
     });
     let (mut path, mut body) = (Vec::from_iter(filled).join("/"), Vec::new());
-    if method == "PUT" {
+    if has_body(method) {
         body = Value::from(members).to_string().into_bytes();
     } else {
         for (number, (member, value)) in members.iter().enumerate() {
@@ -147,7 +178,7 @@ pub fn from_http(
     };
     let (operation, _, template) = ROUTES.into_iter().find(|it| it.1 == method && fits(it.2))?;
     let mut members = Map::new();
-    if method != "PUT" {
+    if !has_body(method) {
         for (name, value) in url::form_urlencoded::parse(query.as_bytes()) {
             let name = with_first_letter(&name, str::to_ascii_uppercase);
             let prefix = if PLAIN_MEMBERS.contains(&name.as_str()) {

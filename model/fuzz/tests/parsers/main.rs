@@ -17,6 +17,7 @@ mod numbers;
 mod printer;
 mod records;
 mod requests;
+mod schedules;
 
 use bolero::check;
 
@@ -53,4 +54,9 @@ fn records() {
 #[test]
 fn requests() {
     check!().with_iterations(0).for_each(requests::check);
+}
+
+#[test]
+fn schedules() {
+    check!().with_iterations(0).for_each(schedules::check);
 }

@@ -75,6 +75,11 @@ impl Choices {
         self.choose("job rules: rejection", serial, 1, 1, (0, 1)) == 1
     }
 
+    /// Whether a rule fires an hour later where daylight saving skips its time, instead of not at all (rule 47).
+    pub(super) fn fires_in_gap(&self, serial: u64) -> bool {
+        self.choose("job rules: gap", serial, 1, 1, (0, 1)) == 1
+    }
+
     /// Whether a restore that names no key keeps the table's, instead of taking the one that AWS owns (rule 37).
     pub(super) fn restore_keeps_key(&self, serial: u64) -> bool {
         self.choose("job rules: key", serial, 1, 1, (0, 1)) == 1

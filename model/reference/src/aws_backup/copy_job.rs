@@ -1,12 +1,13 @@
-//! Copy jobs, within an account and a region or across them (rules 43 to 46, 57 and 58).
+//! Copy jobs, within an account and a region or across them (rules 43 to 46, 52, 57 and 58).
 
 use serde_json::{Value, json};
 
 use super::error::Error;
 use super::event::Step;
 use super::input::Input;
-use super::job::{Ending, Run};
+use super::job::{Ending, LISTED_US, Run};
 use super::lifecycle::Lifecycle;
+use super::page::Page;
 use super::point::{self, Origin, point_arn};
 use super::vault::{checked_name, vault_arn};
 use super::{joined, time};
@@ -22,13 +23,36 @@ pub(super) struct CopyJob {
     pub run: Run,
     source_arn: String,
     origin: Origin,
-    /// The owner and the name of the destination vault.
-    destination: (Caller, String),
+    destination: Destination,
     point_arn: String,
     lifecycle: Lifecycle,
+    /// The backup job of a plan that it follows.
+    backup_job_id: Option<String>,
 }
 
-fn parse_vault_arn(arn: &str) -> Result<(Caller, String), Error> {
+/// The owner and the name of a vault.
+type Destination = (Caller, String);
+
+/// Where a call or a rule of a plan wants a copy, and for how long.
+#[derive(Debug)]
+pub(super) struct CopyAction {
+    destination: Destination,
+    lifecycle: Option<Lifecycle>,
+}
+
+impl CopyAction {
+    pub fn parse(input: &Input) -> Result<Self, Error> {
+        let destination = input.optional_text("DestinationBackupVaultArn")?;
+        Ok(Self {
+            destination: parse_vault_arn(
+                destination.ok_or_else(|| Error::null("Backup Vault ARN"))?,
+            )?,
+            lifecycle: Lifecycle::of(input)?,
+        })
+    }
+}
+
+fn parse_vault_arn(arn: &str) -> Result<Destination, Error> {
     if let ["arn", _, "backup", region, account, "backup-vault", name] =
         *Vec::from_iter(arn.split(':'))
         && Caller::account_of(account) == account
@@ -42,87 +66,149 @@ fn parse_vault_arn(arn: &str) -> Result<(Caller, String), Error> {
 }
 
 pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
-    let role = input.text("IamRoleArn")?;
-    let destination = input.optional_text("DestinationBackupVaultArn")?;
-    let destination = parse_vault_arn(destination.ok_or_else(|| Error::null("Backup Vault ARN"))?)?;
+    let (role, action) = (input.text("IamRoleArn")?, CopyAction::parse(input)?);
     if !input.text("RecoveryPointArn")?.starts_with("arn:") {
         return Err(Error::invalid_value("Invalid recovery point ARN"));
     }
     let source = point::existing(service, call, input, "SourceBackupVaultName")?;
-    let lifecycle = source.lifecycle.of_copy(Lifecycle::of(input)?);
-    let is_cold = source.is_cold(call.now_us);
-    let origin = Origin {
-        source_vault_arn: Some(vault_arn(call.caller, &source.vault)),
-        ..source.origin.clone()
-    };
-    let source_arn = source.arn.clone();
+    let (source_arn, is_cold) = (source.arn.clone(), source.is_cold(call.now_us));
+    let has_quota = service.throttling() == Throttling::Documented;
     let jobs = service.aws_backup.of(call.caller).copy_jobs.values();
-    let running = jobs.filter(|it| !it.run.has_ended(call.now_us)).count();
-    if running >= RUNNING_COPIES_MAX && service.throttling() == Throttling::Documented {
+    if has_quota && jobs.filter(|it| !it.run.has_ended(call.now_us)).count() >= RUNNING_COPIES_MAX {
         let message = format!("Only {RUNNING_COPIES_MAX} copies of tables can run at a time");
         return Err(Error::limit_exceeded(message));
     }
-    let serial = service.next_serial();
-    let start_us = call.now_us + service.choices.job_wait_us(serial, false);
-    let times_us = (start_us, start_us + service.choices.job_run_us(serial));
-    let mut run = Run::new(service, call, serial, (role, &origin.table_arn), times_us);
+    let job = CopyJob::new(service, call, role, &source_arn, &action);
+    let mut job = job.ok_or_else(|| Error::not_found("recovery point"))?;
     if is_cold {
         let message = "A recovery point in cold storage cannot be copied";
-        match service.choices.rejects_at_once(serial) {
+        match service.choices.rejects_at_once(job.run.serial) {
             true => return Err(Error::invalid_request(message)),
-            false => run.fail(start_us, Ending::invalid(message)),
+            false => job.run.fail(job.run.start_us, Ending::invalid(message)),
         }
     }
-    if let Some(content) = point::share_content(service, call, &source_arn) {
-        run.hold(content);
-    }
-    run.schedule(service, call, Step::EndCopy, run.end_us);
     let output =
-        json!({ "CopyJobId": run.id, "CreationDate": time(call.now_us), "IsParent": false });
-    let job = CopyJob {
-        run,
-        source_arn,
-        origin,
-        point_arn: point_arn(service, &destination.0, serial),
-        destination,
-        lifecycle,
-    };
-    let jobs = &mut service.aws_backup.of(call.caller).copy_jobs;
-    jobs.insert(job.run.id.clone(), job);
+        json!({ "CopyJobId": job.run.id, "CreationDate": time(call.now_us), "IsParent": false });
+    job.accept(service, call);
     Ok(output)
 }
 
-/// Stores the copy, if the destination vault exists and takes it. Nothing has checked that so far (rule 46).
+/// Starts a copy of the point that a plan's backup job has just stored.
+pub(super) fn follow(
+    service: &mut Service,
+    call: &Call<'_>,
+    backup: &Run,
+    point_arn: &str,
+    action: &CopyAction,
+) {
+    if let Some(mut job) = CopyJob::new(service, call, &backup.role, point_arn, action) {
+        job.backup_job_id = Some(backup.id.clone());
+        job.run.created_by.clone_from(&backup.created_by);
+        job.accept(service, call);
+    }
+}
+
+impl CopyJob {
+    /// `None` if the caller has no such point.
+    fn new(
+        service: &mut Service,
+        call: &Call<'_>,
+        role: &str,
+        source_arn: &str,
+        action: &CopyAction,
+    ) -> Option<Self> {
+        let source = service.aws_backup.of(call.caller).points.get(source_arn)?;
+        let lifecycle = source.lifecycle.of_copy(action.lifecycle);
+        let origin = Origin {
+            source_vault_arn: Some(vault_arn(call.caller, &source.vault)),
+            ..source.origin.clone()
+        };
+        let serial = service.next_serial();
+        let start_us = call.now_us + service.choices.job_wait_us(serial, false);
+        let times_us = (start_us, start_us + service.choices.job_run_us(serial));
+        Some(Self {
+            run: Run::new(service, call, serial, (role, &origin.table_arn), times_us),
+            source_arn: source_arn.to_owned(),
+            origin,
+            point_arn: point_arn(service, &action.destination.0, serial),
+            destination: action.destination.clone(),
+            lifecycle,
+            backup_job_id: None,
+        })
+    }
+
+    fn accept(mut self, service: &mut Service, call: &Call<'_>) {
+        if let Some(content) = point::share_content(service, call, &self.source_arn) {
+            self.run.hold(content);
+        }
+        self.run
+            .schedule(service, call, Step::EndCopy, self.run.end_us);
+        let holdings = service.aws_backup.of(call.caller);
+        holdings.note_job(&self.run);
+        holdings.copy_jobs.insert(self.run.id.clone(), self);
+    }
+
+    /// Why the destination vault does not take the copy. Nothing has checked that before the job's end (rules 46 and 52).
+    fn rejection(&self, service: &mut Service, account: &str) -> Option<Ending> {
+        let (owner, name) = &self.destination;
+        let vault = service.aws_backup.of(owner).vaults.get(name).filter(|it| {
+            owner.account == account
+                || it
+                    .policy
+                    .as_ref()
+                    .is_some_and(|it| it.allows_copies_from(account))
+        });
+        if let Some(vault) = vault {
+            return vault.lock?.rejection("Copy", self.lifecycle, name);
+        }
+        service.aws_backup.remark(format!(
+            "the vault {} does not exist, or its policy does not allow backup:CopyIntoBackupVault to {account}",
+            vault_arn(owner, name)
+        ));
+        Some(Ending::denied(
+            "Access Denied trying to call AWS Backup service",
+        ))
+    }
+
+    fn describe(&self, call: &Call<'_>) -> Value {
+        let (run, (owner, vault)) = (&self.run, &self.destination);
+        let more = json!({
+            "CopyJobId": run.id,
+            "State": run.state(call.now_us, "CREATED"),
+            "MessageCategory": run.message_category(call.now_us),
+            "SourceBackupVaultArn": self.origin.source_vault_arn,
+            "SourceRecoveryPointArn": self.source_arn,
+            "DestinationBackupVaultArn": vault_arn(owner, vault),
+            "DestinationRecoveryPointArn": run.has_completed(call.now_us).then_some(&self.point_arn),
+            "DestinationRecoveryPointLifecycle": self.lifecycle.describe(),
+            "ResourceArn": run.table_arn,
+            "ResourceName": run.table_name(),
+            "CreatedByBackupJobId": self.backup_job_id,
+        });
+        joined(run.members(call), more)
+    }
+}
+
+/// Stores the copy, if the destination vault takes it.
 pub(super) fn end(service: &mut Service, call: &Call<'_>, id: &str) {
     let Some(mut job) = service.aws_backup.of(call.caller).copy_jobs.remove(id) else {
         return;
     };
-    let (run, (owner, name)) = (&mut job.run, &job.destination);
-    if run.ending == Ending::Completed {
-        let (vault, account) = (
-            service.aws_backup.of(owner).vaults.get(name),
-            &call.caller.account,
-        );
-        let is_allowed = owner.account == *account
-            || vault.is_some_and(|it| it.policy.allows_copies_from(account));
-        if !(is_allowed
-            && point::store(
+    if job.run.ending == Ending::Completed {
+        if let Some(ending) = job.rejection(service, &call.caller.account) {
+            job.run.fail(call.now_us, ending);
+        } else {
+            let (owner, name) = &job.destination;
+            point::store(
                 service,
                 (owner, name),
-                run,
+                &mut job.run,
                 job.origin.clone(),
                 job.lifecycle,
-            ))
-        {
-            let message = "Access Denied trying to call AWS Backup service";
-            run.fail(call.now_us, Ending::denied(message));
-            service.aws_backup.remark(format!(
-                "the vault {} does not exist, or its policy does not allow backup:CopyIntoBackupVault to {account}",
-                vault_arn(owner, name)
-            ));
+            );
         }
     }
-    run.finish(service, "copy");
+    job.run.finish(service, "copy");
     let jobs = &mut service.aws_backup.of(call.caller).copy_jobs;
     jobs.insert(id.to_owned(), job);
 }
@@ -135,18 +221,13 @@ pub(super) fn describe(
     let jobs = &service.aws_backup.of(call.caller).copy_jobs;
     let job = jobs.get(input.text("CopyJobId")?);
     let job = job.ok_or_else(|| Error::new("ResourceNotFoundException", "Copy job not found"))?;
-    let (run, (owner, vault)) = (&job.run, &job.destination);
-    let more = json!({
-        "CopyJobId": run.id,
-        "State": run.state(call.now_us, "CREATED"),
-        "MessageCategory": run.message_category(call.now_us),
-        "SourceBackupVaultArn": job.origin.source_vault_arn,
-        "SourceRecoveryPointArn": job.source_arn,
-        "DestinationBackupVaultArn": vault_arn(owner, vault),
-        "DestinationRecoveryPointArn": run.has_completed(call.now_us).then_some(&job.point_arn),
-        "DestinationRecoveryPointLifecycle": job.lifecycle.describe(),
-        "ResourceArn": run.table_arn,
-        "ResourceName": run.table_name(),
-    });
-    Ok(json!({ "CopyJob": joined(run.members(call), more) }))
+    Ok(json!({ "CopyJob": job.describe(call) }))
+}
+
+pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+    let page = Page::new(service, input, "CopyJobs")?;
+    let jobs = service.aws_backup.of(call.caller).copy_jobs.values();
+    let recent = jobs.filter(|it| call.now_us - it.run.created_us <= LISTED_US);
+    let entries = recent.map(|it| (it.run.created_us, it.run.serial, it));
+    Ok(page.of(entries, |it| it.describe(call)))
 }

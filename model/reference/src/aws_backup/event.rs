@@ -3,7 +3,7 @@
 
 use lookback_protocol::time::MINUTE_US;
 
-use super::{AwsBackup, backup_job, copy_job, point, restore_job};
+use super::{AwsBackup, backup_job, copy_job, firing, point, restore_job};
 use crate::caller::Caller;
 use crate::service::{Call, Service};
 
@@ -20,6 +20,7 @@ pub(super) enum Step {
     BeginRestore,
     ExpirePoint,
     UnlistPoint,
+    FirePlan,
 }
 
 /// Events at the same time happen in the order of their serial numbers.
@@ -29,7 +30,7 @@ pub(crate) struct Event {
     serial: u64,
     step: Step,
     owner: Caller,
-    /// The id of a job, or the ARN of a point.
+    /// The id of a job or a plan, or the ARN of a point.
     subject: String,
 }
 
@@ -37,11 +38,22 @@ pub(crate) struct Event {
 pub(super) fn schedule(
     service: &mut Service,
     owner: &Caller,
-    (serial, subject): (u64, &str),
+    subject: (u64, &str),
     step: Step,
     due_us: i64,
 ) {
     service.schedule_status_change(due_us);
+    schedule_silently(service, owner, subject, step, due_us);
+}
+
+/// The same for a step that no automatic clock jumps to.
+pub(super) fn schedule_silently(
+    service: &mut Service,
+    owner: &Caller,
+    (serial, subject): (u64, &str),
+    step: Step,
+    due_us: i64,
+) {
     service.aws_backup.events.insert(Event {
         due_us,
         serial,
@@ -86,7 +98,11 @@ impl Event {
             Step::BeginRestore => restore_job::begin,
             Step::ExpirePoint => point::remove,
             Step::UnlistPoint => point::unlist,
+            Step::FirePlan => firing::fire,
         };
+        // A fault belongs to the request that has moved the model's clock, and not to what happens on the way.
+        let answers_in_part = std::mem::take(&mut service.answers_in_part);
         run(service, &call, &self.subject);
+        service.answers_in_part = answers_in_part;
     }
 }

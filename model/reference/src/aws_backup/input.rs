@@ -1,11 +1,13 @@
 //! Reads the members of a request. Those that came in a URL are texts, whatever their type.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Map, Value};
 
 use super::error::Error;
 
 /// A request, or an object in it. A member that is null counts as absent.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Input(Map<String, Value>);
 
 fn mistyped(member: &str, kind: &str) -> Error {
@@ -76,6 +78,70 @@ impl Input {
 
     pub fn object(&self, member: &str) -> Result<Option<Self>, Error> {
         self.get(member, "an object", |it| it.as_object().cloned().map(Self))
+    }
+
+    /// A list of objects; empty if it is absent.
+    pub fn objects(&self, member: &str) -> Result<Vec<Self>, Error> {
+        let read = |it: &Value| {
+            it.as_array()?
+                .iter()
+                .map(|it| it.as_object().cloned().map(Self))
+                .collect()
+        };
+        Ok(self
+            .get(member, "a list of objects", read)?
+            .unwrap_or_default())
+    }
+
+    /// A list of texts; empty if it is absent.
+    pub fn texts(&self, member: &str) -> Result<Vec<String>, Error> {
+        let read = |it: &Value| {
+            it.as_array()?
+                .iter()
+                .map(|it| it.as_str().map(str::to_owned))
+                .collect()
+        };
+        Ok(self
+            .get(member, "a list of strings", read)?
+            .unwrap_or_default())
+    }
+
+    /// An object whose values `read` understands; empty if it is absent.
+    pub fn map<T>(
+        &self,
+        member: &str,
+        kind: &str,
+        read: fn(&Value) -> Option<T>,
+    ) -> Result<BTreeMap<String, T>, Error> {
+        let entry = |(key, value): (&String, &Value)| Some((key.clone(), read(value)?));
+        let map = self.get(member, kind, |it| {
+            it.as_object()?.iter().map(entry).collect()
+        })?;
+        Ok(map.unwrap_or_default())
+    }
+
+    /// The name of a rule or a selection.
+    pub fn name(&self, member: &str) -> Result<&str, Error> {
+        let name = self.text(member)?;
+        match name.len() <= 50
+            && name
+                .bytes()
+                .all(|it| it.is_ascii_alphanumeric() || b"-_.".contains(&it))
+        {
+            true => Ok(name),
+            false => Err(Error::invalid_value(format!(
+                "{member} has 1 to 50 letters, digits, hyphens, underscores or dots"
+            ))),
+        }
+    }
+
+    pub fn members(&self) -> impl Iterator<Item = &String> {
+        self.0.keys()
+    }
+
+    /// The members that have a value, for a response that repeats them.
+    pub fn to_value(&self) -> Value {
+        Value::from_iter(self.0.clone().into_iter().filter(|(_, it)| !it.is_null()))
     }
 
     /// The texts of the members with this name in any letter case (rule 29).

@@ -1,13 +1,19 @@
 //! What backup, copy and restore jobs have in common.
 
+use std::sync::Arc;
+
+use lookback_protocol::time::DAY_US;
 use serde_json::{Value, json};
 
 use super::content::Content;
 use super::error::Error;
 use super::input::Input;
-use super::{Handler, RESOURCE_TYPE, event, time};
+use super::{Handler, Holdings, RESOURCE_TYPE, event, time};
 use crate::ids::uuid;
 use crate::service::{Call, Service};
+
+/// How far back the listings of backup and copy jobs reach (rules 16 and 64).
+pub(super) const LISTED_US: i64 = 30 * DAY_US;
 
 /// How a job ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,6 +66,8 @@ pub(super) struct Run {
     /// What it is going to store or restore, until it has.
     pub content: Option<Content>,
     pub size_bytes: Option<u64>,
+    /// The plan and the rule, if one has started it.
+    pub created_by: Option<Arc<Value>>,
 }
 
 impl Run {
@@ -82,6 +90,7 @@ impl Run {
             ending: Ending::Completed,
             content: None,
             size_bytes: None,
+            created_by: None,
         };
         if service.answers_in_part {
             let message = format!("The role {role} is not authorized to perform this job");
@@ -164,10 +173,33 @@ impl Run {
             "CompletionDate": has_ended.then(|| time(self.end_us)),
             "StatusMessage": self.ending.message().filter(|_| has_ended),
             "BackupSizeInBytes": self.size_bytes.filter(|_| self.has_completed(call.now_us)),
-            "CreatedBy": null,
+            "CreatedBy": self.created_by.as_deref(),
             "IsParent": false,
             "ParentJobId": null,
         })
+    }
+}
+
+impl Holdings {
+    /// Notes a job that a plan has started. Only a listing tells its id, so it is kept no longer than it is listed.
+    pub(super) fn note_job(&mut self, run: &Run) {
+        if run.created_by.is_some() {
+            let forgotten_us = (run.created_us + LISTED_US).max(run.end_us);
+            self.scheduled_jobs
+                .insert((forgotten_us, run.serial), run.id.clone());
+        }
+    }
+
+    pub(super) fn forget_scheduled_jobs(&mut self, now_us: i64) {
+        while let Some(oldest) = self
+            .scheduled_jobs
+            .first_entry()
+            .filter(|it| it.key().0 < now_us)
+        {
+            let id = oldest.remove();
+            self.backup_jobs.remove(&id);
+            self.copy_jobs.remove(&id);
+        }
     }
 }
 

@@ -12,7 +12,7 @@ const DELETE: &str = "DeleteAfterDays";
 /// Stands for "never".
 const NEVER: i64 = -1;
 /// A hundred years.
-const DAYS_MAX: i64 = 36_500;
+pub(super) const DAYS_MAX: i64 = 36_500;
 /// The shortest stay in cold storage.
 const COLD_DAYS_MIN: i64 = 90;
 
@@ -58,6 +58,11 @@ impl Lifecycle {
             },
             requested => requested.unwrap_or(self),
         }
+    }
+
+    /// `None` if a point is kept for ever.
+    pub fn retention_days(self) -> Option<i64> {
+        self.delete_after_days
     }
 
     pub fn cold_us(self, created_us: i64) -> Option<i64> {

@@ -11,10 +11,11 @@ use crate::service::Service;
 const RESULTS_MAX: i64 = 1_000;
 
 /// The parameters that select entries by a text, each with the JSON pointer to that text in an entry.
-const TEXT_FILTERS: [(&str, &str); 12] = [
+const TEXT_FILTERS: [(&str, &str); 14] = [
     ("ByAccountId", "/AccountId"),
     ("ByBackupPlanId", "/CreatedBy/BackupPlanId"),
     ("ByBackupVaultName", "/BackupVaultName"),
+    ("ByDestinationVaultArn", "/DestinationBackupVaultArn"),
     ("ByMessageCategory", "/MessageCategory"),
     ("ByParentJobId", "/ParentJobId"),
     ("ByParentRecoveryPointArn", "/ParentRecoveryPointArn"),
@@ -24,6 +25,7 @@ const TEXT_FILTERS: [(&str, &str); 12] = [
         "ByRestoreTestingPlanArn",
         "/CreatedBy/RestoreTestingPlanArn",
     ),
+    ("BySourceRecoveryPointArn", "/SourceRecoveryPointArn"),
     ("ByState", "/State"),
     ("ByStatus", "/Status"),
     ("ByVaultType", "/VaultType"),

@@ -1,4 +1,6 @@
-//! Recovery points (rules 20 to 25, 32, 41 and 42).
+//! Recovery points (rules 20 to 25, 32, 41, 42 and 51).
+
+use std::sync::Arc;
 
 use serde_json::{Value, json};
 
@@ -9,6 +11,7 @@ use super::input::Input;
 use super::job::Run;
 use super::lifecycle::Lifecycle;
 use super::page::Page;
+use super::tags::Tags;
 use super::vault::{self, VAULT_TYPE, vault_arn};
 use super::{RESOURCE_TYPE, arn, joined, time};
 use crate::backup::Backup;
@@ -28,6 +31,8 @@ pub(super) struct Origin {
     pub initiated_us: i64,
     /// For a copy, the ARN of the vault that it was copied from.
     pub source_vault_arn: Option<String>,
+    pub created_by: Option<Arc<Value>>,
+    pub tags: Arc<Tags>,
 }
 
 #[derive(Debug)]
@@ -173,7 +178,7 @@ impl Point {
             "SourceBackupVaultArn": self.origin.source_vault_arn,
             "ResourceArn": self.origin.table_arn,
             "ResourceType": RESOURCE_TYPE,
-            "CreatedBy": null,
+            "CreatedBy": self.origin.created_by.as_deref(),
             "IamRoleArn": self.role,
             "InitiationDate": time(self.origin.initiated_us),
             "CompletionDate": time(self.completed_us),
@@ -210,6 +215,11 @@ pub(super) fn delete(
     let arn = existing(service, call, input, "BackupVaultName")?
         .arn
         .clone();
+    if vault::named(service, call, input)?.lock.is_some() {
+        return Err(Error::invalid_request(
+            "RecoveryPoint cannot be deleted or updated (Backup vault configured with Lock)",
+        ));
+    }
     remove(service, call, &arn);
     Ok(json!({}))
 }

@@ -6,9 +6,11 @@ use super::error::Error;
 
 const COPY_ACTION: &str = "backup:copyintobackupvault";
 
-/// The statements of a policy.
-#[derive(Debug, Default)]
-pub(super) struct Policy(Vec<Value>);
+#[derive(Debug)]
+pub(super) struct Policy {
+    pub text: String,
+    statements: Vec<Value>,
+}
 
 /// A policy may give one value in place of a list.
 fn listed(value: Option<&Value>) -> &[Value] {
@@ -20,7 +22,7 @@ fn listed(value: Option<&Value>) -> &[Value] {
 }
 
 /// Whether a text fits a pattern in which `*` stands for anything.
-fn fits(pattern: &str, text: &str) -> bool {
+pub(super) fn fits(pattern: &str, text: &str) -> bool {
     let mut parts = pattern.split('*');
     let after_first = text.strip_prefix(parts.next().unwrap_or_default());
     match (after_first, parts.next_back()) {
@@ -40,7 +42,10 @@ impl Policy {
                 .is_some_and(|it| it == "Allow" || it == "Deny")
         };
         match !statements.is_empty() && statements.iter().all(has_effect) {
-            true => Ok(Self(statements.to_vec())),
+            true => Ok(Self {
+                text: text.to_owned(),
+                statements: statements.to_vec(),
+            }),
             false => Err(Error::invalid_value(
                 "Provided Policy is not valid. Please input a valid policy and retry the request.",
             )),
@@ -60,8 +65,11 @@ impl Policy {
                 && actions.iter().filter_map(Value::as_str).any(is_copy)
         };
         let is_allowing = |it: &&Value| it.get("Effect").is_some_and(|it| it == "Allow");
-        let (allowing, denying): (Vec<_>, Vec<_>) =
-            self.0.iter().filter(applies).partition(is_allowing);
+        let (allowing, denying): (Vec<_>, Vec<_>) = self
+            .statements
+            .iter()
+            .filter(applies)
+            .partition(is_allowing);
         !allowing.is_empty() && denying.iter().all(|it| it.get("Condition").is_some())
     }
 }

@@ -1,4 +1,4 @@
-//! Restore jobs, and the results of their validation (rules 29 to 39). A job that runs is a restore of DynamoDB.
+//! Restore jobs, and the results of their validation (rules 29 to 40). A job that runs is a restore of DynamoDB.
 
 use lookback_protocol::wire::table::SSESpecification;
 use serde_json::{Value, json};
@@ -30,6 +30,8 @@ pub(super) struct RestoreJob {
     point_created_us: i64,
     vault: String,
     target: String,
+    /// The request's, as it spelt them.
+    metadata_keys: Vec<String>,
     /// `None` keeps the key of the table.
     encryption: Option<SSESpecification>,
     /// ValidationStatus and its message.
@@ -159,6 +161,7 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
         point_created_us: origin.created_us,
         vault,
         target: target.to_owned(),
+        metadata_keys: metadata.members().cloned().collect(),
         encryption: requested.or_else(|| (!keeps_key).then(|| specification(false, None))),
         validation: None,
     };
@@ -274,6 +277,21 @@ pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Res
     let jobs = service.aws_backup.of(call.caller).restore_jobs.values();
     let entries = jobs.map(|it| (it.run.created_us, it.run.serial, it));
     Ok(page.of(entries, |it| it.describe(call)))
+}
+
+/// Of the values, only that the target's name is hidden is on record (rule 40).
+pub(super) fn metadata(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    let job = existing(service, call, input)?;
+    let metadata = Value::from_iter(
+        job.metadata_keys
+            .iter()
+            .map(|key| (key, "VALUE_NOT_DISPLAYED")),
+    );
+    Ok(json!({ "RestoreJobId": job.run.id, "Metadata": metadata }))
 }
 
 /// The first result is final (rule 39).

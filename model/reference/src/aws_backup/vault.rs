@@ -4,9 +4,11 @@ use serde_json::{Value, json};
 
 use super::error::Error;
 use super::input::Input;
+use super::lock::Lock;
 use super::page::Page;
 use super::policy::Policy;
-use super::{Holdings, arn, time};
+use super::tags::{self, Tags};
+use super::{Holdings, arn, joined, time};
 use crate::arn::partition;
 use crate::caller::Caller;
 use crate::promises::rate_limits::Throttling;
@@ -23,7 +25,9 @@ pub(super) struct Vault {
     created_us: i64,
     creator_request_id: Option<String>,
     pub key_arn: String,
-    pub policy: Policy,
+    pub policy: Option<Policy>,
+    pub lock: Option<Lock>,
+    pub tags: Tags,
 }
 
 pub(super) fn vault_arn(owner: &Caller, name: &str) -> String {
@@ -56,6 +60,17 @@ pub(super) fn existing<'a>(
     }
 }
 
+/// The vault of `BackupVaultName`.
+pub(super) fn named<'s>(
+    service: &'s mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<&'s mut Vault, Error> {
+    let name = existing(service, call, input, "BackupVaultName")?;
+    let vaults = &mut service.aws_backup.of(call.caller).vaults;
+    vaults.get_mut(name).ok_or_else(Error::access_denied)
+}
+
 impl Holdings {
     fn count_points(&self, vault: &str) -> usize {
         let points = self.points.values();
@@ -80,12 +95,11 @@ impl Vault {
             "EncryptionKeyArn": self.key_arn,
             "CreatorRequestId": self.creator_request_id,
             "NumberOfRecoveryPoints": holdings.count_points(&self.name),
-            "Locked": false,
-            "LockDate": null,
-            "MinRetentionDays": null,
-            "MaxRetentionDays": null,
         });
-        super::joined(self.identify(owner), more)
+        joined(
+            joined(self.identify(owner), more),
+            Lock::describe(self.lock),
+        )
     }
 }
 
@@ -125,7 +139,9 @@ pub(super) fn create(
         created_us: call.now_us,
         creator_request_id: request_id,
         key_arn: key_arn.map_or_else(managed_key, str::to_owned),
-        policy: Policy::default(),
+        policy: None,
+        lock: None,
+        tags: tags::parse(input, "BackupVaultTags")?,
     };
     let output = vault.identify(call.caller);
     vaults.insert(name.to_owned(), vault);
@@ -175,9 +191,31 @@ pub(super) fn put_policy(
     call: &Call<'_>,
     input: &Input,
 ) -> Result<Value, Error> {
-    let name = existing(service, call, input, "BackupVaultName")?;
-    let policy = Policy::parse(input.text("Policy")?)?;
-    let vault = service.aws_backup.of(call.caller).vaults.get_mut(name);
-    vault.ok_or_else(Error::access_denied)?.policy = policy;
+    let vault = named(service, call, input)?;
+    vault.policy = Some(Policy::parse(input.text("Policy")?)?);
+    Ok(json!({}))
+}
+
+pub(super) fn get_policy(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    let vault = named(service, call, input)?;
+    let policy = vault
+        .policy
+        .as_ref()
+        .ok_or_else(|| Error::not_found("an access policy of this vault"))?;
+    Ok(
+        json!({ "BackupVaultName": vault.name, "BackupVaultArn": vault_arn(call.caller, &vault.name), "Policy": policy.text }),
+    )
+}
+
+pub(super) fn delete_policy(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    named(service, call, input)?.policy = None;
     Ok(json!({}))
 }

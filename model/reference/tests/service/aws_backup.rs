@@ -2,10 +2,15 @@
 
 mod copies;
 mod jobs;
+mod locks;
+mod plans;
 mod points;
 mod programs;
 mod recorded;
 mod restores;
+mod schedules;
+mod selections;
+mod tags;
 
 use serde_json::{Value, json};
 
@@ -14,6 +19,25 @@ use crate::fixture::{ErrorResponse, TestService, error_response, merged, text};
 const ROLE: &str = "arn:aws:iam::111122223333:role/backup";
 const MUSIC: &str = "arn:aws:dynamodb:us-east-1:111122223333:table/Music";
 const INVALID_VALUE: &str = "InvalidParameterValueException";
+
+const DAY_S: i64 = 86_400;
+
+/// A rule for the vault `main`.
+fn rule(name: &str, more: Value) -> Value {
+    merged(
+        json!({"RuleName": name, "TargetBackupVaultName": "main"}),
+        more,
+    )
+}
+
+fn plan_input(rules: &[Value]) -> Value {
+    json!({"BackupPlan": {"BackupPlanName": "nightly", "Rules": rules}})
+}
+
+fn selection_input(plan: &Value, more: Value) -> Value {
+    let selection = merged(json!({"SelectionName": "tables", "IamRoleArn": ROLE}), more);
+    json!({"BackupPlanId": plan["BackupPlanId"], "BackupSelection": selection})
+}
 
 fn forbidden() -> ErrorResponse {
     error_response(
@@ -138,6 +162,30 @@ impl TestService {
                 return pages;
             }
             input["NextToken"] = page["NextToken"].clone();
+        }
+    }
+
+    /// Declares a plan that takes `Music`.
+    fn plan(&mut self, rules: &[Value]) -> Value {
+        let plan = self.backup_ok("CreateBackupPlan", plan_input(rules));
+        self.backup_ok(
+            "CreateBackupSelection",
+            selection_input(&plan, json!({"Resources": [MUSIC]})),
+        );
+        plan
+    }
+
+    /// The listed `Backup` or `Copy` jobs, oldest first.
+    fn jobs(&mut self, kind: &str) -> Vec<Value> {
+        let (mut jobs, mut input) = (Vec::new(), json!({}));
+        loop {
+            let page = self.backup_ok(&format!("List{kind}Jobs"), input.clone());
+            jobs.extend(page[format!("{kind}Jobs")].as_array().unwrap().clone());
+            input["NextToken"] = page["NextToken"].clone();
+            if page["NextToken"].is_null() {
+                jobs.sort_by_key(|it| it["CreationDate"].as_f64().unwrap() as i64);
+                return jobs;
+            }
         }
     }
 

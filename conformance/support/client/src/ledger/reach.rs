@@ -140,7 +140,7 @@ fn of_aws_backup(operation: &str, body: &[u8]) -> Result<Vec<Reached>, String> {
             Ok(names.into_iter().map(Reached::Table).collect())
         }
         "PutRestoreValidationResult" => Ok(Vec::new()),
-        _ => Err("vaults and recovery points are never a run's own".to_owned()),
+        _ => Err("vaults, plans and recovery points are never a run's own".to_owned()),
     }
 }
 

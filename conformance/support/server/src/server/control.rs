@@ -60,6 +60,15 @@ pub fn apply(clock: &mut Clock, body: &[u8]) -> Result<String, String> {
         .map_err(|error| format!("{error}: {USAGE}"))
 }
 
+/// The time to which a valid request moves the clock, if it names one.
+pub(super) fn destination_us(now_us: i64, body: &[u8]) -> Option<i64> {
+    match parse(body).ok()? {
+        Move::AdvanceUs(by_us) => now_us.checked_add_unsigned(by_us),
+        Move::SetUs(to_us) => Some(to_us),
+        Move::SeparatingSecond | Move::SeparatingMillisecond => None,
+    }
+}
+
 /// The JSON body of an error response.
 pub fn error_body(text: &str) -> String {
     Value::from(Map::from_iter([("error".to_owned(), Value::from(text))])).to_string()

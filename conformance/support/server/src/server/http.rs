@@ -27,7 +27,7 @@ use super::connections::ConnectionDropped;
 use super::patience::{JUMP_US_MAX, Patience};
 use super::s3_api::S3Api;
 use super::s3_api::request::{is_s3, signing_caller};
-use super::scheduler::Scheduler;
+use super::scheduler::{Model, Scheduler};
 use super::{control, faults, health, operation, origin, other_services, s3_faults, tagging};
 use crate::scenario::{Session, skip_to_awaited_event};
 use crate::storage::Store;
@@ -191,13 +191,15 @@ async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
         (_, "/") => state.wrong_method_reply("GET, POST").await,
         (&Method::GET, control::PATH) => {
             state.before_clock_request(&[]).await;
-            state.clock_reply(|clock| Ok(control::show(clock))).await
+            state
+                .clock_reply(|model| Ok(control::show(&mut model.clock)))
+                .await
         }
         (&Method::POST, control::PATH) => match read(body, control::BODY_BYTES_MAX).await {
             Ok(body) => {
                 state.before_clock_request(&body).await;
                 let reply = state
-                    .clock_reply(|clock| state.move_clock(clock, &body))
+                    .clock_reply(|model| state.move_clock(model, &body))
                     .await;
                 // A client that moves the clock expects the files of all exports that became due.
                 state.scheduler.wait_for_all_transfers().await;
@@ -309,10 +311,10 @@ impl State {
     /// Runs a handler of the clock route. Its error message becomes HTTP 400.
     async fn clock_reply(
         &self,
-        handler: impl FnOnce(&mut Clock) -> Result<String, String>,
+        handler: impl FnOnce(&mut Model) -> Result<String, String>,
     ) -> Reply {
         let mut model = self.scheduler.lock().await;
-        let (status, body) = match handler(&mut model.clock) {
+        let (status, body) = match handler(&mut model) {
             Ok(body) => (StatusCode::OK, body),
             Err(text) => (StatusCode::BAD_REQUEST, control::error_body(&text)),
         };
@@ -393,8 +395,16 @@ impl State {
     }
 
     /// Moves the clock as the body of a request says.
-    fn move_clock(&self, clock: &mut Clock, body: &[u8]) -> Result<String, String> {
+    fn move_clock(&self, model: &mut Model, body: &[u8]) -> Result<String, String> {
+        let clock = &mut model.clock;
         let before_us = clock.now_us();
+        if let Some((service, to_us)) = model
+            .backend
+            .files()
+            .zip(control::destination_us(before_us, body))
+        {
+            service.check_step(before_us, to_us)?;
+        }
         let moved = control::apply(clock, body);
         if let Some(patience) = &self.patience
             && clock.now_us() - before_us >= SLEEP_US_MIN

@@ -1,7 +1,7 @@
 //! Fuzzes the routes of AWS Backup, and the model behind them.
 //!
 //! Each request is a method and a URL on one line, and then its body. `$POINT` stands for the ARN of the latest recovery point,
-//! `$JOB` for the id of the latest job, and `$TABLE` for the ARN of a table.
+//! `$JOB` and `$PLAN` for the ids of the latest job and plan, and `$TABLE` for the ARN of a table.
 
 use lookback_client::aws_backup::{TARGET_PREFIX, from_http, request, to_http};
 use lookback_reference::{Caller, Choices, Service, Settings};
@@ -35,11 +35,12 @@ pub fn check(input: &[u8]) {
         Some("DynamoDB_20120810.CreateTable"),
         TABLE.as_bytes(),
     );
-    let (mut point, mut job) = (String::new(), String::new());
+    let [mut point, mut job, mut plan] = [const { String::new() }; 3];
     for (number, text) in (1..).zip(String::from_utf8_lossy(input).split(SEPARATOR)) {
         let text = text
             .replace("$POINT", &point)
             .replace("$JOB", &job)
+            .replace("$PLAN", &plan)
             .replace("$TABLE", TABLE_ARN);
         let (line, body) = text.split_once('\n').unwrap_or((&text, ""));
         let (method, url) = line.split_once(' ').unwrap_or_default();
@@ -47,7 +48,7 @@ pub fn check(input: &[u8]) {
             continue;
         };
         // What a client sends for these members means the same. Only a body may have numbers, which need not read back.
-        if method != "PUT" {
+        if !matches!(method, "PUT" | "POST") {
             let sent = to_http(&request(
                 operation,
                 &serde_json::from_slice(&members).unwrap(),
@@ -67,6 +68,7 @@ pub fn check(input: &[u8]) {
             output["Message"].is_string(),
             "{text}: {output}"
         );
+        plan = output["BackupPlanId"].as_str().map_or(plan, str::to_owned);
         if operation.starts_with("Start") && answer.status == 200 {
             let id = &output[format!("{}Id", operation.trim_start_matches("Start"))];
             id.as_str().unwrap().clone_into(&mut job);

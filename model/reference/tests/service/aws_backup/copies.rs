@@ -14,7 +14,7 @@ pub fn copy_input(point: &str, place: &str) -> Value {
     })
 }
 
-fn as_caller<T>(
+pub fn as_caller<T>(
     aws: &mut TestService,
     caller: &Caller,
     work: impl FnOnce(&mut TestService) -> T,

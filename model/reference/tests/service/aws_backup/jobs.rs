@@ -118,7 +118,11 @@ fn rules_3_6_11_41_bad_requests_are_rejected_and_start_nothing() {
             json!({"BackupJobId": "1"}),
             "ResourceNotFoundException",
         ),
-        ("CreateBackupPlan", json!({}), "UnknownOperationException"),
+        (
+            "CreateRestoreTestingPlan",
+            json!({}),
+            "UnknownOperationException",
+        ),
     ] {
         assert_eq!(
             aws.backup_error(operation, backup_input(more.clone())).code,

@@ -163,7 +163,7 @@ async fn rules_3_8_an_error_is_named_in_a_header_also_under_a_fault() {
             400,
             "SerializationException",
         ),
-        ("GET /copy-jobs/", "", 400, "UnknownOperationException"),
+        ("GET /legal-holds/", "", 400, "UnknownOperationException"),
         (
             "GET /backup-vaults/",
             "throttle",
@@ -228,4 +228,50 @@ async fn polls_take_the_automatic_clock_through_a_job_that_starts_hours_late() {
         polls >= 8,
         "a poll moves the clock by an hour at most, not {polls} polls by nine"
     );
+}
+
+#[tokio::test]
+async fn a_plan_fires_only_when_the_clock_is_moved_and_not_without_limit() {
+    let shop = Shop::open(Choices::exact(), ClockKind::Auto).await;
+    let copy = json!({"DestinationBackupVaultArn": "arn:aws:backup:us-east-1:111122223333:backup-vault:main"});
+    let rule = json!({"RuleName": "hourly", "TargetBackupVaultName": "main", "ScheduleExpression": "cron(0 * * * ? *)", "CopyActions": vec![copy; 49]});
+    let plan = shop
+        .ok(
+            "PUT /backup/plans",
+            json!({"BackupPlan": {"BackupPlanName": "often", "Rules": [rule]}}),
+        )
+        .await;
+    let selection = json!({"BackupSelection": {"SelectionName": "all", "IamRoleArn": "role", "Resources": ["*"]}});
+    shop.ok(
+        &format!(
+            "PUT /backup/plans/{}/selections",
+            plan["BackupPlanId"].as_str().unwrap()
+        ),
+        selection,
+    )
+    .await;
+    let tags = format!("/tags/{}", encoded(plan["BackupPlanArn"].as_str().unwrap()));
+    shop.ok(&format!("POST {tags}"), json!({"Tags": {"team": "shop"}}))
+        .await;
+    assert_eq!(
+        shop.ok(&format!("GET {tags}/"), Value::Null).await["Tags"]["team"],
+        "shop"
+    );
+    let refused = shop
+        .send(
+            "POST /_lookback/clock",
+            json!({"advance_s": 2 * 365 * 86_400}),
+        )
+        .await;
+    assert_eq!(refused.status, 400);
+    assert!(
+        refused.text().contains("more than 500000 jobs"),
+        "{}",
+        refused.text()
+    );
+    for job_count in [0, 1] {
+        let jobs = shop.ok("GET /backup-jobs/", Value::Null).await;
+        assert_eq!(jobs["BackupJobs"].as_array().unwrap().len(), job_count);
+        shop.advance(3_600).await;
+    }
 }

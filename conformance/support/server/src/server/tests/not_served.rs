@@ -48,11 +48,11 @@ async fn a_request_to_another_service_gets_an_error_in_that_services_protocol() 
         ),
         (
             "backup",
-            "PUT /backup/plans/",
+            "PUT /restore-testing/plans",
             irrelevant_header,
             "{}",
             "json",
-            "PUT /backup/plans/ of AWS Backup",
+            "PUT /restore-testing/plans of AWS Backup",
         ),
         (
             "sns",

@@ -1,0 +1,222 @@
+//! Backup plans (rules 47, 49 and 61).
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::error::Error;
+use super::input::Input;
+use super::page::Page;
+use super::rule::Rule;
+use super::selection::Selection;
+use super::tags::{self, Tags};
+use super::{arn, firing, joined, time};
+use crate::ids::uuid;
+use crate::service::{Call, Service};
+
+#[derive(Debug)]
+pub(super) struct Plan {
+    pub id: String,
+    pub serial: u64,
+    created_us: i64,
+    creator_request_id: Option<String>,
+    pub current: Version,
+    earlier: Vec<Version>,
+    pub selections: BTreeMap<String, Selection>,
+    pub tags: Tags,
+    pub last_fired_us: Option<i64>,
+}
+
+/// A plan as one request has declared it.
+#[derive(Debug)]
+pub(super) struct Version {
+    id: String,
+    pub name: String,
+    pub rules: Vec<Rule>,
+    document: Input,
+    /// The document with the ids and defaults of its rules.
+    description: Value,
+}
+
+impl Version {
+    fn parse(
+        service: &mut Service,
+        call: &Call<'_>,
+        input: &Input,
+        plan_id: &str,
+    ) -> Result<Self, Error> {
+        let document = input.object("BackupPlan")?;
+        let document = document.ok_or_else(|| Error::missing("BackupPlan"))?;
+        let name = document.text("BackupPlanName")?.to_owned();
+        let serial = service.next_serial();
+        let id = uuid(service.choices.seed, "version", serial).replace('-', "");
+        let plan = json!({
+            "BackupPlanId": plan_id,
+            "BackupPlanArn": arn(call.caller, "backup-plan", plan_id),
+            "BackupPlanName": name,
+            "BackupPlanVersion": id,
+        });
+        let (mut rules, mut descriptions) = (Vec::<Rule>::new(), Vec::new());
+        for input in document.objects("Rules")? {
+            let (rule, description) = Rule::parse(service, call, &input, &plan)?;
+            if rules.iter().any(|it| it.name == rule.name) {
+                return Err(Error::invalid_value(format!(
+                    "Two rules have the name {}",
+                    rule.name
+                )));
+            }
+            rules.push(rule);
+            descriptions.push(description);
+        }
+        if rules.is_empty() {
+            return Err(Error::missing("Rules"));
+        }
+        let description = joined(document.to_value(), json!({ "Rules": descriptions }));
+        Ok(Self {
+            id,
+            name,
+            rules,
+            document,
+            description,
+        })
+    }
+}
+
+impl Plan {
+    fn identify(&self, call: &Call<'_>, version: &Version) -> Value {
+        json!({
+            "BackupPlanId": self.id,
+            "BackupPlanArn": arn(call.caller, "backup-plan", &self.id),
+            "VersionId": version.id,
+            "CreationDate": time(self.created_us),
+            "CreatorRequestId": self.creator_request_id,
+            "LastExecutionDate": self.last_fired_us.map(time),
+            "AdvancedBackupSettings": version.description.get("AdvancedBackupSettings"),
+        })
+    }
+}
+
+pub(super) fn not_found() -> Error {
+    Error::new(
+        "ResourceNotFoundException",
+        "Failed reading Backup plan with provided version",
+    )
+}
+
+pub(super) fn existing<'s>(
+    service: &'s mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<&'s mut Plan, Error> {
+    let plans = &mut service.aws_backup.of(call.caller).plans;
+    plans
+        .get_mut(input.text("BackupPlanId")?)
+        .ok_or_else(not_found)
+}
+
+pub(super) fn create(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    let serial = service.next_serial();
+    let id = uuid(service.choices.seed, "plan", serial);
+    let plan = Plan {
+        current: Version::parse(service, call, input, &id)?,
+        id,
+        serial,
+        created_us: call.now_us,
+        creator_request_id: input.optional_text("CreatorRequestId")?.map(str::to_owned),
+        earlier: Vec::new(),
+        selections: BTreeMap::new(),
+        tags: tags::parse(input, "BackupPlanTags")?,
+        last_fired_us: None,
+    };
+    let plans = &service.aws_backup.of(call.caller).plans;
+    let request_id = &plan.creator_request_id;
+    if let Some(first) = plans
+        .values()
+        .find(|it| request_id.is_some() && it.creator_request_id == *request_id)
+    {
+        return Ok(first.identify(call, &first.current));
+    }
+    if plans
+        .values()
+        .any(|it| it.current.document == plan.current.document)
+    {
+        return Err(Error::new(
+            "AlreadyExistsException",
+            "Backup plan with the same plan document already exists",
+        ));
+    }
+    let (output, id) = (plan.identify(call, &plan.current), plan.id.clone());
+    service
+        .aws_backup
+        .of(call.caller)
+        .plans
+        .insert(id.clone(), plan);
+    firing::schedule_next(service, call, &id);
+    Ok(output)
+}
+
+/// Jobs that have been accepted keep the terms of their rule.
+pub(super) fn update(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    let id = existing(service, call, input)?.id.clone();
+    let version = Version::parse(service, call, input, &id)?;
+    let plan = existing(service, call, input)?;
+    plan.earlier
+        .push(std::mem::replace(&mut plan.current, version));
+    let output = plan.identify(call, &plan.current);
+    firing::schedule_next(service, call, &id);
+    Ok(output)
+}
+
+pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+    let plan = &*existing(service, call, input)?;
+    let id = input
+        .optional_text("VersionId")?
+        .unwrap_or(&plan.current.id);
+    let version = plan
+        .earlier
+        .iter()
+        .chain([&plan.current])
+        .find(|it| it.id == id);
+    let version = version.ok_or_else(not_found)?;
+    Ok(joined(
+        plan.identify(call, version),
+        json!({ "BackupPlan": version.description }),
+    ))
+}
+
+pub(super) fn delete(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    let plan = existing(service, call, input)?;
+    if !plan.selections.is_empty() {
+        return Err(Error::invalid_request(
+            "Related backup plan selections must be deleted prior to backup plan deletion",
+        ));
+    }
+    let (output, id) = (plan.identify(call, &plan.current), plan.id.clone());
+    service.aws_backup.of(call.caller).plans.remove(&id);
+    Ok(joined(output, json!({ "DeletionDate": time(call.now_us) })))
+}
+
+pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+    let page = Page::new(service, input, "BackupPlansList")?;
+    let plans = service.aws_backup.of(call.caller).plans.values();
+    Ok(
+        page.of(plans.map(|it| (it.created_us, it.serial, it)), |it| {
+            joined(
+                it.identify(call, &it.current),
+                json!({ "BackupPlanName": it.current.name }),
+            )
+        }),
+    )
+}

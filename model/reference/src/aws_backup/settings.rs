@@ -1,0 +1,52 @@
+//! The settings of an account in a region (rules 21, 28 and 48). Only the opt-in of DynamoDB has an effect.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::RESOURCE_TYPE;
+use super::error::Error;
+use super::input::Input;
+use crate::service::{Call, Service};
+
+const OPT_IN: &str = "ResourceTypeOptInPreference";
+/// Each member is a map from resource types to flags. This is DynamoDB's at first.
+const MEMBERS: [(&str, bool); 3] = [
+    (OPT_IN, true),
+    ("ResourceTypeManagementPreference", true),
+    ("ResourceTypeOptInIncremental", false),
+];
+
+#[derive(Debug)]
+pub(super) struct Settings(BTreeMap<&'static str, BTreeMap<String, bool>>);
+
+impl Default for Settings {
+    fn default() -> Self {
+        let initial = |(member, flag)| (member, BTreeMap::from([(RESOURCE_TYPE.to_owned(), flag)]));
+        Self(MEMBERS.map(initial).into())
+    }
+}
+
+impl Settings {
+    pub fn has_opted_in(&self) -> bool {
+        self.0.get(OPT_IN).and_then(|it| it.get(RESOURCE_TYPE)) == Some(&true)
+    }
+}
+
+pub(super) fn describe(service: &mut Service, call: &Call<'_>, _: &Input) -> Result<Value, Error> {
+    Ok(json!(service.aws_backup.of(call.caller).settings.0))
+}
+
+pub(super) fn update(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    let settings = &mut service.aws_backup.of(call.caller).settings.0;
+    let mut updated = settings.clone();
+    for (member, flags) in &mut updated {
+        flags.extend(input.map(member, "a map of booleans", Value::as_bool)?);
+    }
+    *settings = updated;
+    Ok(json!({}))
+}
