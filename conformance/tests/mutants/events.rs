@@ -76,6 +76,15 @@ fn deletes_source(_: &mut Model, call: &Call) -> bool {
     call.is("DeleteTable") && call.table_name().ends_with("-t")
 }
 
+fn names_prefix(_: &mut Model, call: &Call) -> bool {
+    call.table_name().ends_with('-')
+}
+
+fn repeats_token(model: &mut Model, call: &Call) -> bool {
+    let token = call.text("ClientRequestToken");
+    !token.is_empty() && model.memory.insert(token.to_owned(), true.into()).is_some()
+}
+
 fn disables_recovery(_: &mut Model, call: &Call) -> bool {
     call.sets_pitr_enabled(false) && call.table_name().ends_with("-t")
 }
@@ -106,12 +115,13 @@ fn creates_again(model: &mut Model, call: &Call) -> bool {
 
 /// The story, the end of the event's name, the slip, and the path that it harms.
 #[rustfmt::skip]
-const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 33] = [
+const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 39] = [
     ("backup/story-removals", "a middle backup was deleted", deletes_middle_backup, Harm::Path, Backup),
     ("backup/story-removals", "the latest backup was deleted", deletes_latest_backup, Harm::Path, Backup),
     ("backup/story-removals", "a second middle backup was deleted", merges_twice, Harm::Path, Backup),
     ("backup/story-removals", "a restored table was deleted", deletes_copy, Harm::Path, Backup),
-    ("backup/story-removals", "a similar name was deleted", deletes_neighbour, Harm::Path, Backup),
+    ("backup/story-removals", "similar names were deleted", deletes_neighbour, Harm::Path, Backup),
+    ("backup/story-removals", "similar names were deleted", names_prefix, Harm::Path, Backup),
     ("backup/story-removals", "the table was deleted", deletes_source, Harm::Path, Backup),
     ("backup/story-removals", "of a deleted table was deleted", deletes_orphan, Harm::Path, Backup),
     ("backup/story-refusals", "onto its own table was refused", is_refused, Harm::Target, Backup),
@@ -119,7 +129,7 @@ const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 33] = [
     ("backup/story-refusals", "of its name was refused", creates_again, Harm::Path, Backup),
     ("pitr/story-removals", "a backup was deleted", deletes_latest_backup, Harm::Path, PointInTime),
     ("pitr/story-removals", "a restored table was deleted", deletes_copy, Harm::Path, PointInTime),
-    ("pitr/story-removals", "its history and was deleted", deletes_neighbour, Harm::Path, PointInTime),
+    ("pitr/story-removals", "their history and were deleted", deletes_neighbour, Harm::Path, PointInTime),
     ("pitr/story-removals", "had left the recovery window", is_older_than::<35>, Harm::Path, PointInTime),
     ("pitr/story-removals", "an index was deleted", |_, call| call.is("UpdateTable"), Harm::Path, PointInTime),
     ("pitr/story-removals", "recovery was turned off", disables_recovery, Harm::Path, Backup),
@@ -127,11 +137,16 @@ const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 33] = [
     ("pitr/story-refusals", "onto its own table was refused", is_refused, Harm::Target, PointInTime),
     ("pitr/story-refusals", "onto another table was refused", is_refused_elsewhere, Harm::Target, PointInTime),
     ("pitr/story-refusals", "of its name was refused", creates_again, Harm::Path, PointInTime),
+    ("pitr/story-removals", "their history and were deleted", |model, call| names_prefix(model, call) && call.sets_pitr_enabled(false), Harm::Path, PointInTime),
+    ("pitr/story-refusals", "36 days was refused", |_, call| call.body["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"] == 36, Harm::Path, PointInTime),
+    ("pitr/story-refusals", "repeated with its token", repeats_token, Harm::Path, PointInTime),
+    ("system-backup/story-refusals", "its deletion was refused", |_, call| call.is("DeleteBackup"), Harm::Path, SystemBackup),
+    ("system-backup/story-time-to-live", "the SYSTEM backup, after items had expired", |_, call| call.body["TimeToLiveSpecification"]["Enabled"] == false, Harm::Path, SystemBackup),
     ("export/story-removals", "a backup was deleted", deletes_latest_backup, Harm::Path, Export),
-    ("export/story-removals", "its history and was deleted", deletes_neighbour, Harm::Path, Export),
+    ("export/story-removals", "their history and were deleted", deletes_neighbour, Harm::Path, Export),
     ("export/story-removals", "had left the recovery window", is_older_than::<35>, Harm::Path, Export),
     ("incremental/story-removals", "a backup was deleted", deletes_latest_backup, Harm::Path, Incremental),
-    ("incremental/story-removals", "its history and was deleted", deletes_neighbour, Harm::Path, Incremental),
+    ("incremental/story-removals", "their history and were deleted", deletes_neighbour, Harm::Path, Incremental),
     ("incremental/story-removals", "had left the recovery window", is_older_than::<35>, Harm::Path, Incremental),
     ("system-backup/story-removals", "the table was deleted", deletes_source, Harm::Path, Backup),
     ("system-backup/story-removals", "on-demand backup was deleted", deletes_orphan, Harm::Path, SystemBackup),

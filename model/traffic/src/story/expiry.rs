@@ -44,8 +44,7 @@ const KINDS: [Kind; 6] = [
 pub(super) fn plot(path: Path) -> Teller {
     let mut teller = Teller::new(SortKey::Text, &[]);
     KINDS.into_iter().for_each(|it| teller.add_mortals(it));
-    let specification = json!({ "AttributeName": EXPIRES, "Enabled": true });
-    teller.push(json!({ "call": "UpdateTimeToLive", "in": { "TableName": TABLE, "TimeToLiveSpecification": specification } }));
+    teller.set_time_to_live(true);
     teller.name_time(SOON, DAY_S);
     teller.name_time(NEVER, 400 * DAY_S);
     let mut it = Survivors::new(teller, path);
@@ -64,6 +63,7 @@ pub(super) fn plot(path: Path) -> Teller {
         it.crossing.begin_period();
     } else {
         it.crossing.mark("of a week later");
+        it.teller().end_time_to_live();
     }
     it.round(SECOND, "with new items under expired keys");
     if path == Path::SystemBackup {
@@ -91,6 +91,21 @@ impl Teller {
                 ..Key::kept(&name, self.sort.plain(), when)
             });
         }
+    }
+
+    fn set_time_to_live(&mut self, is_on: bool) {
+        let specification = json!({ "AttributeName": EXPIRES, "Enabled": is_on });
+        self.push(json!({ "call": "UpdateTimeToLive", "in": { "TableName": TABLE, "TimeToLiveSpecification": specification } }));
+    }
+
+    /// Turns it off, so that the next round can write items whose time has passed, and which stay.
+    fn end_time_to_live(&mut self) {
+        self.set_time_to_live(false);
+        self.wait(
+            2 * HOUR_S,
+            "deletions may go on for an hour after time to live is turned off",
+        );
+        self.add_mortals(("outlast", 2, SECOND, SOON, None));
     }
 
     /// Binds `name` to a time in whole seconds.

@@ -10,7 +10,10 @@ use super::teller::{NEIGHBOUR, TABLE, Teller};
 use super::writes::with;
 
 pub(super) fn of_restores(path: Path) -> Teller {
-    let mut it = Survivors::new(Teller::of_rounds(2, true), path);
+    let mut it = Survivors::new(
+        Teller::of_rounds(if path == Path::PointInTime { 4 } else { 2 }, true),
+        path,
+    );
     let [first, second, ..] = ROUNDS;
     it.teller().tell(ELSEWHERE, NEIGHBOUR);
     it.tables.push((NEIGHBOUR.to_owned(), "the other table"));
@@ -43,7 +46,37 @@ pub(super) fn of_restores(path: Path) -> Teller {
         definition,
         "a CreateTable of its name was refused",
     );
+    if path == Path::PointInTime {
+        it.refuse_settings_and_repeat_transaction();
+    }
     it.end()
+}
+
+impl Survivors {
+    /// Two more requests without effect. A log that takes note of them shows it only after further writes.
+    fn refuse_settings_and_repeat_transaction(&mut self) {
+        let [_, _, third, fourth, _] = ROUNDS;
+        let specification =
+            json!({ "PointInTimeRecoveryEnabled": true, "RecoveryPeriodInDays": 36 });
+        let input =
+            json!({ "TableName": TABLE, "PointInTimeRecoverySpecification": specification });
+        let event = "a recovery period of 36 days was refused";
+        self.teller().push(json!({ "call": "UpdateContinuousBackups", "in": input, "expect": { "status": 400 }, "note": event }));
+        self.round(third, "of the third round");
+        self.compare_after(event);
+
+        let it = self.teller();
+        let items = it.items(&it.state(TABLE)).into_values();
+        let puts = Vec::from_iter(
+            items.map(|item| json!({ "Put": { "TableName": TABLE, "Item": item } })),
+        );
+        let transaction = json!({ "call": "TransactWriteItems", "in": { "TransactItems": puts, "ClientRequestToken": "${case}" } });
+        it.push(transaction.clone());
+        it.tell(fourth, TABLE);
+        it.push(transaction);
+        self.crossing.mark("of the fourth round");
+        self.compare_after("a transaction was repeated with its token");
+    }
 }
 
 pub(super) fn of_system_backup() -> Teller {
@@ -60,6 +93,11 @@ pub(super) fn of_system_backup() -> Teller {
     let input = json!({ "BackupArn": backup.0, "TargetTableName": TABLE });
     let event = "a restore onto the table's successor was refused";
     it.refuse("RestoreTableFromBackup", input, event);
+    it.refuse(
+        "DeleteBackup",
+        json!({ "BackupArn": backup.0 }),
+        "its deletion was refused",
+    );
     it.end()
 }
 

@@ -11,6 +11,9 @@ use super::teller::{NEIGHBOUR, TABLE, Teller};
 /// Twice this many days are more than a recovery window or the life of a SYSTEM backup, and once is less.
 const GAP_DAYS: u64 = 20;
 
+/// The names of the other two tables begin with this one.
+const SHORTER: &str = "${case}-";
+
 const OF_ROUNDS: [&str; 4] = [
     "of the first round",
     "of the second round",
@@ -47,7 +50,9 @@ fn backups() -> Teller {
     if let Some(copy) = copy {
         it.delete_table(&copy, "a restored table was deleted");
     }
-    it.delete_table(NEIGHBOUR, "a table with a similar name was deleted");
+    it.teller().create_table(SHORTER);
+    it.teller().delete_table(SHORTER);
+    it.delete_table(NEIGHBOUR, "tables with similar names were deleted");
     it.delete_table(TABLE, "the table was deleted");
     it.delete_backup(&oldest, "the first backup of a deleted table was deleted");
     it.end()
@@ -77,10 +82,14 @@ fn history(path: Path) -> Teller {
     {
         it.delete_table(&copy, "a restored table was deleted");
     }
-    it.teller().set_recovery(NEIGHBOUR, false);
+    it.teller().create_table(SHORTER);
+    for (table, is_on) in [(SHORTER, true), (SHORTER, false), (NEIGHBOUR, false)] {
+        it.teller().set_recovery(table, is_on);
+    }
+    it.teller().delete_table(SHORTER);
     it.delete_table(
         NEIGHBOUR,
-        "a table with a similar name lost its history and was deleted",
+        "tables with similar names lost their history and were deleted",
     );
     it.teller().wait_days(GAP_DAYS);
     it.forget(&old);
