@@ -323,8 +323,12 @@ mod tests {
 
     #[tokio::test]
     async fn background_processes_are_not_awaited() {
-        let started = std::time::Instant::now();
-        run("sleep 5 & echo '{}'").await.unwrap();
-        assert!(started.elapsed() < Duration::from_secs(4));
+        // The process ends only when the folder does, which is after the command has returned.
+        let folder = tempfile::tempdir().unwrap();
+        let lasting = format!(
+            "while [ -d '{}' ]; do sleep 0.1; done",
+            folder.path().display()
+        );
+        run(&format!("{lasting} & echo '{{}}'")).await.unwrap();
     }
 }

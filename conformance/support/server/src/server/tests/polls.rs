@@ -3,12 +3,11 @@
 //!
 //! The automatic clock stands still between requests, and jumps to the next change when a client polls.
 
-use std::time::{Duration, Instant};
-
-use lookback_reference::{Choices, Settings};
+use lookback_reference::{Answer, Caller, Choices, Settings};
 use serde_json::{Value, json};
 
 use super::client::{RawResponse, authorization, operation, request, round_trip};
+use crate::server::backend::Backend;
 use crate::server::clock::ClockKind;
 use crate::server::{Config, Running, Server};
 
@@ -87,14 +86,38 @@ async fn the_first_poll_waits_for_a_short_transition() {
     }
 }
 
+/// A table that is CREATING for three more seconds whenever it is described. Each response has its number.
+struct Unhurried(u32);
+
+impl Backend for Unhurried {
+    fn answer(&mut self, _: i64, _: &Caller, _: Option<&str>, _: &[u8]) -> Answer {
+        self.0 += 1;
+        let body = json!({"TableStatus": "CREATING", "number": self.0});
+        Answer {
+            status: 200,
+            body: body.to_string().into_bytes(),
+        }
+    }
+
+    fn next_due(&self, now_us: i64) -> Option<i64> {
+        Some(now_us + 3_000_000)
+    }
+}
+
+/// A wait would end with a second question to the model.
 #[tokio::test]
 async fn a_poll_does_not_wait_for_a_long_transition() {
-    let server = start(ClockKind::Real, Choices::typical()).await;
-    create_table(&server).await;
-    let begun = Instant::now();
-    let table = call_on_table(&server, "DescribeTable").await.json();
-    assert_eq!(table["Table"]["TableStatus"], "CREATING");
-    assert!(begun.elapsed() < Duration::from_secs(1));
+    let config = Config {
+        clock: ClockKind::Real,
+        ..Config::default()
+    };
+    let server = Server::start_with(config, Box::new(Unhurried(0)))
+        .await
+        .unwrap();
+    assert_eq!(
+        call_on_table(&server, "DescribeTable").await.json()["number"],
+        1
+    );
 }
 
 #[tokio::test]
