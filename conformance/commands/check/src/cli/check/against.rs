@@ -105,6 +105,21 @@ impl Builds<'_> {
         .await
     }
 
+    /// Runs turns side by side. With large tables they take minutes, and CI systems kill a job that is silent for too long.
+    async fn turns(
+        &self,
+        ids: &[Vec<impl AsRef<str>>],
+    ) -> Vec<Result<[BuildRun; 2], CommandError>> {
+        const WHERE: &str = "on each build";
+        let bar = Bar::new(ids.len() as u64, "repetitions", WHERE);
+        let counted = ids
+            .iter()
+            .map(|it| self.turn(it).inspect(|_| bar.advance(1, WHERE.to_owned())));
+        let runs = join_all(counted).await;
+        bar.finish();
+        runs
+    }
+
     fn tell(&self, work: &str) {
         print_diagnostic(&format!(
             "progress: {work}, {} s",
@@ -121,8 +136,9 @@ impl Builds<'_> {
                     "again {} without a verdict on the baseline",
                     counted(ids.len(), "case")
                 ));
-                let runs = self.turn(&ids).await?;
-                suspects.note_answers(runs);
+                for runs in self.turns(&[ids]).await {
+                    suspects.note_answers(runs?);
+                }
             }
         }
         if suspects.trial.next_turns(1, true).is_empty() || self.is_interrupted() {
@@ -140,7 +156,7 @@ impl Builds<'_> {
                         counted(turns.len(), "repetition")
                     ));
                     let ids = Vec::from_iter(turns.iter().map(|it| suspects.ids_of(it)));
-                    join_all(ids.iter().map(|it| self.turn(it))).await
+                    self.turns(&ids).await
                 }
                 Scope::WholeRun => {
                     self.tell(&format!(
