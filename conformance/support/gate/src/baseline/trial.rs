@@ -5,7 +5,7 @@
 //! whole run is repeated, because some defects need the work before them.
 //!
 //! One proven suspect settles the exit status, so only one is repeated that often at a time. The others are then listed with it
-//! if they recur twice in a row.
+//! if they recur twice in a row. Of those that recur only at times, the quickest go first, and the rest wait.
 //!
 //! # The risk
 //!
@@ -24,6 +24,9 @@ const RISK: f64 = 0.001;
 const LISTING_TURNS: usize = 2;
 /// How many turns a suspect gets for each time that it has shown: if it is grave, and otherwise.
 const TURNS_PER_SIGHTING: [usize; 2] = [8, 4];
+/// How many suspects that recur only at times are repeated at once. Each needs dozens of turns, and a turn lasts as long as its
+/// slowest suspect.
+const INTERMITTENT_MAX: usize = 3;
 const TURNS_MAX: usize = 60;
 
 /// What a suspect is accused of.
@@ -132,18 +135,22 @@ impl<K: Ord + Clone> Trial<K> {
         let mut open = Vec::from_iter(self.suspects.iter());
         open.retain(|(_, it)| self.standing_of(it).is_none());
         open.sort_by_key(|(_, it)| it.rank);
-        let (whole, alone): (Vec<_>, Vec<_>) =
+        let (whole, mut alone): (Vec<_>, Vec<_>) =
             (open.into_iter()).partition(|(_, it)| it.scope == Scope::WholeRun);
-        // Such a suspect is about to make the whole run needless, or to join it.
-        let is_about_to_end = |it: &Suspect| {
-            it.turns.worse == 0 || (it.turns.is_steady() && it.turns.worse > LISTING_TURNS)
-        };
+        let mut intermittent_count = 0;
+        alone.retain(|(_, it)| {
+            let is_intermittent = it.turns.worse > 0 && !it.turns.is_steady();
+            intermittent_count += usize::from(is_intermittent);
+            !is_intermittent || intermittent_count <= INTERMITTENT_MAX
+        });
+        // Such a suspect is likely to make the whole run needless, or to join it.
+        let comes_first = |it: &Suspect| it.turns.worse == 0 || it.turns.wrong_on_baseline == 0;
         // A defect may be the reason why a verdict is missing.
         let has_defect = |suspects: &[(&K, &Suspect)]| {
             suspects.iter().any(|it| it.1.charge != Charge::NoVerdict)
         };
-        let can_wait = alone.iter().any(|it| is_about_to_end(it.1))
-            || (has_defect(&alone) && !has_defect(&whole));
+        let can_wait =
+            alone.iter().any(|it| comes_first(it.1)) || (has_defect(&alone) && !has_defect(&whole));
         if has_ended && !whole.is_empty() && !can_wait {
             return vec![Turn {
                 scope: Scope::WholeRun,

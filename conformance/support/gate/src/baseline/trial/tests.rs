@@ -12,6 +12,8 @@ struct Ended {
     /// The turns of suspects alone, and those of the whole run.
     turn_counts: [usize; 2],
     round_count: usize,
+    /// The turns of the last suspect, which is the slowest.
+    slowest_turn_count: usize,
 }
 
 fn tried(charge: Charge, builds: [Build; 2], suspect_count: usize, seed: u64) -> Ended {
@@ -37,6 +39,7 @@ fn tried(charge: Charge, builds: [Build; 2], suspect_count: usize, seed: u64) ->
         standings: Vec::from_iter((0..suspect_count).map(|it| trial.standing(&it).unwrap())),
         turn_counts,
         round_count,
+        slowest_turn_count: trial.suspects[&(suspect_count - 1)].turns.tried,
     }
 }
 
@@ -106,6 +109,20 @@ fn a_regression_by_chance_is_worse_and_so_is_a_steady_one_beside_chance() {
         assert_eq!(
             tried(Charge::Grave, pair, 1, seed).standings,
             [Standing::Worse]
+        );
+    }
+}
+
+#[test]
+fn a_regression_by_chance_in_many_cases_is_proven_on_the_quickest() {
+    for seed in 0..20 {
+        let ended = tried(Charge::Grave, [RIGHT, WRONG_AT_TIMES], 18, seed);
+        assert!(ended.standings.contains(&Standing::Worse), "{seed}");
+        assert_eq!(ended.turn_counts[Scope::WholeRun as usize], 0, "{seed}");
+        assert!(
+            ended.slowest_turn_count <= 11,
+            "{seed}: {}",
+            ended.slowest_turn_count
         );
     }
 }
