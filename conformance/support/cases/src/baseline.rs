@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::case::Case;
-use crate::finding::{Finding, Got, Kind, Place, StepKind, Tier, Wanted, WrongPart};
+use crate::finding::{Finding, Got, Kind, Place, Reply, StepKind, Tier, Wanted, WrongPart};
 pub use crate::verdict::trail::CheckId;
 use crate::verdict::trail::{Ending, Subject};
 use crate::verdict::{CaseResult, Verdict};
@@ -18,6 +18,7 @@ use results::Loss;
 pub use results::{Address, Checked, Difference, Results};
 
 const ITEMS: &str = "items";
+const FORMAT: &str = "format";
 const RESPONSE: &str = "response";
 /// Stands for any element of a list, whose order may be another on each build.
 const ELEMENT: &str = "*";
@@ -107,6 +108,11 @@ impl Examined {
                 let keys = check.unchecked_keys.iter();
                 let keys = keys.map(|it| vec![ITEMS.to_owned(), it.clone()]);
                 checks.entry(id.clone()).or_default().unchecked = keys.collect();
+            }
+        }
+        for position in &trail.unread_exports {
+            if let Some(checked) = checks.get_mut(&CheckId::of_step(position)) {
+                checked.unchecked.insert(vec![FORMAT.to_owned()]);
             }
         }
         for job in &trail.jobs {
@@ -215,10 +221,12 @@ fn address(finding: &Finding) -> Address {
     let pointer = finding.wildcard_pointer().unwrap_or_default();
     let members = pointer.split('/').skip(1);
     let lacks_element = matches!(finding.wanted, Wanted::Element(_));
+    // Another error is right in that it rejects. After a server error, the request may have taken effect.
+    let is_rejection = |it: &Reply| it.error.is_some() && it.status < 500;
     let is_other_error =
-        finding.got.reply().is_some_and(|it| it.error.is_some()) && !finding.is_wrong_rejection();
+        finding.got.reply().is_some_and(is_rejection) && !finding.is_wrong_rejection();
     let address: Vec<&str> = match &finding.place {
-        _ if finding.got == Got::OtherFormat => vec!["format"],
+        _ if finding.got == Got::OtherFormat => vec![FORMAT],
         _ if finding.step.kind == StepKind::Preparation => vec![ELEMENT],
         // Which of several allowed responses comes closest may differ between builds.
         _ if !finding.variants.is_empty() && !finding.is_wrong_status_or_error() => vec![RESPONSE],

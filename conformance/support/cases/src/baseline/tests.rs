@@ -301,3 +301,30 @@ fn a_wrong_message_is_less_than_a_wrong_error_and_that_less_than_none() {
         assert!(is_worse(better, worse) && !is_worse(worse, better));
     }
 }
+
+#[test]
+fn a_server_error_is_no_rejection() {
+    let expectation = json!({ "error": "ValidationException" });
+    let [rejected, broken, accepted] = [
+        (400, json!({ "__type": "a#ResourceNotFoundException" })),
+        (500, json!({ "__type": "a#InternalServerError" })),
+        (200, json!({})),
+    ]
+    .map(|(status, body)| call(&expectation, status, &body));
+    assert!(is_worse(&rejected, &broken) && !is_worse(&broken, &rejected));
+    assert!(!is_worse(&broken, &accepted));
+}
+
+#[test]
+fn an_export_that_cannot_be_read_is_not_right_about_its_format() {
+    let export = |findings, is_unread: bool| {
+        run_of(vec![(StepKind::Export, findings)], |trail| {
+            let position = is_unread.then(|| "steps/0".to_owned());
+            trail.unread_exports.extend(position);
+        })
+    };
+    let as_json = Finding::at("", Wanted::ReadableFiles, Got::OtherFormat);
+    let change = export(vec![as_json], false);
+    assert!(is_worse(&export(Vec::new(), false), &change));
+    assert!(!is_worse(&export(Vec::new(), true), &change));
+}

@@ -107,6 +107,8 @@ pub struct Trail {
     pub jobs: Vec<Job>,
     /// The positions of the steps whose failure has kept a job from returning its items.
     pub blocking_steps: BTreeSet<String>,
+    /// The positions of the steps that could not tell the format of an export, because they have not read its files.
+    pub unread_exports: BTreeSet<String>,
     /// The kinds of index that the case has run without.
     pub omitted_indexes: Vec<&'static str>,
     /// For each operation, the positions of the steps at which it has succeeded.
@@ -159,6 +161,7 @@ impl Trail {
                 .extend(positions);
         }
         self.blocking_steps.extend(later.blocking_steps);
+        self.unread_exports.extend(later.unread_exports);
         (self.jobs, self.ending) = (later.jobs, later.ending);
     }
 }

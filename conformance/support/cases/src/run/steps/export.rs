@@ -66,8 +66,12 @@ impl Session<'_> {
             ..ExportContent::default()
         };
         let mut export_document = self.read_export(arn, &description, &mut content).await?;
+        let is_readable = insight::of_files(&export_document).is_none();
         if content.has_other_format {
             self.record_other_format(arn);
+        } else if !is_readable {
+            let position = self.step_id().position;
+            self.trail.unread_exports.insert(position);
         }
         let expected_body = step.expect.as_ref().and_then(|it| it.body.as_ref());
         if expected_body.is_some_and(|it| it.get("encryption").is_some()) {
@@ -138,7 +142,6 @@ impl Session<'_> {
             return Err(self.fail(differences));
         }
         let unread = unread.map(|difference| (difference, into_answer(export_document.clone())));
-        let is_readable = insight::of_files(&export_document).is_none();
         let mut checked = self
             .check_s3_data(export_document, step.expect.as_ref(), &step.bind)
             .await;
