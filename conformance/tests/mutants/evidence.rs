@@ -115,8 +115,19 @@ fn blame_follows_what_has_happened_between_two_readings(corpus: &Corpus) {
         }
         model.forward(&call)
     });
+    let with_refusal = mutant("", "").on("CreateTable").handles(|model, call| {
+        if !model.describe_table(call.table_name()).is_null() {
+            delete(model, call.table_name(), |position| position == 0);
+        }
+        model.forward(&call)
+    });
     let of_backup = Blamed::Path(RecoveryPath::Backup);
     for (service, id, expected) in [
+        (
+            with_refusal,
+            "data-backup/story-refusals",
+            Blamed::LiveTable,
+        ),
         (while_idle, "data-backup/story-long", Blamed::LiveTable),
         (
             with_backup,

@@ -48,26 +48,32 @@ impl Transcript {
         }
     }
 
-    /// The existing table that a restore or an import names as its target. It is a bystander once the request is rejected.
+    /// The existing table that a request would create. It is a bystander once the request is rejected.
     pub fn bystanders_of_refusal(&self, request: &Request) -> Vec<Bystander> {
         let occupied = || {
             let (path, pointer) = match request.operation.as_str() {
-                "RestoreTableFromBackup" => (RecoveryPath::Backup, "/TargetTableName"),
-                "RestoreTableToPointInTime" => (RecoveryPath::PointInTime, "/TargetTableName"),
-                "ImportTable" => (RecoveryPath::Import, "/TableCreationParameters/TableName"),
+                "CreateTable" => (None, "/TableName"),
+                "RestoreTableFromBackup" => (Some(RecoveryPath::Backup), "/TargetTableName"),
+                "RestoreTableToPointInTime" => {
+                    (Some(RecoveryPath::PointInTime), "/TargetTableName")
+                }
+                "ImportTable" => (
+                    Some(RecoveryPath::Import),
+                    "/TableCreationParameters/TableName",
+                ),
                 _ => return None,
             };
             let input: Value = serde_json::from_slice(&request.body).ok()?;
             let text = |pointer| input.pointer(pointer)?.as_str();
             let is_system = text("/BackupArn").is_some_and(|it| !self.backups.contains_key(it));
             let path = if is_system {
-                RecoveryPath::SystemBackup
+                Some(RecoveryPath::SystemBackup)
             } else {
                 path
             };
             Some((
                 self.state_for(request.caller, text(pointer)?)?,
-                Blamed::Path(path),
+                path.map_or(Blamed::LiveTable, Blamed::Path),
             ))
         };
         self.steady(occupied())
