@@ -89,6 +89,10 @@ fn disables_recovery(_: &mut Model, call: &Call) -> bool {
     call.sets_pitr_enabled(false) && call.table_name().ends_with("-t")
 }
 
+fn ends_time_to_live(_: &mut Model, call: &Call) -> bool {
+    call.body["TimeToLiveSpecification"]["Enabled"] == false
+}
+
 fn is_older_than<const DAYS: u8>(model: &mut Model, _: &Call) -> bool {
     let born_s = model.remember_first("born", json!(model.now_s()));
     model.now_s() - born_s.as_f64().unwrap() > f64::from(DAYS) * DAY_S
@@ -115,7 +119,7 @@ fn creates_again(model: &mut Model, call: &Call) -> bool {
 
 /// The story, the end of the event's name, the slip, and the path that it harms.
 #[rustfmt::skip]
-const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 39] = [
+const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 43] = [
     ("backup/story-removals", "a middle backup was deleted", deletes_middle_backup, Harm::Path, Backup),
     ("backup/story-removals", "the latest backup was deleted", deletes_latest_backup, Harm::Path, Backup),
     ("backup/story-removals", "a second middle backup was deleted", merges_twice, Harm::Path, Backup),
@@ -141,7 +145,7 @@ const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 39] = [
     ("pitr/story-refusals", "36 days was refused", |_, call| call.body["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"] == 36, Harm::Path, PointInTime),
     ("pitr/story-refusals", "repeated with its token", repeats_token, Harm::Path, PointInTime),
     ("system-backup/story-refusals", "its deletion was refused", |_, call| call.is("DeleteBackup"), Harm::Path, SystemBackup),
-    ("system-backup/story-time-to-live", "the SYSTEM backup, after items had expired", |_, call| call.body["TimeToLiveSpecification"]["Enabled"] == false, Harm::Path, SystemBackup),
+    ("system-backup/story-time-to-live", "time to live was turned off", ends_time_to_live, Harm::Path, SystemBackup),
     ("export/story-removals", "a backup was deleted", deletes_latest_backup, Harm::Path, Export),
     ("export/story-removals", "their history and were deleted", deletes_neighbour, Harm::Path, Export),
     ("export/story-removals", "had left the recovery window", is_older_than::<35>, Harm::Path, Export),
@@ -155,6 +159,10 @@ const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 39] = [
     ("system-backup/story-removals", "second SYSTEM backup had expired", is_older_than::<55>, Harm::Path, Backup),
     ("system-backup/story-refusals", "successor was refused", is_refused, Harm::Target, SystemBackup),
     ("import/story-refusals", "under its name was refused", is_refused, Harm::Target, Import),
+    ("system-backup/story-time-to-live", "of the deleted table had passed", is_older_than::<5>, Harm::Path, SystemBackup),
+    ("pitr/story-time-to-live", "time to live was turned off", ends_time_to_live, Harm::Path, PointInTime),
+    ("export/story-time-to-live", "items had expired", is_older_than::<5>, Harm::Path, Export),
+    ("pitr/story-refusals", "other table, after restores onto both tables were refused", |_, call| call.text("SourceTableName").ends_with("-t2"), Harm::Path, PointInTime),
 ];
 
 fn path_of(model: &mut Model, call: &Call) -> Option<RecoveryPath> {

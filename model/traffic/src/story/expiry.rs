@@ -15,6 +15,8 @@ const WAITED: When = ("waited", "while the table was idle");
 const HOUR_S: u64 = 3600;
 /// How often a plot looks whether an item is gone.
 const LOOK_EVERY_S: u64 = 6 * HOUR_S;
+const EXPIRED: &str = "items had expired";
+const RETURNED: &str = "with new items under expired keys";
 const NOT_DELETED: &str = "expired items are not deleted";
 
 /// The variables with times to live: one that passes during the long wait, one that does not, and one that passes later.
@@ -53,6 +55,9 @@ pub(super) fn plot(path: Path) -> Teller {
     it.round(FIRST, "from before the expiry");
     // A restored table has no time to live, so its items stay.
     it.keep_copy("a table that was restored before the expiry");
+    if path == Path::SystemBackup {
+        it.outlive_time_to_live();
+    }
     it.teller().wait_days(7);
     let key = it.teller().expire(SOON);
     it.teller().push(json!({
@@ -61,19 +66,36 @@ pub(super) fn plot(path: Path) -> Teller {
     }));
     if path == Path::Incremental {
         it.crossing.begin_period();
-    } else {
-        it.crossing.mark("of a week later");
-        it.teller().end_time_to_live();
-    }
-    it.round(SECOND, "with new items under expired keys");
-    if path == Path::SystemBackup {
-        it.leave_system_backup("the restore of the SYSTEM backup");
-    }
-    it.compare_after("items had expired");
-    if path == Path::Incremental {
+        it.round(SECOND, RETURNED);
+        it.compare_after(EXPIRED);
         it.teller().export_deletion();
+        return it.end();
     }
+    // A service may hide expired items only while time to live is on.
+    it.crossing.mark("of a week later");
+    it.compare_after(EXPIRED);
+    it.crossing.marks.clear();
+    it.backups.clear();
+    it.teller().end_time_to_live();
+    it.round(SECOND, RETURNED);
+    if path == Path::SystemBackup {
+        it.leave_system_backup("the restore of a SYSTEM backup from after the expiry");
+    }
+    it.compare_after("time to live was turned off");
     it.end()
+}
+
+impl Survivors {
+    /// Restores the table under its own name, where it keeps its items until it gets a time to live of its own.
+    fn outlive_time_to_live(&mut self) {
+        let backup =
+            self.leave_system_backup("the restore of a SYSTEM backup from before the expiry");
+        self.bring_table_back(&backup);
+        self.teller().wait_days(7);
+        self.compare_after("the times to live of the deleted table had passed");
+        self.crossing.set_recovery(true);
+        self.teller().set_time_to_live(true);
+    }
 }
 
 impl Teller {

@@ -245,7 +245,10 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
             "were written"
         };
         facts.extend(is_later.then_some(CHANGED_LATER));
-        facts.extend(how(write).map(|it| (verb, it)));
+        match write.way.route {
+            Route::Expiry => facts.insert(0, ("expired later", "")),
+            _ => facts.extend(how(write).map(|it| (verb, it))),
+        }
     }
     if let Some(key) = teller.keys.get(key).filter(|_| !facts.is_empty()) {
         facts.extend(key.facts.iter().map(|it| (*it, "")));

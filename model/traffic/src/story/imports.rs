@@ -209,25 +209,39 @@ pub(super) fn duplicates() -> Teller {
         mixtures.push(with(&rival(None, "first"), rival(None, "second")));
         keys.push(key);
     }
-    // Each invalid item has an object of its own, which it may end.
-    let wrong_index_key = keys
-        .first()
-        .map(|it| with(it, json!({ "v": { "S": "a" } })));
-    let without_sort_key = json!({ "pk": { "S": "twice/keyless" }, "v": { "N": "10" } });
-    let invalid = wrong_index_key.into_iter().chain([without_sort_key]);
-    let objects = objects.into_iter().chain(invalid.map(|it| vec![it]));
-    let (source, name) = (Source::of(JSON, None), "twice");
-    teller.has_bucket = true;
-    for (number, items) in objects.enumerate() {
-        let object = format!("{name}/in/{number}");
-        teller.push(source.put(&object, &Vec::from_iter(&items), |_| String::new()));
-    }
-    teller.push(source.call(&teller, name));
-    let table = await_import(&mut teller, name);
     let subject = "the import of two items for each key";
-    teller.push(json!({ "items": table, "contain": keys, "lack": mixtures, "note": subject }));
-    teller.check_agreement(&table, subject);
+    let claims = json!({ "contain": keys, "lack": mixtures });
+    import_rivals(&mut teller, ("twice", subject), &objects, &claims);
+
+    // These make their import FAILED, which would seem to explain any other defect. Each has its own object, which it may end.
+    let key = json!({ "pk": { "S": "twice/invalid" }, "sk": SortKey::Number.plain() });
+    let valid = with(&key, json!({ "v": { "N": "1" } }));
+    let wrong_index_key = with(&key, json!({ "v": { "S": "a" } }));
+    let without_sort_key = json!({ "pk": { "S": "twice/keyless" }, "v": { "N": "10" } });
+    let claims = json!({ "contain": [valid] });
+    let objects = [valid, wrong_index_key, without_sort_key].map(|it| vec![it]);
+    let subject = "the import of a valid and an invalid item for one key";
+    import_rivals(&mut teller, ("invalid", subject), &objects, &claims);
     teller
+}
+
+/// Imports objects into a table of this name, of whose items only `claims` are known.
+fn import_rivals(
+    teller: &mut Teller,
+    (name, subject): (&str, &str),
+    objects: &[Vec<Value>],
+    claims: &Value,
+) {
+    let source = Source::of(JSON, None);
+    teller.has_bucket = true;
+    for (number, items) in objects.iter().enumerate() {
+        let object = format!("{name}/in/{number}");
+        teller.push(source.put(&object, &Vec::from_iter(items), |_| String::new()));
+    }
+    teller.push(source.call(teller, name));
+    let table = await_import(teller, name);
+    teller.push(with(claims, json!({ "items": table, "note": subject })));
+    teller.check_agreement(&table, subject);
 }
 
 /// Runs the imports side by side.

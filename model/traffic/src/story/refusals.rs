@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::crossing::Path;
 use super::imports;
+use super::recoveries::Kept;
 use super::survivors::{ELSEWHERE, ROUNDS, Survivors};
 use super::teller::{NEIGHBOUR, TABLE, Teller};
 use super::writes::with;
@@ -15,6 +16,9 @@ pub(super) fn of_restores(path: Path) -> Teller {
         path,
     );
     let [first, second, ..] = ROUNDS;
+    if path == Path::PointInTime {
+        it.teller().set_recovery(NEIGHBOUR, true);
+    }
     it.teller().tell(ELSEWHERE, NEIGHBOUR);
     it.tables.push((NEIGHBOUR.to_owned(), "the other table"));
     it.crossing.begin();
@@ -40,6 +44,14 @@ pub(super) fn of_restores(path: Path) -> Teller {
     }
     // The history must not have the refused items either.
     it.crossing.mark("of the second round");
+    if let (Path::PointInTime, Some(mark)) = (path, it.crossing.marks.last().cloned()) {
+        let occasion = ", after restores onto both tables were refused";
+        let kept = Kept(mark.kept.0.clone(), it.teller().state(NEIGHBOUR));
+        it.crossing.bring_back(vec![mark], occasion);
+        let subject = format!("the restore of the other table{occasion}");
+        it.teller()
+            .restore_instant(NEIGHBOUR, &kept, "other", &subject);
+    }
     let definition = it.teller().definition(TABLE);
     it.refuse(
         "CreateTable",

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::crossing::Path;
 use super::recoveries::{BAND, Kept};
-use super::survivors::{ELSEWHERE, ROUNDS, Survivors};
+use super::survivors::{DELETIONS, ELSEWHERE, ROUNDS, Survivors};
 use super::teller::{NEIGHBOUR, TABLE, Teller};
 
 /// Twice this many days are more than a recovery window or the life of a SYSTEM backup, and once is less.
@@ -65,13 +65,17 @@ fn history(path: Path) -> Teller {
     if path == Path::PointInTime {
         it.teller().add_indexes(false);
     }
-    it.teller().set_recovery(NEIGHBOUR, true);
+    it.teller().add_deletions();
+    // The short period of one table must not trim the history of another.
+    it.teller().specify_recovery(NEIGHBOUR, true, Some(1));
     it.teller().tell(ELSEWHERE, NEIGHBOUR);
     it.crossing.begin();
     it.crossing.tell(first);
     it.back_up(EARLY_BACKUP);
     let old = it.round(second, of_second);
     it.keep_copy("a table that was restored earlier");
+    // Otherwise any instant of the wait would do for the old one.
+    it.crossing.tell(DELETIONS);
     it.teller().wait_days(GAP_DAYS);
     it.crossing.begin_period();
     it.round(third, of_third);
@@ -132,7 +136,7 @@ impl Survivors {
         backup
     }
 
-    fn bring_table_back(&mut self, backup: &Kept) {
+    pub fn bring_table_back(&mut self, backup: &Kept) {
         let subject = "the restore of a SYSTEM backup under its table's name";
         self.teller().restore_in_place(backup, TABLE, subject);
         self.tables.push((TABLE.to_owned(), "the restored table"));
@@ -152,18 +156,20 @@ impl Survivors {
 fn system_backups() -> Teller {
     let mut it = Survivors::new(Teller::of_rounds(4, false), Path::SystemBackup);
     let [first, second, third, fourth, _] = ROUNDS;
+    it.teller().add_deletions();
     it.crossing.begin();
     it.crossing.tell(first);
-    it.back_up(EARLY_BACKUP);
     it.crossing.tell(second);
-    let later = it.back_up(LATER_BACKUP);
+    let early = it.back_up(EARLY_BACKUP);
     it.crossing.tell(third);
     let older = it.leave_system_backup("the restore of the first SYSTEM backup");
     it.compare_after("the table was deleted");
-    it.delete_backup(&later, "the table's last on-demand backup was deleted");
+    it.delete_backup(&early, "the table's only on-demand backup was deleted");
     it.bring_table_back(&older);
     it.crossing.set_recovery(true);
     it.crossing.tell(fourth);
+    it.back_up(LATER_BACKUP);
+    it.crossing.tell(DELETIONS);
     it.teller().wait_days(GAP_DAYS);
     let newer = it.leave_system_backup("the restore of the second SYSTEM backup");
     it.compare_after("the restored table was deleted too");

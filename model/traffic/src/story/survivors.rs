@@ -18,6 +18,8 @@ pub(super) const ROUNDS: [When; 5] = [
     ("fourth", "in the fourth round of writes"),
     ("fifth", "in the fifth round of writes"),
 ];
+/// After a round that only deletes, a store may take a table for unchanged.
+pub(super) const DELETIONS: When = ("deletions", "in a round without other writes");
 pub(super) const ELSEWHERE: When = ("neighbour", "in another table");
 
 impl Teller {
@@ -64,6 +66,18 @@ impl Teller {
             }
         }
         teller
+    }
+
+    /// Adds the round [`DELETIONS`].
+    pub fn add_deletions(&mut self) {
+        for number in 0..3 {
+            let name = format!("{}/delete/{number}", DELETIONS.0);
+            let way = Way::plain(Route::Batch, Action::Delete);
+            self.keys.push(Key {
+                prepared: Some(ROUNDS[0]),
+                ..Key::new(&name, self.sort.plain(), way, DELETIONS)
+            });
+        }
     }
 }
 

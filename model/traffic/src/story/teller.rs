@@ -257,7 +257,15 @@ impl Teller {
     }
 
     pub fn set_recovery(&mut self, table: &str, is_on: bool) {
+        self.specify_recovery(table, is_on, None);
+    }
+
+    pub fn specify_recovery(&mut self, table: &str, is_on: bool, period_days: Option<u8>) {
         let specification = json!({ "PointInTimeRecoveryEnabled": is_on });
+        let specification = writes::with(
+            &specification,
+            json!({ "RecoveryPeriodInDays": period_days }),
+        );
         // A table that has just become ACTIVE may not be known to this operation yet (PITR-CFG-020).
         self.push(json!({
             "call": "UpdateContinuousBackups",

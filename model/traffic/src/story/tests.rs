@@ -265,6 +265,12 @@ fn the_keys_explain_each_dimension() {
         |key| key.starts_with("source/"),
         "22 of the 27 items that came with the restore of their table are missing",
     );
+    check(
+        super::expiry::plot(PointInTime),
+        2,
+        |key| key.contains("/expire/") || key.contains("/return/"),
+        "all 8 items that expired later are missing",
+    );
 }
 
 #[test]
