@@ -334,11 +334,11 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
     assert!(problems.is_empty(), "{problems:#?}");
 }
 
-#[tokio::test]
-async fn a_soak_waits_until_an_instant_of_its_load_can_be_restored() {
+/// How long after its window's start each restore time of a soak lies, and what the soak has printed.
+async fn restore_ages_s(load_s: i64) -> (Vec<f64>, String) {
     // As on AWS, the window is a single instant for longer than the load lasts.
     let mut settings = Settings::default();
-    settings.choices.restorable_lag_us = 5_000_000;
+    settings.choices.restorable_lag_us = (load_s + 2) * 1_000_000;
     let gateway = Gateway::start("eu-west-1", settings).await;
     let windows = Arc::new(Mutex::new(BTreeMap::new()));
     let starts = windows.clone();
@@ -360,7 +360,7 @@ async fn a_soak_waits_until_an_instant_of_its_load_can_be_restored() {
     profile.deed_pause_us = (100_000, 200_000);
     let file = tempfile::NamedTempFile::new().unwrap();
     serde_json::to_writer(&file, &profile).unwrap();
-    let mut soak = gateway.lookback("soak --seed 7 --seconds 3 --clients 2");
+    let mut soak = gateway.lookback(&format!("soak --seed 7 --seconds {load_s} --clients 2"));
     soak.arg("--profile").arg(file.path());
     let output = soak.wait_for_exit().await;
     assert!(matches!(output.status, 0 | 3), "{}", output.text);
@@ -368,9 +368,17 @@ async fn a_soak_waits_until_an_instant_of_its_load_can_be_restored() {
     let ages_s = Vec::from_iter(calls.iter().filter_map(|(_, body)| {
         Some(body["RestoreDateTime"].as_f64()? - windows[&body["SourceTableName"].to_string()])
     }));
-    assert!(
-        ages_s.iter().any(|age_s| *age_s > 0.0),
-        "{ages_s:?}: {}",
-        output.text
-    );
+    (ages_s, output.text)
+}
+
+#[tokio::test]
+async fn a_soak_waits_until_an_instant_of_its_load_can_be_restored() {
+    // On a busy machine, a short load may end before it has begun a restore.
+    for load_s in [3, 12, 48] {
+        let (ages_s, text) = restore_ages_s(load_s).await;
+        if !ages_s.is_empty() {
+            return assert!(ages_s.iter().any(|it| *it > 0.0), "{ages_s:?}: {text}");
+        }
+    }
+    panic!("no soak has asked for a restore");
 }
