@@ -32,6 +32,8 @@ mod vault;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use indexmap::IndexMap;
+use rustc_hash::FxBuildHasher;
 use serde_json::{Value, json};
 
 use crate::arn::partition;
@@ -96,6 +98,10 @@ const OPERATIONS: [(&str, Handler); 39] = [
     ("UpdateRegionSettings", settings::update),
 ];
 
+/// Years of a plan leave hundreds of thousands of points, whose random ids would miss the cache at each level of a tree. The
+/// order of the entries depends on no hash, and listings have their own.
+type ById<T> = IndexMap<String, T, FxBuildHasher>;
+
 /// The state of AWS Backup in every account and region.
 #[derive(Debug, Default)]
 pub(crate) struct AwsBackup {
@@ -109,9 +115,9 @@ pub(crate) struct AwsBackup {
 #[derive(Debug, Default)]
 struct Holdings {
     vaults: BTreeMap<String, vault::Vault>,
-    points: BTreeMap<String, point::Point>,
-    backup_jobs: BTreeMap<String, backup_job::BackupJob>,
-    copy_jobs: BTreeMap<String, copy_job::CopyJob>,
+    points: ById<point::Point>,
+    backup_jobs: ById<backup_job::BackupJob>,
+    copy_jobs: ById<copy_job::CopyJob>,
     restore_jobs: BTreeMap<String, restore_job::RestoreJob>,
     plans: BTreeMap<String, plan::Plan>,
     settings: settings::Settings,

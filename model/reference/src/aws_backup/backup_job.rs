@@ -182,7 +182,12 @@ fn with_job(
     id: &str,
     step: impl FnOnce(&mut Service, &mut BackupJob),
 ) {
-    if let Some(mut job) = service.aws_backup.of(call.caller).backup_jobs.remove(id) {
+    if let Some(mut job) = service
+        .aws_backup
+        .of(call.caller)
+        .backup_jobs
+        .swap_remove(id)
+    {
         step(service, &mut job);
         let jobs = &mut service.aws_backup.of(call.caller).backup_jobs;
         jobs.insert(id.to_owned(), job);

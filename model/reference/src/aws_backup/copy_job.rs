@@ -191,7 +191,7 @@ impl CopyJob {
 
 /// Stores the copy, if the destination vault takes it.
 pub(super) fn end(service: &mut Service, call: &Call<'_>, id: &str) {
-    let Some(mut job) = service.aws_backup.of(call.caller).copy_jobs.remove(id) else {
+    let Some(mut job) = service.aws_backup.of(call.caller).copy_jobs.swap_remove(id) else {
         return;
     };
     if job.run.ending == Ending::Completed {

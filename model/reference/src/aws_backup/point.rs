@@ -112,7 +112,7 @@ pub(super) fn remove(service: &mut Service, call: &Call<'_>, arn: &str) {
 }
 
 pub(super) fn unlist(service: &mut Service, call: &Call<'_>, arn: &str) {
-    service.aws_backup.of(call.caller).points.remove(arn);
+    service.aws_backup.of(call.caller).points.swap_remove(arn);
 }
 
 /// The point that a request names, in the vault of this member.
