@@ -98,8 +98,8 @@ const OPERATIONS: [(&str, Handler); 39] = [
     ("UpdateRegionSettings", settings::update),
 ];
 
-/// Years of a plan leave hundreds of thousands of points, whose random ids would miss the cache at each level of a tree. The
-/// order of the entries depends on no hash, and listings have their own.
+/// Years of a plan leave hundreds of thousands of points, which are looked up by random ids. The order of the entries depends on
+/// no hash, and listings have their own.
 type ById<T> = IndexMap<String, T, FxBuildHasher>;
 
 /// The state of AWS Backup in every account and region.
