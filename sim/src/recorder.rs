@@ -6,6 +6,7 @@ use lookback_checker::History;
 use lookback_checker::history::{Artefact, Call, End, Entry, Fault, Header, Return, VERSION};
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::{Request, Response, error_body};
+use serde_json::Value;
 use serde_json::value::RawValue;
 
 use crate::runtime;
@@ -60,15 +61,7 @@ impl Recorder {
 
     /// Records the result of a call; `None` if no response arrived.
     pub fn returned(&self, id: u64, result: Option<&Result<Response, ServiceError>>) {
-        let mut returned = Return {
-            id,
-            at_us: runtime::now_us(),
-            output: None,
-            error: None,
-            uncertain: None,
-            // The simulation does not report positions in a log of writes.
-            position: None,
-        };
+        let mut returned = empty_return(id);
         match result {
             Some(Ok(response)) => {
                 let mut body = Vec::new();
@@ -82,6 +75,14 @@ impl Recorder {
             None => returned.uncertain = Some("no answer in time".to_owned()),
         }
         self.push(Entry::Return(returned));
+    }
+
+    /// Records that a call has succeeded with this body.
+    pub(crate) fn succeeded(&self, id: u64, body: &Value) {
+        self.push(Entry::Return(Return {
+            output: Some(raw_json(body.to_string().into_bytes())),
+            ..empty_return(id)
+        }));
     }
 
     /// Records the content of a backup, restore or export, and assigns its id.
@@ -126,6 +127,18 @@ impl Recorder {
     /// Records any entry.
     pub fn push(&self, entry: Entry) {
         self.history.borrow_mut().push(entry);
+    }
+}
+
+fn empty_return(id: u64) -> Return {
+    Return {
+        id,
+        at_us: runtime::now_us(),
+        output: None,
+        error: None,
+        uncertain: None,
+        // The simulation does not report positions in a log of writes.
+        position: None,
     }
 }
 

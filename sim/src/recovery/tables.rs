@@ -132,15 +132,10 @@ impl Client {
             .call(operation, input, already_done_errors)
             .await?
             .result;
-        let substitute_response = |_| {
-            Response::parse(
-                operation,
-                json!({ "TableDescription": description })
-                    .to_string()
-                    .as_bytes(),
-            )
-        };
-        recorder.returned(id, Some(&result.or_else(substitute_response)));
+        match result {
+            Ok(response) => recorder.returned(id, Some(&Ok(response))),
+            Err(_) => recorder.succeeded(id, &json!({ "TableDescription": description })),
+        }
         Some(())
     }
 

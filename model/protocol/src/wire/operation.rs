@@ -125,6 +125,7 @@ macro_rules! operations {
             ///
             /// # Errors
             /// SerializationException: not JSON, or a member of the wrong type.
+            #[inline] // so that only a crate that calls it compiles the deserialisers of all responses
             pub fn parse(operation: Operation, body: &[u8]) -> Result<Self, ServiceError> {
                 let body = if body.is_empty() { b"{}" } else { body };
                 match operation {
