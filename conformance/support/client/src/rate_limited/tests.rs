@@ -86,7 +86,7 @@ async fn a_throttled_call_is_tried_again_after_a_pause() {
     assert!(started.elapsed() >= Duration::from_millis(1_200));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_call_completes_after_its_caller_is_cancelled() {
     let slow = slow_target(0, 200);
     let target = RateLimitedTarget::new(slow.clone());

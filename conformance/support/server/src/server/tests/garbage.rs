@@ -4,11 +4,15 @@
 
 use std::time::Duration;
 
+use futures::stream::{FuturesUnordered, StreamExt};
+
 use super::client::{Client, authorization, operation, request, round_trip};
 use super::start;
 use crate::server::clock::ClockKind;
 
-/// The response timeout, long enough for a heavily loaded machine.
+/// So many requests have to get a response.
+const ANSWERED_MIN: usize = 101;
+/// How long the others are awaited after that. An incomplete request gets no response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A small deterministic random number generator, so that every run sends the same input.
@@ -72,23 +76,21 @@ async fn garbage_never_gets_a_5xx_and_never_stops_the_server() {
         .map(|(round, bytes)| async move {
             let mut client = Client::connect(server.addr()).await;
             client.send(bytes).await;
-            // The input may be an incomplete request, which gets no response.
-            let Ok(Some(raw)) = tokio::time::timeout(RESPONSE_TIMEOUT, client.receive()).await
-            else {
-                return false;
-            };
+            let raw = client.receive().await?;
             assert!(
                 raw.status < 500,
                 "round {round}: {} for {:?}",
                 raw.head,
                 String::from_utf8_lossy(bytes)
             );
-            true
+            Some(())
         });
-    // Run concurrently, because each unanswered request takes the full timeout.
-    let answered = futures::future::join_all(rounds).await;
-    let answered = answered.into_iter().filter(|answered| *answered).count();
-    assert!(answered > 100, "{answered}");
+    let mut answered = FuturesUnordered::from_iter(rounds).filter_map(std::future::ready);
+    assert_eq!(
+        answered.by_ref().take(ANSWERED_MIN).count().await,
+        ANSWERED_MIN
+    );
+    let _ = tokio::time::timeout(RESPONSE_TIMEOUT, answered.count()).await;
     assert_eq!(
         round_trip(server.addr(), &operation("Echo", b"{}"))
             .await
