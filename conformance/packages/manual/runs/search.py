@@ -18,7 +18,7 @@ def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) ->
     """The sample is of ministack on a moved clock. The reference server stands for the fixed service."""
     shell.peer("ministack", "ministack")
     shell.replace(ENDPOINT, MINISTACK)
-    found = ["found/point-in-time-extra-items.json"]
+    found = ["found/point-in-time-missing-items.json"]
     # Lookback would wait in real time for SYSTEM backups, which ministack never lists.
     options = "--seed 7 --steps 300 --jobs 1 --small-data --lacks system-backups"
     output = shell.run(explore, 1, wrote=found, options=options)
