@@ -1,6 +1,8 @@
 //! Bucket and object operations, independent of the storage location.
 
 mod buckets;
+#[cfg(test)]
+mod tests;
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -29,6 +31,8 @@ pub struct Store {
     buckets: Buckets,
     /// ETags without quotes. If an object has none here, its ETag is the MD5 of its content.
     etags: Annotations,
+    /// The MD5s that reads have computed. They are kept apart, so that a read never replaces the ETag of a concurrent upload.
+    digests: Annotations,
     /// Metadata and tags, as the S3 API encodes them.
     attributes: Annotations,
     /// Each [`Encryption`] as JSON.
@@ -75,6 +79,7 @@ impl Store {
             |name| Annotations::saved_in(buckets.folder().map(|folder| folder.join(name)));
         Ok(Self {
             etags: annotations(".lookback-etags"),
+            digests: Annotations::default(),
             attributes: annotations(".lookback-attributes"),
             encryptions: annotations(".lookback-encryption"),
             times: annotations(".lookback-times"),
@@ -93,6 +98,7 @@ impl Store {
         Self {
             buckets: Buckets::within(objects),
             etags: Annotations::default(),
+            digests: Annotations::default(),
             attributes: Annotations::default(),
             encryptions: Annotations::default(),
             times: Annotations::default(),
@@ -298,7 +304,7 @@ impl Store {
         key: String,
         meta: ObjectMeta,
     ) -> Result<ObjectInfo, StoreError> {
-        let etag = match self.etags.get(&meta) {
+        let etag = match self.etags.get(&meta).or_else(|| self.digests.get(&meta)) {
             Some(etag) => etag,
             None if !self.is_local() => {
                 let etag = meta.e_tag.as_deref().unwrap_or_default();
@@ -310,10 +316,10 @@ impl Store {
                 while let Some(chunk) = chunks.try_next().await? {
                     let _ = digest.write_all(&chunk);
                 }
-                let etag = digest.finish().1.to_hex();
-                // Cache the ETag without persisting it, because it can be recomputed.
-                self.etags.set(&meta, etag.clone(), false);
-                etag
+                let md5 = digest.finish().1.to_hex();
+                self.digests.set(&meta, md5.clone(), false);
+                // The object's upload may have ended meanwhile.
+                self.etags.get(&meta).unwrap_or(md5)
             }
         };
         let modified_us = self.times.get(&meta).and_then(|text| text.parse().ok());
@@ -371,7 +377,11 @@ impl Store {
         let listed = self.buckets.list(bucket, prefix).await?;
         let mut objects = Vec::new();
         for (key, meta) in listed {
-            objects.push(self.info(bucket, key, meta).await?);
+            match self.info(bucket, key, meta).await {
+                // The object was deleted during the listing.
+                Err(StoreError::NoSuchKey(_)) => {}
+                info => objects.push(info?),
+            }
         }
         objects.sort_by(|left, right| left.key.cmp(&right.key));
         Ok(objects)
@@ -384,6 +394,7 @@ impl Store {
     pub async fn delete(&self, bucket: &str, key: &str) -> Result<(), StoreError> {
         let (store, path) = self.buckets.locate(bucket, key)?;
         self.etags.forget(&path);
+        self.digests.forget(&path);
         self.attributes.forget(&path);
         self.encryptions.forget(&path);
         self.times.forget(&path);
