@@ -380,6 +380,11 @@ impl Buckets for S3Client {
         Box::pin(async move {
             let url = self.bucket(bucket)?.object_url(key);
             let answer = self.request("DELETE", &url, &[], None).await?;
+            // S3 deletes a missing object without an error. A clean-up would take an emulator's 404 for a missing bucket, and stop.
+            let body = String::from_utf8_lossy(&answer.body);
+            if crate::account::element(&body, "Code").is_some_and(|code| code == "NoSuchKey") {
+                return Ok(false);
+            }
             // While versioning is suspended, the marker has the version `null` and replaces the object.
             let is_kept = answer.header("x-amz-delete-marker") == Some("true")
                 && answer.header("x-amz-version-id") != Some("null");

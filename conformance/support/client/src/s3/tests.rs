@@ -88,3 +88,15 @@ async fn a_health_check_instead_of_a_bucket_listing_means_that_there_is_no_s3() 
     let client = S3Client::new(url.as_str(), &Identities::default()).unwrap();
     assert!(matches!(client.names().await, Err(S3Error::NoS3(_))));
 }
+
+#[tokio::test]
+async fn a_deletion_fails_for_a_missing_bucket_but_not_for_a_missing_object() {
+    for (code, expected) in [
+        ("NoSuchKey", Ok(())),
+        ("NoSuchBucket", Err(S3Error::Missing("object k".to_owned()))),
+    ] {
+        let url = mock(vec![(404, format!("<Error><Code>{code}</Code></Error>"))]).await;
+        let client = S3Client::new(url.as_str(), &Identities::default()).unwrap();
+        assert_eq!(client.delete("files", "k").await, expected);
+    }
+}
