@@ -130,11 +130,7 @@ async fn kill(subject: Subject, is_resumed: bool, last_call: u64, is_delivered: 
         let mut report = drill.run(std::future::pending()).await;
         drill.clean_up(&mut report).await;
     };
-    let is_killed = tokio::select! {
-        biased;
-        () = mortal.killed.notified() => true,
-        () = first => false,
-    };
+    let is_killed = mortal.run(first).await.is_none();
     let context =
         format!("{subject:?}, resumed: {is_resumed}, call {last_call}, delivered: {is_delivered}");
     if is_killed && is_resumed {

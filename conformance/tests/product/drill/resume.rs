@@ -13,7 +13,7 @@ use lookback_drill::{Drill, Options, Origin, Plan, Report};
 use lookback_reference::Choices;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, RwLock};
 
 use super::service::{HookAction, TestService};
 
@@ -26,7 +26,9 @@ pub struct Mortal {
     last_call: u64,
     /// Whether the last call still takes effect.
     is_delivered: bool,
-    pub killed: Notify,
+    killed: Notify,
+    /// Each call that is being delivered holds it for reading.
+    deliveries: RwLock<()>,
 }
 
 impl Mortal {
@@ -37,7 +39,20 @@ impl Mortal {
             last_call,
             is_delivered,
             killed: Notify::new(),
+            deliveries: RwLock::default(),
         })
+    }
+
+    /// Runs the process, and returns its result unless it is killed.
+    pub async fn run<T>(&self, process: impl Future<Output = T>) -> Option<T> {
+        let result = tokio::select! {
+            biased;
+            () = self.killed.notified() => None,
+            result = process => Some(result),
+        };
+        // A task of the process may still be writing a file, which must not appear after the sweep that follows.
+        drop(self.deliveries.write().await);
+        result
     }
 
     fn send<'a, T: Send + 'a, E: From<Unreachable> + Send + 'a>(
@@ -46,12 +61,14 @@ impl Mortal {
     ) -> Pending<'a, T, E> {
         Box::pin(async move {
             let number = self.calls.fetch_add(1, Ordering::SeqCst);
+            let delivery = self.deliveries.read().await;
             if number < self.last_call {
                 return call.await;
             }
             if number == self.last_call && self.is_delivered {
                 drop(call.await);
             }
+            drop(delivery);
             // A later call may get here while the last one is still being delivered.
             self.killed.notify_one();
             // The drill is dropped here. Its threads outlive it, and end at an error that is not retried.
@@ -117,11 +134,7 @@ async fn kill_and_resume(is_lossy: bool, last_call: u64, is_delivered: bool) -> 
         drill.clean_up(&mut report).await;
         report
     };
-    let finished = tokio::select! {
-        biased;
-        () = mortal.killed.notified() => None,
-        report = first => Some(report),
-    };
+    let finished = mortal.run(first).await;
     let is_killed = finished.is_none();
     let report = match finished {
         Some(report) => report,
