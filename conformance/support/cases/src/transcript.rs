@@ -89,7 +89,8 @@ pub struct Table {
     has_backup_of_state: bool,
     /// While point-in-time recovery is on: the number of the earliest state that the latest restorable time can be in.
     recoverable_from: Option<usize>,
-    expires_items: bool,
+    /// The attribute by which its items expire, or once did.
+    pub(crate) expiry_attribute: Option<String>,
     is_deleted: bool,
 }
 
@@ -201,7 +202,7 @@ impl Transcript {
 
     /// The states that a wait of days may end, by the deletion of expired items.
     pub fn states_ended_by_expiry(&self) -> Vec<State> {
-        self.kept_states(|it| it.expires_items)
+        self.kept_states(|it| it.expiry_attribute.is_some())
     }
 
     /// The current states of these tables, if a path has them or can be asked for them.

@@ -105,6 +105,15 @@ impl Run {
         run.shows(from, after).shows(from, after)
     }
 
+    /// Reads a table, and lets its items expire by the attribute `x`.
+    fn expire(self, name: &str, before: &str) -> Self {
+        let specification = json!({ "Enabled": true, "AttributeName": "x" });
+        let input = json!({ "TableName": name, "TimeToLiveSpecification": specification });
+        let mut run = self.shows(name, before).call("UpdateTimeToLive", input);
+        run.0.end(run.0.state_of(name).unwrap(), None, true);
+        run
+    }
+
     fn import(mut self, expected: &str) -> Self {
         self = self.call(
             "ImportTable",
@@ -190,6 +199,35 @@ fn a_path_that_damages_its_source_is_not_acquitted_by_it() {
         .call("ExportTableToPointInTime", json!({ "TableArn": "t" }))
         .shows("t", "a1");
     assert_eq!(run.blames("export", "a1 b1", "a1").unwrap(), of_backup);
+}
+
+#[test]
+fn an_item_that_expires_in_a_copy_is_the_fault_of_whoever_gave_it_its_time_to_live() {
+    // What the source showed, what its copy showed before the expiry, and the blame for the loss of `b1`.
+    for (source, copy, expected) in [
+        ("a1 b1x", "a1 b1x", LiveTable),
+        ("a1 b1", "a1 b1x", Own),
+        ("a1 b1x", "a1", Own),
+        ("a1 b1y", "a1 b1y", Own),
+        ("a1x b1", "a1x b1", Own),
+    ] {
+        let run = Run::with("a1 b1").copy(["t", "c"], [source; 2]);
+        let blames = run
+            .expire("c", copy)
+            .shows("c", "a1")
+            .blames("c", "a1 b1", "a1");
+        assert_eq!(blames.unwrap(), [expected], "{source}; {copy}");
+    }
+}
+
+#[test]
+fn a_twin_decides_about_an_item_that_is_repeated_after_an_expiry() {
+    for (twin, expected) in [("b1 b1", LiveTable), ("b1", Own)] {
+        let run = Run::with("a1x b1").copy(["t", "c"], ["a1x a1x b1"; 2]);
+        let run = run.expire("c", "a1x a1x b1").shows("c", "b1 b1");
+        let blames = run.twin_shows("c", twin).blames("c", "b1", "b1 b1");
+        assert_eq!(blames.unwrap(), [expected], "{twin}");
+    }
 }
 
 #[test]

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{explains, of_live_table, source};
 use crate::finding::{Blamed, Got, Mismatch, RecoveryPath};
 use crate::judge::wrong::{Compared, Found, Wrong, fails_alike};
-use crate::pattern::item::are_equal;
+use crate::pattern::item::{are_equal, differing_names};
 use crate::transcript::control::Control;
 use crate::transcript::readings::Lack;
 use crate::transcript::{Items, Source, State, Transcript};
@@ -128,6 +128,11 @@ impl<'t> Tracer<'t> {
             true => own,
             false => self.source(source, Some(state), it)?,
         };
+        if blamed == own
+            && let Some(blamed) = self.expiry(state, it)?
+        {
+            return Ok(blamed);
+        }
         // A write to one key may damage another.
         if blamed != own || !(is_upload(source) || transcript.write_count(state) > 0) {
             return Ok(blamed);
@@ -141,6 +146,37 @@ impl<'t> Tracer<'t> {
             }
             None => Blamed::Unjudged,
         })
+    }
+
+    /// Who is blamed if expiry explains why a copy that was never written to differs from its source.
+    fn expiry(&mut self, state: State, it: Symptom<'_>) -> Result<Option<Blamed>, Lack> {
+        let transcript = self.transcript;
+        let name = transcript
+            .table(state)
+            .and_then(|it| it.expiry_attribute.as_ref());
+        let Some(name) = name.filter(|_| transcript.write_count(state) == 0) else {
+            return Ok(None);
+        };
+        // Which item a Scan repeats may depend on the others, so the twin needs a reading of those that are left.
+        if it.is_repeated && transcript.reads_bystanders && transcript.control(state)?.is_some() {
+            let is_shown = self.shows(transcript.twin(state, false)?, Some(state), it)?;
+            return Ok((is_shown == Some(true)).then_some(Blamed::LiveTable));
+        }
+        // An item that is gone after it had a wrong time to live is the fault of whoever gave it that.
+        let last_seen = state
+            .and_earlier()
+            .skip(1)
+            .find_map(|earlier| Some((earlier, transcript.control(earlier).ok()??.item(it.key)??)));
+        let Some((earlier, item)) = last_seen.filter(|(_, item)| {
+            it.found.is_empty()
+                && it.expected.is_some()
+                && item.get(name).is_some()
+                && differing_names(it.expected, item).any(|it| it == name)
+        }) else {
+            return Ok(None);
+        };
+        let cause = Symptom::new(it.key, it.expected, as_list(Some(item)));
+        self.table(earlier, cause).map(Some)
     }
 
     /// Whose fault it is that a full export, or the table `copy`, has brought a symptom from its source.

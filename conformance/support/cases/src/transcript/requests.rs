@@ -308,7 +308,9 @@ impl Table {
                 self.recoverable_from = is_on(ENABLES_RECOVERY).then_some(from);
             }
             "UpdateTimeToLive" if is_on("/TimeToLiveSpecification/Enabled") => {
-                (self.expires_items, self.is_unsteady) = (true, true);
+                let name = input.pointer("/TimeToLiveSpecification/AttributeName");
+                let name = name.and_then(Value::as_str).unwrap_or_default();
+                (self.expiry_attribute, self.is_unsteady) = (Some(name.to_owned()), true);
             }
             "UpdateTable" => {
                 self.revise();

@@ -91,7 +91,9 @@ impl Transcript {
     pub fn recipe(&self, twin: Twin, name: &str) -> Option<Recipe> {
         let (state, table) = (twin.state, self.table(twin.state)?);
         // No write repeats the deletion of expired items, so the twin starts from the last state that was read.
-        let mut earlier = state.and_earlier().filter(|_| table.expires_items);
+        let mut earlier = state
+            .and_earlier()
+            .filter(|_| table.expiry_attribute.is_some());
         let read = earlier.find_map(|it| Some((it, self.control(it).ok()??)));
         let (mut recipe, written_count) = match (read, &table.source) {
             (Some((read, control)), _) => {
