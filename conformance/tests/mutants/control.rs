@@ -370,7 +370,11 @@ fn listed_items_blame_no_path(corpus: &Corpus, mutant: &Mutant) {
     }));
     let mut results = judge(mutant, &cases);
     results.retain(|it| {
-        !blamed_paths(it).is_empty() || (case(corpus, &it.id).is_story() && !is_judged(it))
+        // Where nothing expires, a verdict on what happens afterwards would be wrong.
+        let can_be_told =
+            !(mutant.name == "ttl-never-deletes-items" && it.id.ends_with("/story-time-to-live"));
+        !blamed_paths(it).is_empty()
+            || (case(corpus, &it.id).is_story() && is_judged(it) != can_be_told)
     });
     let lines = Vec::from_iter(results.iter().map(summary));
     assert!(lines.is_empty(), "{}", lines.join("\n"));
