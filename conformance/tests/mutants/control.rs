@@ -114,7 +114,7 @@ pub fn judge(mutant: &Mutant, cases: &[&Case]) -> Vec<CaseResult> {
     runner::judge(|| runner::model(behaviour), cases)
 }
 
-fn is_judged(result: &CaseResult) -> bool {
+pub fn is_judged(result: &CaseResult) -> bool {
     matches!(result.verdict, Verdict::Pass | Verdict::Fail)
         && findings(result)
             .iter()

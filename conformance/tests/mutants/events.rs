@@ -15,7 +15,7 @@ use lookback_runner::finding::RecoveryPath::{
     self, Backup, Export, Import, Incremental, PointInTime, SystemBackup,
 };
 
-use crate::control::{SAMPLE_STRIDE, blamed_paths, case, findings, judge, summary};
+use crate::control::{SAMPLE_STRIDE, blamed_paths, case, findings, is_judged, judge, summary};
 use crate::evidence::delete;
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 use crate::mutant::Layer;
@@ -332,12 +332,20 @@ fn a_copy_has_to_agree_with_itself(corpus: &Corpus) {
     }
 }
 
+fn logs_no_expiry() -> Mutant {
+    mutant("", "").tells_history(|_, call| (!call.is("UpdateTimeToLive")).then_some(call))
+}
+
+fn ignores_time_to_live() -> Mutant {
+    mutant("", "").on("UpdateTimeToLive").handles(|_, call| {
+        Reply::ok(json!({ "TimeToLiveSpecification": call.body["TimeToLiveSpecification"] }))
+    })
+}
+
 fn expired_items_stay_away(corpus: &Corpus) {
-    let unlogged =
-        mutant("", "").tells_history(|_, call| (!call.is("UpdateTimeToLive")).then_some(call));
     for path in [PointInTime, Export, Incremental] {
         let id = format!("{}/story-time-to-live", path.group());
-        let result = judge(&unlogged, &[case(corpus, &id)]).remove(0);
+        let result = judge(&logs_no_expiry(), &[case(corpus, &id)]).remove(0);
         assert!(
             blamed_paths(&result).contains(&path),
             "{}",
@@ -347,17 +355,36 @@ fn expired_items_stay_away(corpus: &Corpus) {
 }
 
 fn a_service_without_expiry_is_not_judged(corpus: &Corpus) {
-    let ignores = mutant("", "").on("UpdateTimeToLive").handles(|_, call| {
-        Reply::ok(json!({ "TimeToLiveSpecification": call.body["TimeToLiveSpecification"] }))
-    });
     let ids = ["data-backup/story-short", "data-backup/story-time-to-live"];
     let mut part = corpus.clone();
     part.cases.retain(|it| ids.contains(&it.id.as_str()));
-    let text = crate::dimensions::screen(&part, &ignores, &ids);
+    let text = crate::dimensions::screen(&part, &ignores_time_to_live(), &ids);
     assert!(
         text.contains("right data; not judged: time to live"),
         "{text}"
     );
+}
+
+fn expiry_is_seen_without_get_item(corpus: &Corpus) {
+    let story = case(corpus, "data-pitr/story-time-to-live");
+    for (service, expires) in [(logs_no_expiry(), true), (ignores_time_to_live(), false)] {
+        let Layer::Model(behaviour) = service.layer else {
+            panic!("no mutant of the model");
+        };
+        let rejects = mutant("", "").handles(move |model, call| match call.is("GetItem") {
+            true => Reply::error("ValidationException", "not understood"),
+            false => behaviour(model, call),
+        });
+        let result = judge(&rejects, &[story]).remove(0);
+        assert_eq!(
+            (
+                is_judged(&result),
+                blamed_paths(&result).contains(&PointInTime)
+            ),
+            (expires, expires),
+            "{result:#?}"
+        );
+    }
 }
 
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
@@ -372,12 +399,13 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             .with_ignored_flag(number % SAMPLE_STRIDE != 0)
     });
     type Check = fn(&Corpus);
-    let checks: [(&str, Check); 5] = [
+    let checks: [(&str, Check); 6] = [
         ("second-client", a_second_client_meets_each_request),
         ("slow-answers", a_slow_service_passes_beside_a_second_client),
         ("open-result", a_copy_has_to_agree_with_itself),
         ("expiry", expired_items_stay_away),
         ("no-expiry", a_service_without_expiry_is_not_judged),
+        ("expiry-without-get-item", expiry_is_seen_without_get_item),
     ];
     let checks = checks.map(|(name, check)| trial(format!("event-{name}"), move || check(corpus)));
     slips.chain(checks).collect()

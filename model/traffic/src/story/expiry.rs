@@ -18,6 +18,8 @@ const LOOK_EVERY_S: u64 = 6 * HOUR_S;
 const EXPIRED: &str = "items had expired";
 const RETURNED: &str = "with new items under expired keys";
 const NOT_DELETED: &str = "expired items are not deleted";
+/// Some services return an empty `Item` for a key that has none.
+const ITEM_KEY: &str = "/Item/pk";
 
 /// The variables with times to live: one that passes during the long wait, one that does not, and one that passes later.
 const SOON: &str = "soon";
@@ -62,9 +64,11 @@ pub(super) fn plot(path: Path) -> Teller {
     let key = it.teller().expire(SOON);
     it.teller().push(json!({
         "call": "GetItem", "in": { "TableName": TABLE, "Key": key, "ConsistentRead": true },
-        "expect": { "absent": ["/Item"] }, "else_unspecified": NOT_DELETED,
+        "expect": { "absent": [ITEM_KEY] }, "else_unspecified": NOT_DELETED,
     }));
     if path == Path::Incremental {
+        // With updates alone, the period would be empty on a service that loses them.
+        it.teller().add_mortals(("stay", 1, SECOND, NEVER, None));
         it.crossing.begin_period();
         it.round(SECOND, RETURNED);
         it.compare_after(EXPIRED);
@@ -170,7 +174,7 @@ impl Teller {
         let key = self.expire(LATE);
         self.push(json!({
             "call": "GetItem", "in": { "TableName": TABLE, "Key": key, "ConsistentRead": true },
-            "until": { "absent": ["/Item"] }, "within_s": 4 * DAY_S, "every_s": LOOK_EVERY_S,
+            "until": { "absent": [ITEM_KEY] }, "within_s": 4 * DAY_S, "every_s": LOOK_EVERY_S,
             "else_unspecified": NOT_DELETED,
         }));
         self.push(json!({ "let": { "present": { "$add": ["${now}", -2 * LOOK_EVERY_S.cast_signed()] } } }));

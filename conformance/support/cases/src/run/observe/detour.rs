@@ -1,6 +1,6 @@
 //! Gets past a way of writing or reading that the service rejects, so that its recovery paths are judged all the same.
 //!
-//! The rejection is reported once. The case then reaches the same state with PutItem and DeleteItem, or by waiting.
+//! The rejection is reported once. The case then reaches the same state with PutItem and DeleteItem, reads by Scan, or waits.
 
 use std::collections::BTreeSet;
 
@@ -13,8 +13,9 @@ use crate::case::paths::is_data_case_id;
 use crate::case::{CallStep, Step};
 use crate::finding::{Finding, Place, StepId, StepKind, Wanted};
 use crate::judge::response::statement_errors;
+use crate::pattern::item::has;
 use crate::run::Answer;
-use crate::target::Request;
+use crate::target::{RawAnswer, Request};
 use crate::transcript::key_of;
 use crate::transcript::writes::{actions, writes_items};
 
@@ -219,6 +220,36 @@ impl Session<'_> {
             self.record_mismatch(rejection.in_step(&step));
         }
         Ok(!self.detours.stays_busy)
+    }
+
+    /// A story calls GetItem only to learn whether an item is there. If that is rejected, a Scan supplies the response.
+    pub(in crate::run) async fn past_rejected_lookup(
+        &mut self,
+        request: &Request,
+        answer: Answer,
+    ) -> Result<Answer, Stop> {
+        let is_rejected = answer.error() == Some("ValidationException");
+        if !(is_rejected && request.operation == "GetItem" && self.case.is_story()) {
+            return Ok(answer);
+        }
+        let input: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        let (Some(Value::String(table)), Some(key)) = (input.get("TableName"), input.get("Key"))
+        else {
+            return Ok(answer);
+        };
+        let (operation, error) = ("GetItem".to_owned(), answer.error().map(str::to_owned));
+        if self.detours.reported.insert((operation.clone(), error)) {
+            let finding = Finding::new(Place::Error, Wanted::Success(operation), (&answer).into());
+            self.record_mismatch(self.findings(vec![finding]));
+        }
+        let items = Box::pin(self.scan(table, None)).await?;
+        let item = items.into_iter().find(|it| has(key, it));
+        let body = Value::from_iter(item.map(|it| ("Item", it)));
+        Ok(Answer::new(RawAnswer {
+            status: 200,
+            body: body.to_string().into_bytes(),
+            ..answer.raw
+        }))
     }
 
     /// Sends one page's request of a Scan or a Query.

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::items::INDEX_WITHIN_S;
 use crate::blame::{self, reads::Repeated};
 use crate::case::ItemsStep;
-use crate::finding::{Blamed, Insight, Wanted};
+use crate::finding::{Blamed, Insight, Kind, Wanted};
 use crate::judge::agreement;
 use crate::judge::listed::{self, ListedItems};
 use crate::judge::wrong::Compared;
@@ -64,7 +64,9 @@ impl Session<'_> {
             names_cause: true,
             writes: Vec::new(),
         };
-        let findings = blame::findings(self.step_id(), &compared, &blames, Some(insight));
+        let mut findings = blame::findings(self.step_id(), &compared, &blames, Some(insight));
+        // Once the Scan has shown items, a further read that shows none leaves no path unjudged.
+        findings.retain(|it| it.kind != Kind::NotCompared || compared.expected_count == 0);
         Err(self.fail(findings))
     }
 
@@ -111,10 +113,10 @@ impl Session<'_> {
             let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
             let answer = self.send(Request::of("GetItem", &input), |_| false).await?;
             if !answer.is_ok() {
-                return Ok(listed::unread(
-                    Wanted::Success("GetItem".to_owned()),
-                    (&answer).into(),
-                ));
+                return Ok(Compared {
+                    expected_count: scanned.len(),
+                    ..listed::unread(Wanted::Success("GetItem".to_owned()), (&answer).into())
+                });
             }
             found.extend(answer.at("/Item").cloned());
         }

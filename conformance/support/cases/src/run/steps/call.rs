@@ -89,6 +89,7 @@ impl Session<'_> {
         };
         // `false`: the request is not known to be idempotent.
         let answer = self.exchange(request, false, is_expected).await?;
+        let answer = self.past_rejected_lookup(request, answer).await?;
         self.fill_page(request, answer).await
     }
 
