@@ -387,6 +387,24 @@ fn expiry_is_seen_without_get_item(corpus: &Corpus) {
     }
 }
 
+fn later_writes_excuse_no_loss_of_a_copy_that_expires_items(corpus: &Corpus) {
+    let loses = mutant("", "").handles(|model, call| {
+        if call.is(RESTORE_FROM_BACKUP) && target(&call).ends_with("-t") {
+            model.remember(target(&call), "is harmed");
+        }
+        if call.is("Scan") && model.memory.remove(call.table_name()).is_some() {
+            delete(model, call.table_name(), |_| true);
+        }
+        model.forward(&call)
+    });
+    let story = case(corpus, "data-system-backup/story-time-to-live");
+    let result = judge(&loses, &[story]).remove(0);
+    assert_eq!(blamed_paths(&result), [SystemBackup].into());
+    for finding in findings(&result) {
+        assert!(!finding.blamed.is_live_table(), "{finding:#?}");
+    }
+}
+
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let slips = SLIPS.into_iter().enumerate();
     let slips = slips.map(|(number, (story, event, trigger, harm, path))| {
@@ -399,13 +417,17 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             .with_ignored_flag(number % SAMPLE_STRIDE != 0)
     });
     type Check = fn(&Corpus);
-    let checks: [(&str, Check); 6] = [
+    let checks: [(&str, Check); 7] = [
         ("second-client", a_second_client_meets_each_request),
         ("slow-answers", a_slow_service_passes_beside_a_second_client),
         ("open-result", a_copy_has_to_agree_with_itself),
         ("expiry", expired_items_stay_away),
         ("no-expiry", a_service_without_expiry_is_not_judged),
         ("expiry-without-get-item", expiry_is_seen_without_get_item),
+        (
+            "expiry-in-a-written-copy",
+            later_writes_excuse_no_loss_of_a_copy_that_expires_items,
+        ),
     ];
     let checks = checks.map(|(name, check)| trial(format!("event-{name}"), move || check(corpus)));
     slips.chain(checks).collect()

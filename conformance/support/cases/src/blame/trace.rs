@@ -139,13 +139,31 @@ impl<'t> Tracer<'t> {
         }
         let twin = transcript.twin(state, false)?;
         Ok(match self.shows(twin, Some(state), it)? {
-            Some(true) => of_live_table(transcript, state, it.key),
+            Some(true) => match self.before_writes(state, it)? {
+                Some(earlier) => self.table(earlier, it)?,
+                None => of_live_table(transcript, state, it.key),
+            },
             Some(false) => own,
             None if transcript.is_misanswered(state, it.key) && !it.found.is_empty() => {
                 Blamed::MisansweredWrite
             }
             None => Blamed::Unjudged,
         })
+    }
+
+    /// The state before the first write, if a table whose items expire had the symptom then. The twin of such a table starts from
+    /// the table's own items, so it inherits the symptom, and proves nothing about the writes.
+    fn before_writes(&self, state: State, it: Symptom<'_>) -> Result<Option<State>, Lack> {
+        let transcript = self.transcript;
+        let table = transcript.table(state);
+        let is_inherited = table.is_some_and(|it| it.expiry_attribute.is_some())
+            && !(it.is_repeated || it.failure.is_some() || transcript.is_written(state, it.key));
+        let read = (state.and_earlier().skip(1))
+            .filter(|it| is_inherited && transcript.write_count(*it) == 0)
+            .find_map(|it| Some((it, transcript.control(it).ok()??)));
+        let (earlier, control) = read.unzip();
+        let is_shown = self.shows(control, None, it)?;
+        Ok(earlier.filter(|_| is_shown == Some(true)))
     }
 
     /// Who is blamed if expiry explains why a copy that was never written to differs from its source.
