@@ -14,6 +14,8 @@ pub(super) struct GcQueue<T> {
     entries: BTreeMap<Position, T>,
     /// Entries up to and including this position have been examined.
     scanned_through: Position,
+    /// The furthest that `scanned_through` has ever been.
+    scanned_through_max: Position,
     /// A lower bound on the time of every unexamined entry.
     earliest_unexamined_us: i64,
 }
@@ -23,6 +25,7 @@ impl<T> Default for GcQueue<T> {
         Self {
             entries: BTreeMap::new(),
             scanned_through: Position::BEGINNING,
+            scanned_through_max: Position::BEGINNING,
             earliest_unexamined_us: i64::MAX,
         }
     }
@@ -37,9 +40,9 @@ impl<T> GcQueue<T> {
         self.entries.insert(superseded_at, entry);
     }
 
-    /// Whether the scan has passed this position.
+    /// Whether the scan has ever passed this position. If so, its entry may be gone, even while a rescan is behind it.
     pub fn was_scanned(&self, superseded_at: Position) -> bool {
-        superseded_at <= self.scanned_through
+        superseded_at <= self.scanned_through_max
     }
 
     /// A lower bound on the time of every unexamined entry.
@@ -65,6 +68,7 @@ impl<T> GcQueue<T> {
     /// Moves the scan past an entry and keeps it.
     pub fn keep(&mut self, superseded_at: Position) {
         self.scanned_through = self.scanned_through.max(superseded_at);
+        self.scanned_through_max = self.scanned_through_max.max(superseded_at);
     }
 
     /// Moves the scan past an entry and removes it.
