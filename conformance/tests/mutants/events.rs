@@ -23,6 +23,7 @@ use crate::prelude::*;
 use crate::{runner, trial};
 
 const DAY_S: f64 = 86_400.0;
+const EXPORT: &str = "ExportTableToPointInTime";
 
 /// Whether a call is the event, before the model gets it.
 type Trigger = fn(&mut Model, &Call) -> bool;
@@ -119,7 +120,7 @@ fn creates_again(model: &mut Model, call: &Call) -> bool {
 
 /// The story, the end of the event's name, the slip, and the path that it harms.
 #[rustfmt::skip]
-const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 43] = [
+const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 45] = [
     ("backup/story-removals", "a middle backup was deleted", deletes_middle_backup, Harm::Path, Backup),
     ("backup/story-removals", "the latest backup was deleted", deletes_latest_backup, Harm::Path, Backup),
     ("backup/story-removals", "a second middle backup was deleted", merges_twice, Harm::Path, Backup),
@@ -162,6 +163,8 @@ const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 43] = [
     ("system-backup/story-time-to-live", "of the deleted table had passed", is_older_than::<5>, Harm::Path, SystemBackup),
     ("pitr/story-time-to-live", "time to live was turned off", ends_time_to_live, Harm::Path, PointInTime),
     ("export/story-time-to-live", "items had expired", is_older_than::<5>, Harm::Path, Export),
+    ("export/story-overlap", "beside its request", |_, call| call.text("S3Prefix") == "amid", Harm::Path, Export),
+    ("incremental/story-overlap", "beside its request", |_, call| call.text("S3Prefix") == "amid", Harm::Path, Incremental),
     ("pitr/story-refusals", "other table, after restores onto both tables were refused", |_, call| call.text("SourceTableName").ends_with("-t2"), Harm::Path, PointInTime),
 ];
 
@@ -175,8 +178,8 @@ fn path_of(model: &mut Model, call: &Call) -> Option<RecoveryPath> {
             _ => Backup,
         },
         RESTORE_TO_TIME => PointInTime,
-        "ExportTableToPointInTime" if call.has("IncrementalExportSpecification") => Incremental,
-        "ExportTableToPointInTime" => Export,
+        EXPORT if call.has("IncrementalExportSpecification") => Incremental,
+        EXPORT => Export,
         _ => return None,
     })
 }
@@ -260,7 +263,6 @@ fn beside_slow(corpus: &Corpus, id: &str, operations: &'static str, loses: bool)
 }
 
 fn a_second_client_meets_each_request(corpus: &Corpus) {
-    const EXPORT: &str = "ExportTableToPointInTime";
     for (path, operation, event) in [
         (
             PointInTime,
@@ -269,7 +271,11 @@ fn a_second_client_meets_each_request(corpus: &Corpus) {
         ),
         (PointInTime, RESTORE_TO_TIME, "between two writes"),
         (Export, EXPORT, "of another client"),
-        (Incremental, "UpdateContinuousBackups", "beside its request"),
+        (
+            Incremental,
+            "UpdateContinuousBackups",
+            "beside the enabling",
+        ),
     ] {
         let id = format!("{}/story-overlap", path.group());
         assert_first_loss(
@@ -293,6 +299,45 @@ fn a_slow_service_passes_beside_a_second_client(corpus: &Corpus) {
         );
         assert_eq!(result.verdict, Verdict::Pass, "{}", summary(&result));
     }
+}
+
+/// Lets the writes of a second client overtake the request for an export.
+struct Overtaken;
+
+#[async_trait]
+impl Hooks for Overtaken {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        if request.operation == EXPORT {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        inner.call(request).await
+    }
+}
+
+/// A service that always exports the present has one verdict, whichever client wins. Otherwise its gate turns red by chance.
+fn no_race_decides_a_verdict(corpus: &Corpus) {
+    let service = mutant("", "").on(EXPORT).handles(|model, call| {
+        let call = call.without("ExportTime").edited(|it| {
+            if let Some(Value::Object(period)) = it.get_mut("IncrementalExportSpecification") {
+                period.remove("ExportToTime");
+            }
+        });
+        model.forward_after(600.0, &call)
+    });
+    let Layer::Model(behaviour) = &service.layer else {
+        unreachable!()
+    };
+    let overtaken = || {
+        let hooks = Arc::new(Overtaken);
+        Arc::new(ModifiedTarget::with_hooks(runner::model(behaviour), hooks)) as _
+    };
+    let verdicts = |runs: Vec<CaseResult>| Vec::from_iter(runs.iter().map(|it| it.verdict));
+    let stories =
+        [Export, Incremental].map(|it| case(corpus, &format!("{}/story-overlap", it.group())));
+    assert_eq!(
+        verdicts(runner::judge(overtaken, &stories)),
+        verdicts(judge(&service, &stories))
+    );
 }
 
 /// The same stale entry is the path's fault in a copy alone, and the live table's if every table has it.
@@ -417,9 +462,10 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             .with_ignored_flag(number % SAMPLE_STRIDE != 0)
     });
     type Check = fn(&Corpus);
-    let checks: [(&str, Check); 7] = [
+    let checks: [(&str, Check); 8] = [
         ("second-client", a_second_client_meets_each_request),
         ("slow-answers", a_slow_service_passes_beside_a_second_client),
+        ("race", no_race_decides_a_verdict),
         ("open-result", a_copy_has_to_agree_with_itself),
         ("expiry", expired_items_stay_away),
         ("no-expiry", a_service_without_expiry_is_not_judged),

@@ -56,18 +56,24 @@ impl Teller {
     }
 
     /// Checks a copy that may have each item as it was in either of two states.
-    pub fn check_open_copy(&mut self, copy: &str, [from, to]: [&State; 2], subject: &str) {
+    pub fn check_open_copy(&mut self, copy: &str, states: [&State; 2], subject: &str) {
         self.await_table(copy, "ACTIVE");
+        let step = json!({ "items": copy, "note": subject });
+        self.push(with(&step, self.common_to(states)));
+        self.check_agreement(copy, subject);
+    }
+
+    /// The members `contain` and `lack` that hold for any mixture of two states.
+    pub fn common_to(&self, states: [&State; 2]) -> Value {
         let (mut certain, mut absent) = (Vec::new(), Vec::new());
         for (number, key) in self.keys.iter().enumerate() {
-            match [from, to].map(|state| self.item(state, number)) {
+            match states.map(|state| self.item(state, number)) {
                 [None, None] => absent.push(key.attributes.clone()),
                 [Some(old), Some(new)] if old == new => certain.push(old.clone()),
                 [Some(_), Some(_)] => certain.push(key.attributes.clone()),
                 _ => {}
             }
         }
-        self.push(json!({ "items": copy, "contain": certain, "lack": absent, "note": subject }));
-        self.check_agreement(copy, subject);
+        json!({ "contain": certain, "lack": absent })
     }
 }

@@ -9,6 +9,7 @@ use super::keys::{Action, Key, Route, SortKey, Way, When};
 use super::plots::BEFORE;
 use super::recoveries::{BAND, Kept, PERIOD, SECONDS};
 use super::teller::{TABLE, Teller};
+use super::writes::with;
 
 const ENABLING: When = ("enabling", "while recovery was being turned on");
 const REQUEST: When = ("request", "while a backup or an export was being requested");
@@ -120,6 +121,9 @@ impl Teller {
 
 impl Crossing {
     /// The old images of the first period show what the history has of the writes beside the enabling.
+    ///
+    /// The writes beside the request stay open in that export: a service that ignores the requested time has them only when they
+    /// win a race. Other stories show that defect in every run.
     fn export_amid_writes(&mut self) {
         let it = &mut self.teller;
         it.pause(BAND);
@@ -132,13 +136,24 @@ impl Crossing {
         self.begin_period();
         let it = &mut self.teller;
         it.wait_for_lag();
-        let (members, mut comparison) = match self.path {
-            Path::Incremental => it.period(&start, &end, None),
-            _ => (json!({ "ExportTime": end.0 }), it.comparison("", &end.1)),
+        let subject = self.path.subject("before the writes beside its request");
+        let demand = if self.path == Path::Incremental {
+            let (members, mut comparison) = it.period(&start, &end, None);
+            comparison.subject = self.path.subject("after the writes beside the enabling");
+            let records = comparison.expected.values();
+            let keys = Vec::from_iter(records.map(|it| json!({ "keys": it.get("keys") })));
+            it.exports(vec![(members.clone(), comparison)]);
+            it.start_export("amid", &members, &subject);
+            it.tell_meanwhile(REQUEST, TABLE);
+            json!({ "expect": { "body": { "records": { "$contains": keys } } } })
+        } else {
+            it.start_export("amid", &json!({ "ExportTime": end.0 }), &subject);
+            it.tell_meanwhile(REQUEST, TABLE);
+            it.common_to([&end.1, &it.state(TABLE)])
         };
-        comparison.subject = self.path.subject("before the writes beside its request");
-        let started = it.start_exports(vec![(members, comparison)]);
-        it.tell_meanwhile(REQUEST, TABLE);
-        it.check_exports(started);
+        it.push(with(
+            &json!({ "export": "${amid}", "note": subject }),
+            demand,
+        ));
     }
 }
