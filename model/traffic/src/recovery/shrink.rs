@@ -27,13 +27,15 @@ impl Program {
         let mut shorter: Vec<Self> = indexed_steps()
             .map(|(position, _)| replaced(position, &[]))
             .collect();
-        let mut state = State::default();
+        let (mut state, mut without_import) = (State::default(), Vec::new());
         for (position, step) in indexed_steps() {
             state.apply(step);
-            shorter.extend(
-                direct_creation_steps(&state, step)
-                    .map(|steps| replaced(position, &steps).reduced_to_last_step()),
-            );
+            let direct = direct_creation_steps(&state, step)
+                .map(|steps| replaced(position, &steps).reduced_to_last_step());
+            if matches!(step, Step::ImportFiles { .. }) {
+                without_import.extend(direct.clone());
+            }
+            shorter.extend(direct);
         }
         shorter.retain(|it| it.steps.len() < self.steps.len());
         shorter.sort_by_key(|it| it.steps.len());
@@ -46,6 +48,8 @@ impl Program {
                     .map(|it| replaced(position, &[it])),
             );
         }
+        // An import needs S3 and hides its items in files, so even a longer program is simpler without it.
+        candidates.extend(without_import);
         let mut distinct = Vec::new();
         for candidate in candidates {
             if candidate != *self && !distinct.contains(&candidate) {

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
+use proptest::strategy::ValueTree as _;
 use proptest::test_runner::{TestError, TestRunner};
 
 use super::situation::{Pair, Path, Situation};
@@ -309,4 +310,21 @@ fn shrinking_reduces_steps_data_indexes_and_waits() {
         panic!("{program:#?}")
     };
     assert!(data.simplifications().is_empty());
+}
+
+#[test]
+fn shrinking_replaces_an_import_that_does_not_matter() {
+    let is_import = |step: &Step| matches!(step, Step::ImportFiles { .. });
+    let mut runner = TestRunner::deterministic();
+    let programs = std::iter::repeat_with(|| Programs::default().new_tree(&mut runner).unwrap());
+    let mut steps = programs.flat_map(|it| it.current().steps().to_vec());
+    let Some(ref import @ Step::ImportFiles { target, .. }) = steps.find(is_import) else {
+        unreachable!()
+    };
+    let write = Step::Write { table: target.id };
+    let program = Program::new([import.clone(), write.clone()]);
+    assert_eq!(program.steps().len(), 2);
+    let is_direct =
+        |it: &Program| it.steps().last() == Some(&write) && !it.steps().iter().any(is_import);
+    assert!(program.simplifications().iter().any(is_direct));
 }
