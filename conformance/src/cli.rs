@@ -22,7 +22,7 @@ pub use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED};
 use lookback_bench::cli as bench;
 #[allow(deprecated)]
 pub use lookback_command::{NOT_MADE, NotMade};
-use lookback_command::{log, print, report_error, report_usage_error};
+use lookback_command::{log, print, print_diagnostic, report_error, report_usage_error};
 use lookback_explore::cli as explore;
 use lookback_history as history;
 use lookback_runner::cli::{cases, check, clauses, compare, table, triage};
@@ -47,6 +47,15 @@ fn parse_and_run() -> Result<ExitCode, clap::Error> {
     let mut matches = parser.try_get_matches_from_mut(std::env::args_os())?;
     if let Err(error) = lookback_command::modes::check(modes::MODES, &parser, &matches) {
         return Ok(report_error(&error));
+    }
+    let options = matches
+        .subcommand()
+        .map_or(&matches, |(_, options)| options);
+    if let Ok(Some(mut regions)) = options.try_get_raw("region")
+        && let Some(warning) =
+            regions.find_map(|it| connection::region_warning("--region", it.to_str()?))
+    {
+        print_diagnostic(&format!("warning: {warning}"));
     }
     // The commands have no use for it, and `serve` runs for long.
     drop(parser);

@@ -69,7 +69,9 @@ async fn run_drill(
             ))
         })?;
     }
-    args.check()?;
+    for warning in args.warnings() {
+        print_diagnostic(&format!("warning: {warning}"));
+    }
     if !args.join.is_empty() {
         let joined = crate::join(&args.options(), &args.join)?;
         print(&joined.text());

@@ -146,7 +146,7 @@ pub struct VerifyExportArgs {
     #[arg(long, value_name = "FILE", help_heading = S3_HEADING)]
     pub ca_bundle: Option<PathBuf>,
     /// The region of the bucket and the tables [default: AWS_REGION, that of the profile, or us-east-1]
-    #[arg(long, value_name = "NAME", value_parser = lookback_service::connection::region, default_value = "", hide_default_value = true, help_heading = S3_HEADING)]
+    #[arg(long, value_name = "NAME", default_value = "", hide_default_value = true, help_heading = S3_HEADING)]
     pub region: String,
     /// A profile of ~/.aws/config
     #[arg(long, value_name = "NAME", help_heading = S3_HEADING)]

@@ -17,9 +17,6 @@ Examples:
 
 Exit status: 0 nothing is left, 1 something could not be deleted, 2 the service could not be searched.";
 
-/// The options that exclude --aws. Beside one of them, clap would waive the need for it.
-const WITHOUT_AWS: [&str; 3] = ["clock_url", "access_key", "secret_key"];
-
 /// The options of `lookback sweep`.
 #[derive(Clone, Debug, Args)]
 #[group(required = true, multiple = true, args = ["endpoint", "aws"])]
@@ -28,8 +25,6 @@ const WITHOUT_AWS: [&str; 3] = ["clock_url", "access_key", "secret_key"];
     .requires(clap::builder::Resettable::Reset)
     .help("The --bucket of the runs or drills, to search for their files")
     .long_help(clap::builder::Resettable::Reset)))]
-#[command(mut_arg("i_accept_costs", |option| option.conflicts_with_all(WITHOUT_AWS)))]
-#[command(mut_arg("profile_name", |option| option.conflicts_with_all(WITHOUT_AWS)))]
 pub struct SweepArgs {
     /// Where the target listens
     #[command(flatten)]

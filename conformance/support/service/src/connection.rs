@@ -56,7 +56,6 @@ pub struct At {
     #[arg(
         long,
         value_name = "NAME",
-        value_parser = region,
         default_value = "",
         hide_default_value = true,
         help_heading = HEADING
@@ -187,23 +186,13 @@ impl At {
     }
 }
 
-/// Rejects the options of a connection beside those that make none, where clap would waive their need for one.
-pub fn never_beside(options: &[&'static str]) -> clap::ArgGroup {
-    let group = clap::ArgGroup::new("needs_connection").multiple(true);
-    group
-        .args(["clock_url", "s3_endpoint", "access_key", "secret_key"])
-        .conflicts_with_all(options)
-}
-
-/// Parses a region. An emulator may take any word, but a misspelt region of AWS would be blamed on the keys.
-pub fn region(text: &str) -> Result<String, String> {
+/// A warning if `text` is a misspelt region of AWS, which AWS would blame on the keys. An emulator may take any word.
+pub fn region_warning(option: &str, text: &str) -> Option<String> {
     let meant = text.trim().trim_matches(['"', '\'']).to_ascii_lowercase();
     let is_of_aws =
         meant.matches('-').count() >= 2 && meant.ends_with(|it: char| it.is_ascii_digit());
-    match is_of_aws && meant != text {
-        true => Err(format!("give {meant}")),
-        false => Ok(text.to_owned()),
-    }
+    (is_of_aws && meant != text)
+        .then(|| format!("{option}: AWS has no region {text:?}; did you mean {meant}?"))
 }
 
 /// Trusts the given CA bundle. The environment's bundle is the fallback, and is only read if TLS is used.

@@ -1,8 +1,8 @@
 //! Keeps an option from being ignored in silence.
 //!
 //! clap can only reject an option beside another one. Jobs often pass the same options to every step, though, and must keep
-//! working. So each program has a table of its [`Mode`]s: an option that a mode does not read earns a warning, or an error if the
-//! user would otherwise rely on a file, a guard or a verdict that is not there.
+//! working. So each program has a table of its [`Mode`]s: an option that a mode does not read earns a warning. It is an error
+//! only if the run would pass without a test or a safeguard that the user has asked for.
 
 use std::collections::BTreeMap;
 

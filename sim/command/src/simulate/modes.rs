@@ -10,15 +10,15 @@ pub const MODES: &[Mode] = &[
         commands: SIMULATE,
         applies: |it| it.has("bugs"),
         when: "with --bugs, which shows no single run",
-        unread: Only(""),
-        refused: "html trace",
+        unread: Only("html trace"),
+        refused: "",
     },
     Mode {
         commands: SIMULATE,
         applies: |it| it.has("meta"),
         when: "with --meta, which only compares event logs",
-        unread: Only("save shrink-runs"),
-        refused: "json",
+        unread: Only("save shrink-runs json"),
+        refused: "",
     },
     Mode {
         commands: SIMULATE,
@@ -53,8 +53,8 @@ mod tests {
         for (options, expected) in [
             ("--bugs --json j --jobs 2", None),
             ("--seed 1 --html h --save d --json j", None),
-            ("--bugs --html h", Some("error: --html has no effect with")),
-            ("--meta --json j", Some("error: --json has no effect with")),
+            ("--bugs --html h", Some("--html has no effect with")),
+            ("--meta --json j", Some("--json has no effect with")),
             ("--meta --save d", Some("--save has no effect with --meta")),
             (
                 "--seed 1 --trace --save d",

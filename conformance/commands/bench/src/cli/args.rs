@@ -68,7 +68,7 @@ pub struct BenchArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) junit: Option<PathBuf>,
     /// Measure nothing: take the figures that --json wrote
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["endpoints", "commands", "peers", "peer"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["endpoints", "commands", "peers"])]
     pub report: Option<PathBuf>,
     /// Write the tables into this file, between <!-- bench:begin --> and <!-- bench:end -->, and a short one between
     /// <!-- speed:begin --> and <!-- speed:end -->; may be repeated

@@ -65,7 +65,6 @@ const NO_SERVICE: [&str; 4] = ["replay", "in_process", "choices", "seed"];
     "expectations", "update_expectations", "target", "baseline", "gate_on_level", "aws", "resume", "record", "replay",
     "strict", "verbose",
 ])))]
-#[command(group(lookback_service::aws::args::never_beside(&NO_SERVICE).conflicts_with("persistent")), group(lookback_service::connection::never_beside(&NO_SERVICE)))]
 pub struct CheckArgs {
     /// Where the target listens
     #[command(flatten)]

@@ -8,7 +8,7 @@ use clap::builder::Resettable;
 use clap::{ArgGroup, Args};
 use lookback_client::prices::Dollars;
 use lookback_command::{CommandError, Shard};
-use lookback_service::connection::At;
+use lookback_service::connection::{At, region_warning};
 use lookback_service::values::{age, segments};
 
 use super::values;
@@ -37,15 +37,6 @@ const ELSEWHERE: &str = "AWS Backup, other regions and other accounts";
 const REPORTS: &str = "Reports";
 const LIMITS: &str = "Limits";
 
-// The options that exclude --copy and --bucket. Beside one of them, clap would waive the need for those.
-const WITHOUT_COPY: [&str; 4] = [
-    "max_restore_time",
-    "restore_role",
-    "restore_job",
-    "copy_kms_key",
-];
-const WITHOUT_BUCKET: [&str; 2] = ["export", "read_rate"];
-
 /// The options of `lookback drill`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = EXAMPLES, group = ArgGroup::new("service").required(true).multiple(true).args(["endpoint", "aws", "join"]))]
@@ -68,19 +59,17 @@ pub struct DrillArgs {
     #[arg(long, value_name = "NAME", value_parser = word, conflicts_with = "max_restore_time", help_heading = COMPARISON)]
     pub copy: Option<String>,
     /// The copy is a point-in-time restore: an item that is more than a second off is wrong
-    #[arg(long, requires = "copy", help_heading = COMPARISON)]
-    #[arg(conflicts_with = "backup", conflicts_with_all = WITHOUT_COPY)]
+    #[arg(long, requires = "copy", conflicts_with = "backup", help_heading = COMPARISON)]
     point_in_time: bool,
     /// The copy is of a backup that was made at --at: an item that is up to a minute off is right
-    #[arg(long, requires = "copy", help_heading = COMPARISON)]
-    #[arg(conflicts_with = "point_in_time", conflicts_with_all = WITHOUT_COPY)]
+    #[arg(long, requires = "copy", conflicts_with = "point_in_time", help_heading = COMPARISON)]
     of_backup: bool,
     /// Encrypt the exports with this KMS key [default: S3's own key]
-    #[arg(long, value_name = "KEY", value_parser = word, requires = "bucket", conflicts_with_all = WITHOUT_BUCKET, help_heading = COMPARISON)]
+    #[arg(long, value_name = "KEY", value_parser = word, requires = "bucket", help_heading = COMPARISON)]
     export_kms_key: Option<String>,
     /// The role with which AWS Backup restores a recovery point [default: the role that made the point]
-    #[arg(long, value_name = "ARN", value_parser = values::role, requires = "backup", help_heading = ELSEWHERE)]
-    #[arg(conflicts_with_all = ["copy", "restore_job", "at_us"])]
+    #[arg(long, value_name = "ARN", requires = "backup", help_heading = ELSEWHERE)]
+    #[arg(conflicts_with_all = ["copy", "restore_job"])]
     restore_role: Option<String>,
     /// Judge the table of this completed restore job, such as a restore test's, as the copy of its recovery point
     #[arg(long, value_name = "ID", value_parser = values::job, help_heading = ELSEWHERE)]
@@ -91,7 +80,7 @@ pub struct DrillArgs {
     #[arg(conflicts_with_all = ["shard", "backup", "copy", "at_us", "join", "restore_role", "copy_kms_key", "point_in_time", "of_backup"])]
     pub(super) send_validation: bool,
     /// Restore into this region, or look there for --copy or --restore-job [default: that of the recovery point, or --region]
-    #[arg(long, value_name = "NAME", value_parser = values::copy_region, help_heading = ELSEWHERE)]
+    #[arg(long, value_name = "NAME", value_parser = word, help_heading = ELSEWHERE)]
     copy_region: Option<String>,
     /// With --aws: the profile of the account that has the copy, the recovery point or the restore job
     #[arg(long, value_name = "NAME", value_parser = word, help_heading = ELSEWHERE)]
@@ -103,7 +92,7 @@ pub struct DrillArgs {
     #[arg(long, value_name = "ARN", value_parser = word, conflicts_with_all = ["copy", "restore_job"], help_heading = ELSEWHERE)]
     copy_kms_key: Option<String>,
     /// The account that owns --bucket, if it is not the table's. The bucket's policy must allow the drill's calls of S3
-    #[arg(long, value_name = "ACCOUNT", value_parser = values::account, requires = "bucket", conflicts_with_all = WITHOUT_BUCKET, help_heading = ELSEWHERE)]
+    #[arg(long, value_name = "ACCOUNT", requires = "bucket", help_heading = ELSEWHERE)]
     bucket_owner: Option<String>,
     /// Fail if the table and its indexes take longer, such as 45m
     ///
@@ -127,12 +116,11 @@ pub struct DrillArgs {
         long,
         value_name = "NAME",
         requires = "aws",
-        conflicts_with_all = ["clock_url", "access_key", "secret_key", "copy_access_key"],
         help_heading = "Connection"
     )]
     pub profile_name: Option<String>,
     /// Compare with an existing export, in a folder or in S3; for a table that no longer exists, or whose name the copy has taken
-    #[arg(long, value_name = "EXPORT", value_parser = word, conflicts_with = "bucket", help_heading = COMPARISON)]
+    #[arg(long, value_name = "EXPORT", value_parser = values::filled, conflicts_with = "bucket", help_heading = COMPARISON)]
     export: Option<String>,
     /// Read units per second on the live table [default: 500, at most a quarter of its capacity]
     #[arg(long, value_name = "UNITS", conflicts_with_all = ["bucket", "export"], help_heading = COMPARISON)]
@@ -202,19 +190,30 @@ fn region_of(name: Option<&str>) -> Option<&str> {
 }
 
 impl DrillArgs {
-    /// Rejects an option that the value of another leaves without effect.
-    pub(super) fn check(&self) -> Result<(), CommandError> {
-        if self.restore_role.is_some() && self.options().origin.recovery_point().is_none() {
-            return Err(CommandError(
-                "DynamoDB restores the backup of this ARN by itself, without a role; leave out --restore-role".to_owned(),
-            ));
-        }
-        match (region_of(self.copy.as_deref()), &self.copy_region) {
-            (Some(own), Some(named)) if own != named => Err(CommandError(format!(
-                "the table of --copy is in {own}; leave out --copy-region {named}"
-            ))),
-            _ => Ok(()),
-        }
+    /// Names each value that is probably a mistake, and each option that the value of another leaves without effect.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let role = self.restore_role.as_deref().and_then(|role| match self.options().origin.recovery_point() {
+            Some(_) => values::role_warning(role),
+            None => self.backup.as_ref().map(|_| {
+                "--restore-role has no effect on a backup of DynamoDB, which is restored without a role".to_owned()
+            }),
+        });
+        let region =
+            self.copy_region
+                .as_deref()
+                .and_then(|named| match region_of(self.copy.as_deref()) {
+                    Some(own) if own != named => Some(format!(
+                        "--copy-region has no effect, because the table of --copy is in {own}"
+                    )),
+                    _ => region_warning("--copy-region", named),
+                });
+        let owner = self.bucket_owner.as_deref().and_then(values::owner_warning);
+        let backup = self.backup.as_deref().and_then(values::backup_warning);
+        let instant = self.at_us.and_then(values::instant_warning);
+        [role, region, owner, backup, instant]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     /// The regions of the source and of the copy. An ARN names its own, and --region that of a name.

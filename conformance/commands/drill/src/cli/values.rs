@@ -1,20 +1,25 @@
-//! Checks the values of the drill's options. A slip that reached the service would be read as something else, or blamed on it.
+//! Checks the values of the drill's options, because a mistake that reached the service would be blamed on it. A value is
+//! rejected if it cannot work anywhere. One that an emulator may accept only gets a warning.
 
-use lookback_service::connection::region;
-
-/// September 2001. A smaller number is more likely a date without its hyphens than an instant of any table.
-const EPOCH_S_MIN: f64 = 1e9;
+/// September 2001. A smaller number is a date without its hyphens, unless the service's clock starts at 0.
+const USUAL_INSTANT_US_MIN: i64 = 1_000_000_000 * 1_000_000;
 const EPOCH_S_MAX: f64 = 1e11;
+
+pub fn filled(text: &str) -> Result<String, String> {
+    match text {
+        "" => Err("the value is empty; check the variable that it comes from".to_owned()),
+        _ => Ok(text.to_owned()),
+    }
+}
 
 /// A value as a script passes it when all went well.
 pub fn word(text: &str) -> Result<String, String> {
     let problem = match text {
-        "" => "the value is empty; check the variable that it comes from",
         _ if text.trim() != text => "the value begins or ends with a blank; remove it",
         _ if text.starts_with(['"', '\'']) => {
             "the value is in quotation marks; remove them, as `--output text` of the AWS CLI does"
         }
-        _ => return Ok(text.to_owned()),
+        _ => return filled(text),
     };
     Err(problem.to_owned())
 }
@@ -30,7 +35,6 @@ fn parts(arn: &str) -> Option<(&str, &str)> {
 pub fn backup(text: &str) -> Result<String, String> {
     let arn = word(text)?;
     let problem = match parts(text) {
-        Some(("backup", it)) if it.starts_with("recovery-point:") => return Ok(arn),
         Some(("backup", it)) if it.starts_with("backup-vault:") => {
             "that is a vault; give one of its points, from `aws backup list-recovery-points-by-backup-vault`"
         }
@@ -41,21 +45,23 @@ pub fn backup(text: &str) -> Result<String, String> {
         {
             "that is a table; give it to --table, or give one of its backups, from `aws dynamodb list-backups`"
         }
-        Some(("dynamodb", _)) => return Ok(arn),
-        _ => {
-            "give an ARN from `aws dynamodb list-backups`, or the whole ARN of a recovery point of a table"
-        }
+        _ => return Ok(arn),
     };
     Err(problem.to_owned())
 }
 
-pub fn role(text: &str) -> Result<String, String> {
-    let arn = word(text)?;
+pub fn backup_warning(text: &str) -> Option<String> {
     match parts(text) {
-        Some(("iam", resource)) if resource.starts_with("role/") => Ok(arn),
-        _ => {
-            Err("give the ARN of a role, such as arn:aws:iam::111122223333:role/backup".to_owned())
-        }
+        Some(("backup", it)) if it.starts_with("recovery-point:") => None,
+        Some(("dynamodb", _)) => None,
+        _ => Some("--backup: AWS needs an ARN from `aws dynamodb list-backups`, or that of a table's recovery point".to_owned()),
+    }
+}
+
+pub fn role_warning(text: &str) -> Option<String> {
+    match parts(text) {
+        Some(("iam", resource)) if resource.starts_with("role/") => None,
+        _ => Some("--restore-role: AWS needs the ARN of a role, such as arn:aws:iam::111122223333:role/backup".to_owned()),
     }
 }
 
@@ -66,15 +72,17 @@ pub fn job(text: &str) -> Result<String, String> {
     }
 }
 
-pub fn account(text: &str) -> Result<String, &'static str> {
-    match text.len() == 12 && text.bytes().all(|it| it.is_ascii_digit()) {
-        true => Ok(text.to_owned()),
-        false => Err("give twelve digits, such as 111122223333"),
-    }
+pub fn owner_warning(text: &str) -> Option<String> {
+    let is_account = text.len() == 12 && text.bytes().all(|it| it.is_ascii_digit());
+    (!is_account)
+        .then(|| "--bucket-owner: AWS needs twelve digits, such as 111122223333".to_owned())
 }
 
-pub fn copy_region(text: &str) -> Result<String, String> {
-    region(&word(text)?)
+pub fn instant_warning(instant_us: i64) -> Option<String> {
+    let instant = jiff::Timestamp::from_microsecond(instant_us).ok()?;
+    (instant_us < USUAL_INSTANT_US_MIN).then(|| {
+        format!("--at is {instant}; if you meant a later date, write it as 2027-02-03T04:05:06Z")
+    })
 }
 
 /// Parses a timestamp, or seconds since the Unix epoch, into microseconds since the epoch.
@@ -83,12 +91,9 @@ pub fn instant_us(text: &str) -> Result<i64, &'static str> {
     let timestamp = zoned.as_deref().unwrap_or(text).parse::<jiff::Timestamp>();
     match (timestamp, text.parse::<f64>()) {
         (Ok(instant), _) => Ok(instant.as_microsecond()),
-        (_, Ok(seconds)) if (EPOCH_S_MIN..EPOCH_S_MAX).contains(&seconds) => {
+        (_, Ok(seconds)) if (0.0..EPOCH_S_MAX).contains(&seconds) => {
             Ok((seconds * 1e6).round() as i64)
         }
-        (_, Ok(seconds)) if (0.0..EPOCH_S_MIN).contains(&seconds) => Err(
-            "a number counts the seconds since the Unix epoch in 1970, and this one is too small; write a date as 2027-02-03T04:05:06Z",
-        ),
         _ => Err(
             "give a time with its zone, such as 2027-02-03T04:05:06Z, or seconds since the Unix epoch",
         ),

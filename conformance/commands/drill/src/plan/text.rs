@@ -161,7 +161,7 @@ impl Plan {
             self.copy_key()
                 .map(|key| format!("the copy is encrypted with {}", key.text())),
         );
-        if let Some(owner) = &self.options.bucket_owner {
+        if let (Some(owner), Some(_)) = (&self.options.bucket_owner, &self.options.bucket) {
             gaps.push(format!(
                 "the account {owner} owns the bucket, and can read the export"
             ));

@@ -81,8 +81,6 @@ const KNOWN: &str = "Known differences";
 #[group(skip)]
 #[command(
     group(ArgGroup::new("goes_on").args(["keep_going", "minutes"]).multiple(true)),
-    group(lookback_service::aws::args::never_beside(&["minutes", "choices"])),
-    group(lookback_service::connection::never_beside(&["agree"])),
     mut_arg("endpoint", |arg| arg.value_parser(url_or_model).help("The service to explore: a URL, or model [default: a reference server on a free loopback port]")),
     mut_group("baseline_build", |group| group.conflicts_with_all(["expectations", "aws", "choices", "report", "target", "sdk", "known", "agree"])),
     mut_arg("aws", |arg| arg.conflicts_with("choices")),
@@ -155,7 +153,7 @@ pub struct ExploreArgs {
     #[arg(long, value_name = "FILE", help_heading = KNOWN)]
     pub expectations: Option<PathBuf>,
     /// Keep going, and write the seed and all causes to the file of --expectations
-    #[arg(long, requires = "expectations", conflicts_with_all = ["minutes", "baseline_build"], help_heading = KNOWN)]
+    #[arg(long, requires = "expectations", help_heading = KNOWN)]
     pub update_expectations: bool,
     /// Write the report as JUnit XML
     #[arg(long, value_name = "FILE", conflicts_with_all = ["known", "agree"], help_heading = KNOWN)]
@@ -197,13 +195,7 @@ pub struct ExploreArgs {
     #[arg(long, requires = "target", hide = true)]
     pub update: bool,
     /// With --update: the version that was measured, such as "moto 5.1.0"; may be repeated
-    #[arg(
-        long,
-        value_name = "TEXT",
-        requires = "update",
-        conflicts_with = "agree",
-        hide = true
-    )]
+    #[arg(long, value_name = "TEXT", requires = "update", hide = true)]
     pub target_version: Vec<String>,
     /// Reclassify the --json report of an earlier run, and run nothing
     #[arg(long, value_name = "FILE", help_heading = KNOWN)]
@@ -221,7 +213,7 @@ pub struct ExploreArgs {
     #[arg(long, hide = true)]
     pub known: bool,
     /// With --known: write them into this file, between <!-- exploration:begin --> and <!-- exploration:end -->
-    #[arg(long, value_name = "FILE", requires = "known", conflicts_with_all = ["junit", "agree"], hide = true)]
+    #[arg(long, value_name = "FILE", requires = "known", hide = true)]
     pub into: Option<PathBuf>,
     /// The folder with cases/ and exploration/ [default: corpus/ here or above, else as built in]
     #[arg(long, value_name = "DIR", help_heading = KNOWN)]

@@ -42,8 +42,6 @@ const MODEL_HEADING: &str = "Reference model, where no endpoint is given";
 #[group(skip)]
 #[command(mut_arg("aws", |arg| arg.conflicts_with_all(["sql", "faults", "restart_cmd", "choices"])))]
 #[command(mut_group("baseline_build", |group| group.conflicts_with_all(["aws", "sql", "choices", "expectations", "update_expectations", "regressions", "restart_cmd"])))]
-#[command(group(lookback_service::aws::args::never_beside(&["sql", "faults", "choices", "restart_cmd", "persistent"])))]
-#[command(group(lookback_service::connection::never_beside(&["sql", "choices"])))]
 pub struct SoakArgs {
     /// Where the target listens
     #[command(flatten)]

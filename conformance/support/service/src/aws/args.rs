@@ -68,16 +68,3 @@ pub struct BudgetArgs {
     #[arg(long, value_name = "USD", requires = "aws", help_heading = AWS)]
     pub budget: Option<Dollars>,
 }
-
-/// Rejects the options that need `--aws` beside those that exclude it, where clap would waive that need.
-pub fn never_beside(options: &[&'static str]) -> clap::ArgGroup {
-    let group = clap::ArgGroup::new("needs_aws").multiple(true);
-    let group = group.args(["i_accept_costs", "profile_name", "bucket", "budget"]);
-    group.conflicts_with_all(options).conflicts_with_all([
-        "clock_url",
-        "access_key",
-        "secret_key",
-        "start_cmd",
-        "baseline_build",
-    ])
-}
