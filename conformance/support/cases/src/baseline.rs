@@ -191,6 +191,13 @@ fn add_places(
         part,
     };
     for (position, part) in finding.parts.iter().enumerate() {
+        if let Some(key) = part
+            .key
+            .as_ref()
+            .filter(|_| part.is_missing && tier == Tier::Data)
+        {
+            checked.missing.insert(vec![ITEMS.to_owned(), key.clone()]);
+        }
         let below = Vec::from_iter(part.key.iter().chain(&part.within).cloned());
         let whole = (!below.is_empty()).then(|| ITEMS.to_owned());
         checked.add(

@@ -85,6 +85,8 @@ pub struct WrongPart {
     pub key: Option<String>,
     /// Where it is within that item, or else within the read. Empty for the whole.
     pub within: Vec<String>,
+    /// Whether its whole item has not come back.
+    pub is_missing: bool,
     pub wanted: Wanted,
     pub got: Got,
 }

@@ -3,6 +3,7 @@
 //! A *result* is what one check has shown: of a response, or of the items that a job brings back. A check that was not made has
 //! none, and is neither right nor wrong. Of two results of one check, the worse is the one that is wrong in more *places*: items,
 //! attributes, or members of a response. The most severe tier decides first, so that no repaired message pays for a lost item.
+//! Nor does a repaired attribute: a result that lacks more items is worse, whatever else it has right.
 //!
 //! What is wrong as a whole is wrong in every place below it: a build that lacks an item is not right about its attributes.
 
@@ -28,6 +29,8 @@ pub(super) enum Loss {
 #[derive(Clone, Debug)]
 pub struct Checked<D> {
     wrong: BTreeMap<Address, (Tier, D)>,
+    /// The items that it lacks.
+    pub(super) missing: BTreeSet<Address>,
     /// The places that it says nothing about.
     pub(super) unchecked: BTreeSet<Address>,
     /// All if the case or the job could not go on, and a part if the job is FAILED.
@@ -49,6 +52,7 @@ fn wholes(address: &[String]) -> impl Iterator<Item = &[String]> {
 impl<D> Checked<D> {
     const RIGHT: Self = Self {
         wrong: BTreeMap::new(),
+        missing: BTreeSet::new(),
         unchecked: BTreeSet::new(),
         admitted: Loss::Nothing,
         loss_of_job: Loss::Nothing,
@@ -102,10 +106,29 @@ impl<D> Checked<D> {
         tier: Tier,
     ) -> impl Iterator<Item = (&'a Address, &'a (Tier, D))> {
         self.wrong.iter().filter(move |(address, (own, _))| {
-            let is_unchecked =
-                |it: &&Self| wholes(address).any(|whole| it.unchecked.contains(whole));
-            *own <= tier && !all.iter().any(is_unchecked)
+            *own <= tier && all.iter().all(|it| it.has_checked(address))
         })
+    }
+
+    fn has_checked(&self, address: &[String]) -> bool {
+        !wholes(address).any(|whole| self.unchecked.contains(whole))
+    }
+
+    /// Whether it lacks the item that this place belongs to. A result that is wrong as a whole lacks every item.
+    fn lacks(&self, address: &[String], all: &[&Self]) -> bool {
+        self.is_wrong_at(&[], all) || wholes(address).any(|it| self.missing.contains(it))
+    }
+
+    /// How many of the items that any of `all` lacks are missing here.
+    fn missing_count(&self, all: &[&Self]) -> usize {
+        let mut items = BTreeSet::from_iter(all.iter().flat_map(|it| &it.missing));
+        items.retain(|item| self.lacks(item, all) && all.iter().all(|it| it.has_checked(item)));
+        items.len()
+    }
+
+    fn lacks_more_than(&self, other: &Self) -> bool {
+        let both = [self, other];
+        self.missing_count(&both) > other.missing_count(&both)
     }
 
     /// How many of the places that are wrong in any of `all` are wrong here.
@@ -193,14 +216,19 @@ impl<D> Results<D> {
             let other = other.result(id, self);
             let all = Vec::from_iter(other.into_iter().chain([own]));
             let (mut new, mut uncovered) = (Vec::new(), Vec::new());
+            let lacks_more = other.is_some_and(|it| own.lacks_more_than(it));
             for (address, defect) in own.counted(&all, tier) {
+                let is_lost =
+                    |other: &Checked<D>| own.lacks(address, &all) && !other.lacks(address, &all);
                 match other {
+                    Some(other) if lacks_more && is_lost(other) => new.push(defect),
                     Some(other) if !other.is_wrong_at(address, &all) => new.push(defect),
                     Some(other) if other.at(address).is_some() => {}
                     _ => uncovered.push(defect),
                 }
             }
-            let is_worse = other.is_some_and(|it| own.badness(&all, tier) > it.badness(&all, tier));
+            let is_worse = lacks_more
+                || other.is_some_and(|it| own.badness(&all, tier) > it.badness(&all, tier));
             let (standing, mut defects) = match (is_worse, new.is_empty()) {
                 (true, _) => (Standing::Worse, new),
                 (false, false) => (Standing::Different, new),
@@ -229,11 +257,16 @@ impl<D> Results<D> {
     /// and that of the change. `None` if the repetition has not made the check.
     pub fn badness_beyond(&self, id: &CheckId, first: [&Self; 2], tier: Tier) -> Option<Badness> {
         let [_, change] = first;
-        let all @ [own, baseline, _] = [
+        let all @ [own, baseline, suspect] = [
             self.result(id, change)?,
             first[0].result(id, change)?,
             change.result(id, change)?,
         ];
-        Some(own.badness(&all, tier).beyond(baseline.badness(&all, tier)))
+        // Repetitions are measured in the respect that raised the suspicion.
+        let badness = |it: &Checked<D>| match suspect.lacks_more_than(baseline) {
+            true => Badness([it.missing_count(&all), 0, 0]),
+            false => it.badness(&all, tier),
+        };
+        Some(badness(own).beyond(badness(baseline)))
     }
 }

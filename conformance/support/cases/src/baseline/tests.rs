@@ -115,6 +115,29 @@ fn items_are_compared_attribute_by_attribute() {
 }
 
 #[test]
+fn no_repair_pays_for_a_lost_item() {
+    for (baseline, change, is_expected_worse) in [
+        ("a1x b1x c1x", "a1 b1", true),
+        ("a2 b2 c1", "a1 b1", true),
+        ("a1 b1 c1 d1 e1", "a1 b1", true),
+        ("a1xy b1xy", "a1", true),
+        ("a1x b1x", "a1 b1", false),
+        ("a1x b1x", "a1 c1", false),
+        ("", "a1", false),
+    ] {
+        let [before, now] = [baseline, change].map(|it| read(it, BACKUP));
+        let first = [&before.results, &now.results];
+        let step = CheckId::of_step("steps/0");
+        let [was, is] = first.map(|it| it.badness_beyond(&step, first, Tier::Wording));
+        assert_eq!(
+            [is_worse(&before, &now), is > was],
+            [is_expected_worse; 2],
+            "{baseline} -> {change}"
+        );
+    }
+}
+
+#[test]
 fn other_wrong_items_are_reported_and_blame_plays_no_part() {
     assert_eq!(
         standings(&read("a1 b1", BACKUP), &read("a1 c1", BACKUP)),

@@ -31,6 +31,7 @@ impl Wrong {
         WrongPart {
             key: key.map(key_text),
             within: within.iter().map(|it| (*it).to_owned()).collect(),
+            is_missing: self.mismatch == Mismatch::Missing,
             wanted: self.wanted.clone(),
             got: self.got.clone(),
         }

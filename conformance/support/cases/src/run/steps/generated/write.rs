@@ -302,6 +302,7 @@ impl Round {
         self.misanswered.push(WrongPart {
             key: key.map(|it| key_text(&key_json(&self.schema, it))),
             within: vec![write.operation.to_owned()],
+            is_missing: false,
             wanted: wanted.clone(),
             got: (&answer).into(),
         });
