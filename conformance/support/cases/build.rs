@@ -1,9 +1,10 @@
 //! Embeds the corpus (the test cases and their data) in the binary, so that an installed `lookback` needs no checkout.
-//! The corpus is stored as one gzipped JSON object that maps paths to file contents.
+//! Each folder is stored as a gzipped JSON object that maps paths to file contents, so that a run unpacks only what it reads.
 
 use std::env;
 use std::error::Error;
-use std::fs::File;
+use std::fs::{self, File};
+use std::io::Write;
 use std::path::PathBuf;
 
 use flate2::Compression;
@@ -16,23 +17,21 @@ fn main() -> Result<(), Box<dyn Error>> {
     let root = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?)
         .join("../../../corpus")
         .canonicalize()?;
-    let file = File::create(PathBuf::from(env::var("OUT_DIR")?).join("corpus.json.gz"))?;
+    let out = PathBuf::from(env::var("OUT_DIR")?);
     println!("cargo::rerun-if-env-changed=LOOKBACK_CORPUS_IN_PLACE");
-    // Cargo calls the profile of the released packages "debug" too.
-    let is_debug = env::var("PROFILE")? == "debug" && env::var("OPT_LEVEL")? != "3";
+    let is_debug = env::var("PROFILE")? == "debug";
     if is_debug && env::var("LOOKBACK_CORPUS_IN_PLACE").is_ok_and(|it| it == "1") {
         println!("cargo::rustc-env=BUILT_IN_CORPUS_FOLDER={}", root.display());
-        return Ok(());
+        return Ok(fs::write(out.join("packed.rs"), "&[]")?);
     }
-    for folder in built_in::FOLDERS
-        .map(|it| root.join(it))
-        .iter()
-        .filter(|it| it.is_dir())
-    {
-        println!("cargo::rerun-if-changed={}", folder.display());
+    let mut includes = String::new();
+    for folder in built_in::FOLDERS {
+        println!("cargo::rerun-if-changed={}", root.join(folder).display());
+        let name = format!("{folder}.json.gz");
+        let mut packed = GzEncoder::new(File::create(out.join(&name))?, Compression::best());
+        packed.write_all(&serde_json::to_vec(&built_in::read(&root, folder)?)?)?;
+        packed.finish()?;
+        includes += &format!("include_bytes!({name:?}),");
     }
-    let mut packed = GzEncoder::new(file, Compression::best());
-    serde_json::to_writer(&mut packed, &built_in::read(&root)?)?;
-    packed.finish()?;
-    Ok(())
+    Ok(fs::write(out.join("packed.rs"), format!("&[{includes}]"))?)
 }

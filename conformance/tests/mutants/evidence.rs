@@ -328,7 +328,13 @@ fn the_gate_sees_a_path_turn_wrong_beside_a_known_defect(corpus: &Corpus) {
         judge(&service, &cases)
     };
     let (mut file, before) = (Expectations::default(), run(false));
-    file.record(&before, &corpus.cases, "mutant", "2026-01-01");
+    file.record(
+        &before,
+        &corpus.cases,
+        &corpus.ids(),
+        "mutant",
+        "2026-01-01",
+    );
     let policy = gate::policy(corpus, serde_json::from_str(&file.text()).unwrap());
     assert_eq!(policy.standing_of(&before[0]), Standing::Expected);
     assert_eq!(policy.standing_of(&run(true)[0]), Standing::Unexpected);

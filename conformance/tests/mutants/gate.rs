@@ -64,7 +64,13 @@ fn the_example_is_a_new_loss(corpus: &Corpus, id: &str) {
     let [first, second, both] = [&[0][..], &[1], &[0, 1]].map(|it| losing(it, case));
     for (old, new) in [(&first, &second), (&second, &first)] {
         let mut file = Expectations::default();
-        file.record(old, std::slice::from_ref(case), "mutant", "2026-01-01");
+        file.record(
+            old,
+            std::slice::from_ref(case),
+            &corpus.ids(),
+            "mutant",
+            "2026-01-01",
+        );
         let file = serde_json::from_str(&file.text()).unwrap();
         let info = RunInfo {
             target: TargetReport {

@@ -50,7 +50,7 @@ fn with(mut object: Value, more: Value) -> Value {
     object
 }
 
-/// An object that takes over its members. `json!` would copy them, and every start of the program generates these cases.
+/// An object that takes over its members. `json!` would copy them.
 fn object<const N: usize>(members: [(&str, Value); N]) -> Value {
     Value::from_iter(members)
 }

@@ -26,6 +26,12 @@ pub use profile::Profile;
 
 /// Finds and loads the corpus.
 fn load_corpus(folder: Option<&std::path::Path>) -> Result<(Source, Corpus), CommandError> {
+    let source = find_corpus(folder)?;
+    let corpus = Corpus::load(&source)?;
+    Ok((source, corpus))
+}
+
+fn find_corpus(folder: Option<&std::path::Path>) -> Result<Source, CommandError> {
     let corpus_source = Source::find(folder)?;
     // In Lookback's own checkout, that goes without saying.
     if let (None, Source::Folder(found)) = (folder, &corpus_source)
@@ -36,6 +42,5 @@ fn load_corpus(folder: Option<&std::path::Path>) -> Result<(Source, Corpus), Com
             found.display()
         ));
     }
-    let corpus = Corpus::load(&corpus_source)?;
-    Ok((corpus_source, corpus))
+    Ok(corpus_source)
 }

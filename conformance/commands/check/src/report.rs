@@ -17,6 +17,8 @@ pub mod changes;
 mod evidence;
 pub mod figures;
 pub mod file;
+#[cfg(test)]
+mod index_tests;
 pub mod json;
 mod judged;
 pub mod junit;

@@ -31,7 +31,7 @@ pub mod table;
 pub(crate) mod typed;
 mod walk;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -88,6 +88,11 @@ pub struct Case {
 }
 
 impl Case {
+    #[doc(hidden)]
+    pub fn ids(cases: &[Self]) -> BTreeSet<&str> {
+        cases.iter().map(|it| it.id.as_str()).collect()
+    }
+
     /// The id of the clause that a failure is reported under; empty only if the case was not validated.
     pub fn clause(&self) -> &str {
         self.clauses.first().map_or("", String::as_str)

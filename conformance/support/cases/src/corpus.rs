@@ -6,6 +6,8 @@
 mod built_in;
 pub mod clause;
 pub mod coverage;
+#[doc(hidden)]
+pub mod index;
 pub mod record;
 pub mod source;
 
@@ -18,6 +20,7 @@ use serde::de::DeserializeOwned;
 use crate::case::error::CaseError;
 use crate::case::{Case, load};
 pub use clause::{Clause, Strength};
+use index::{Index, Summary};
 pub use record::{Conflict, Record};
 pub use source::Source;
 
@@ -34,6 +37,9 @@ pub struct Corpus {
     pub conflicts: BTreeMap<String, Conflict>,
     /// The clause groups that are marked as fully covered: each observable clause has a case or a stated exemption.
     pub complete: BTreeSet<String>,
+    /// The cases that [`Self::load_selected`] has left out.
+    #[doc(hidden)]
+    pub unloaded: Vec<Summary>,
 }
 
 /// Why the corpus cannot be used.
@@ -76,7 +82,7 @@ struct RecordFile {
 
 /// `clauses/index.json`: the groups of clauses that are marked as fully covered by cases.
 #[derive(Deserialize)]
-struct Index {
+struct ClauseIndex {
     complete: BTreeSet<String>,
 }
 
@@ -86,11 +92,20 @@ impl Corpus {
     /// # Errors
     /// A file is unreadable or invalid. All invalid case files are reported together.
     pub fn load(source: &Source) -> Result<Self, CorpusError> {
+        Self::load_selected(source, &|_| true)
+    }
+
+    /// Like [`Self::load`], but generates only the cases whose id is selected, and those of files that the [`index`] lacks.
+    #[doc(hidden)]
+    pub fn load_selected(
+        source: &Source,
+        is_selected: &dyn Fn(&str) -> bool,
+    ) -> Result<Self, CorpusError> {
         let mut corpus = Self::default();
         for (path, text) in source.files("clauses")? {
             match path.as_str() {
                 "clauses/index.json" => {
-                    corpus.complete = parse_json::<Index>(&path, &text)?.complete
+                    corpus.complete = parse_json::<ClauseIndex>(&path, &text)?.complete
                 }
                 "clauses/ambiguities.json" | "clauses/common-mistakes.json" => {}
                 _ => {
@@ -114,8 +129,16 @@ impl Corpus {
                     .map(|record| (record.id.clone(), record)),
             );
         }
-        corpus.cases = load_cases(source)?;
+        (corpus.cases, corpus.unloaded) = load_cases(source, is_selected)?;
         Ok(corpus)
+    }
+
+    /// The ids of all cases, loaded or not.
+    #[doc(hidden)]
+    pub fn ids(&self) -> BTreeSet<&str> {
+        let mut ids = Case::ids(&self.cases);
+        ids.extend(self.unloaded.iter().map(|it| it.id.as_str()));
+        ids
     }
 
     /// The strength of the evidence for a case: the highest if it cites a record that AWS has verified, else that of its
@@ -136,27 +159,43 @@ impl Corpus {
     }
 }
 
-fn load_cases(source: &Source) -> Result<Vec<Case>, CorpusError> {
-    let validation = match source {
-        Source::Folder(_) => load::Validation::Full,
-        // Every start would repeat what `tests/corpus.rs` has checked.
-        Source::BuiltIn => load::Validation::Types,
-    };
-    let mut cases = Vec::new();
-    let mut errors = Vec::new();
+fn load_cases(
+    source: &Source,
+    is_selected: &dyn Fn(&str) -> bool,
+) -> Result<(Vec<Case>, Vec<Summary>), CorpusError> {
+    let mut index = Index::built_in();
+    let (mut cases, mut unloaded, mut errors) = (Vec::new(), Vec::new(), Vec::new());
     for (path, text) in source.files("cases")? {
+        let summaries = index.take(&path, &text);
+        let is_indexed = summaries.is_some();
+        let is_needed = !is_indexed || summaries.iter().flatten().any(|it| is_selected(&it.id));
+        unloaded.extend(
+            summaries
+                .into_iter()
+                .flatten()
+                .filter(|it| !is_selected(&it.id)),
+        );
+        if !is_needed {
+            continue;
+        }
+        // The test of the index has validated this text.
+        let validation = match is_indexed {
+            true => load::Validation::Types,
+            false => load::Validation::Full,
+        };
+        let is_wanted = |id: &str| !is_indexed || is_selected(id);
         let id = path
             .trim_start_matches("cases/")
             .trim_end_matches(".json")
             .to_owned();
-        match load::read(&id, &source.display(&path), &text, validation) {
+        match load::read(&id, &source.display(&path), &text, validation, &is_wanted) {
             Ok(parsed) => cases.extend(parsed),
             Err(error) => errors.push(*error),
         }
     }
     cases.sort_by(|a: &Case, b| a.id.cmp(&b.id));
     if errors.is_empty() {
-        Ok(cases)
+        Ok((cases, unloaded))
     } else {
         Err(CorpusError::Cases(errors))
     }

@@ -159,7 +159,12 @@ impl Expectations {
     /// The case ids in this file that are not among `cases`, because they were renamed or removed. Users' own cases are exempt:
     /// their files may just not be part of this run.
     pub fn unknown(&self, cases: &[Case]) -> Vec<&str> {
-        let known: BTreeSet<&str> = cases.iter().map(|case| case.id.as_str()).collect();
+        self.unknown_among(&Case::ids(cases))
+    }
+
+    /// [`Self::unknown`] with the ids of the cases.
+    #[doc(hidden)]
+    pub fn unknown_among(&self, known: &BTreeSet<&str>) -> Vec<&str> {
         let ids = self.expectations.keys().map(String::as_str);
         ids.filter(|id| !known.contains(id) && !id.starts_with(OWN))
             .collect()
@@ -191,16 +196,23 @@ impl Expectations {
     /// Records the results of a run. Existing cases that were not run keep their entry. A hand-written reason is kept while its
     /// verdict is unchanged. `prefix` starts the names of this run's resources, and is masked in generated reasons.
     pub fn update(&mut self, runs: &[CaseRun], cases: &[Case], prefix: &str, today: &str) {
-        self.record(&converted(runs), cases, prefix, today);
+        self.record(&converted(runs), cases, &Case::ids(cases), prefix, today);
     }
 
-    /// [`Self::update`] with the findings themselves.
+    /// [`Self::update`] with the findings themselves. `ids` are those of the whole catalogue, of which `cases` may be a part.
     #[doc(hidden)]
-    pub fn record(&mut self, runs: &[CaseResult], cases: &[Case], prefix: &str, today: &str) {
+    pub fn record(
+        &mut self,
+        runs: &[CaseResult],
+        cases: &[Case],
+        ids: &BTreeSet<&str>,
+        prefix: &str,
+        today: &str,
+    ) {
         let previous_entries = self.expectations.clone();
         self.expectations
-            .retain(|id, _| id.starts_with(OWN) || cases.iter().any(|case| case.id == *id));
-        self.note_catalogue(cases);
+            .retain(|id, _| id.starts_with(OWN) || ids.contains(id.as_str()));
+        self.note_catalogue(ids);
         for run in self.without_doubtful_passes(runs, cases).iter() {
             let known = self.expectations.get(&run.id);
             let keeps_entry = run.verdict == Verdict::Pending

@@ -1,6 +1,7 @@
 //! Locates, reads and updates the expectation file of a run, which lists the cases that the target is known not to pass. It is a
 //! user's file, or one of `corpus/targets`.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -142,7 +143,13 @@ impl ExpectationFile {
         cases: &[Case],
         prefix: &str,
     ) -> Result<String, CommandError> {
-        self.record(versions, &crate::released::converted(runs), cases, prefix)
+        self.record(
+            versions,
+            &crate::released::converted(runs),
+            cases,
+            &Case::ids(cases),
+            prefix,
+        )
     }
 
     /// [`Self::update`] with the findings themselves.
@@ -152,13 +159,14 @@ impl ExpectationFile {
         versions: &[String],
         runs: &[CaseResult],
         cases: &[Case],
+        ids: &BTreeSet<&str>,
         prefix: &str,
     ) -> Result<String, CommandError> {
         let (Some(destination), Some(known)) = (&self.destination, &mut self.known) else {
             return Ok(String::new());
         };
         let today = Timestamp::now().strftime("%Y-%m-%d").to_string();
-        known.record(runs, cases, prefix, &today);
+        known.record(runs, cases, ids, prefix, &today);
         if !versions.is_empty() {
             known.versions = versions.to_vec();
         }
@@ -186,8 +194,12 @@ impl ExpectationFile {
 
     /// A warning about listed cases that do not exist; empty if there are none.
     pub fn unknown_cases_warning(&self, cases: &[Case]) -> String {
+        self.unknown_ids_warning(&Case::ids(cases))
+    }
+
+    pub(crate) fn unknown_ids_warning(&self, ids: &BTreeSet<&str>) -> String {
         let unknown = match &self.known {
-            Some(known) => known.unknown(cases),
+            Some(known) => known.unknown_among(ids),
             None => return String::new(),
         };
         if unknown.is_empty() {

@@ -101,11 +101,11 @@ impl Selection {
             })
             && self.smoke.as_ref().is_none_or(|it| it.includes(case))
             && Tier::of_case(case) <= self.tier
-            && (self.filters.is_empty()
-                || self
-                    .filters
-                    .iter()
-                    .any(|filter| filter_matches(filter, &case.id)))
+            && self.passes_filters(&case.id)
+    }
+
+    pub(crate) fn passes_filters(&self, id: &str) -> bool {
+        self.filters.is_empty() || self.filters.iter().any(|it| filter_matches(it, id))
     }
 
     /// Removes the cases that take too long, unless cases were requested by id.

@@ -6,8 +6,9 @@ use clap::{Arg, ArgMatches};
 use lookback_command::{CommandError, print};
 
 use super::args::CasesArgs;
-use super::load_corpus;
+use super::{find_corpus, load_corpus};
 use crate::check::Selection;
+use crate::corpus::Corpus;
 use crate::finding::RecoveryPath;
 use crate::specification;
 
@@ -56,9 +57,10 @@ pub fn print_path(options: &ArgMatches) -> Result<(), CommandError> {
 /// # Errors
 /// The corpus cannot be read.
 pub fn run(args: &CasesArgs) -> Result<(), CommandError> {
-    let (_, corpus) = load_corpus(args.corpus.as_deref())?;
     let mut selection = Selection::default();
     selection.filters.clone_from(&args.filters);
+    let source = find_corpus(args.corpus.as_deref())?;
+    let corpus = Corpus::load_selected(&source, &|id| selection.passes_filters(id))?;
     let chosen: Vec<_> = corpus
         .cases
         .iter()

@@ -9,6 +9,7 @@ pub(super) mod output;
 mod recount;
 mod replay;
 mod rerun;
+mod select;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,7 +26,7 @@ use lookback_service::{aws, setup};
 
 use super::args::CheckArgs;
 use super::profile::Profile;
-use super::{load_corpus, profile};
+use super::{find_corpus, profile};
 use crate::case::Case;
 use crate::check::{ExpectationFile, Selection};
 use crate::corpus::{Corpus, Source};
@@ -48,8 +49,8 @@ pub async fn run(
     soak: impl Future<Output = Result<u8, CommandError>>,
 ) -> Result<u8, CommandError> {
     let case_files = case_files::find(&args.case_files)?;
-    let (corpus_source, mut corpus) = load_corpus(args.corpus.as_deref())?;
-    let selection = args.selection(&corpus_source, &mut corpus, &case_files)?;
+    let corpus_source = find_corpus(args.corpus.as_deref())?;
+    let (mut corpus, selection) = args.select(&corpus_source, &case_files)?;
     if let Some(id) = &args.explain {
         let named_alike = case_files.iter().filter(|it| it.root.is_none());
         let files = &Vec::from_iter(named_alike.map(|it| it.path.clone()));
@@ -72,7 +73,7 @@ pub async fn run(
     if let Some(status) = check.report_if_complete()? {
         return Ok(status);
     }
-    let cost = args.estimate_cost(&corpus.cases, &check.cases);
+    let cost = args.estimate_cost(&corpus, &check.cases);
     aws::confirm_cost(&args.aws, args.budget, &args.at.region, cost).await?;
     let mut signals = (listen()?, listen()?);
     let Some(setup) = check.connect(&mut signals.0).await? else {
@@ -124,8 +125,9 @@ impl<'a> Check<'a> {
             args.target.as_deref(),
             args.is_external() || args.in_process,
         )?;
-        let declared_unsupported = UnsupportedCapabilities::declare(&args.lacks, &corpus.cases)
-            .map_err(|why| CommandError(format!("--lacks: {why}")))?;
+        let declared_unsupported =
+            UnsupportedCapabilities::declare_among(&args.lacks, &corpus.ids())
+                .map_err(|why| CommandError(format!("--lacks: {why}")))?;
         let output = args.output(selection, case_files)?;
         let mut expectation_file = args.expectation_file(corpus_source)?;
         if !selection.is_by_name() && args.is_external() {
@@ -427,7 +429,7 @@ impl<'a> Check<'a> {
         print(
             &self
                 .expectation_file
-                .unknown_cases_warning(&self.corpus.cases),
+                .unknown_ids_warning(&self.corpus.ids()),
         );
         print(
             &self
@@ -443,7 +445,7 @@ impl<'a> Check<'a> {
     ) -> Result<String, CommandError> {
         let (versions, cases) = (&self.args.target_version, &self.corpus.cases);
         self.expectation_file
-            .record(versions, runs, cases, &options.prefix)
+            .record(versions, runs, cases, &self.corpus.ids(), &options.prefix)
     }
 
     /// `setup` is absent if the target was not contacted.

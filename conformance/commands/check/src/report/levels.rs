@@ -195,11 +195,11 @@ impl LevelReport {
         let results_by_id: BTreeMap<&str, &JudgedCase> =
             cases.iter().map(|case| (case.id.as_str(), case)).collect();
         let replacements = corpus.replacements();
-        let is_replaced = |case: &Case| {
+        let is_replaced = |id: &String| {
             let has_run = |id: &String| results_by_id.contains_key(id.as_str());
-            !has_run(&case.id)
+            !has_run(id)
                 && replacements
-                    .get(&case.id)
+                    .get(id)
                     .is_some_and(|it| it.iter().all(has_run))
         };
         let level_report = |level: Level| {
@@ -212,7 +212,7 @@ impl LevelReport {
             for case in corpus
                 .cases
                 .iter()
-                .filter(|case| Level::of(case) == Some(level) && !is_replaced(case))
+                .filter(|case| Level::of(case) == Some(level) && !is_replaced(&case.id))
             {
                 match level.verdict(case, results_by_id.get(case.id.as_str()).copied()) {
                     None => continue,
@@ -222,6 +222,13 @@ impl LevelReport {
                 }
                 report.cases += 1;
             }
+            for case in &corpus.unloaded {
+                if case.level.as_deref() == Some(level.name) && !is_replaced(&case.id) {
+                    report.unattempted_cases.push(case.id.clone());
+                    report.cases += 1;
+                }
+            }
+            report.unattempted_cases.sort();
             report.failed = report.failed_cases.len();
             if !report.is_measured() {
                 report.unattempted_cases.clear();

@@ -7,6 +7,7 @@
 //! in the row of the path that is blamed.
 
 mod counts;
+
 mod proof;
 mod seen;
 mod shows;
@@ -84,7 +85,7 @@ pub(super) struct Cell {
 }
 
 /// The columns: each path, then `None` for several paths in one case.
-fn columns() -> impl Iterator<Item = Option<RecoveryPath>> {
+pub(super) fn columns() -> impl Iterator<Item = Option<RecoveryPath>> {
     RecoveryPath::ALL.into_iter().map(Some).chain([None])
 }
 
@@ -95,7 +96,7 @@ fn column_name(column: Option<RecoveryPath>) -> &'static str {
 }
 
 /// The column in which a case's result counts, if any.
-fn column_of(case: &Case) -> Option<Option<RecoveryPath>> {
+pub(super) fn column_of(case: &Case) -> Option<Option<RecoveryPath>> {
     if !compares_items(case) {
         return None;
     }
@@ -111,6 +112,11 @@ fn column_of(case: &Case) -> Option<Option<RecoveryPath>> {
     paths
         .first()
         .map(|path| (paths.len() == 1).then_some(*path))
+}
+
+/// Whether a case counts for this column because its table serves several paths.
+pub(super) fn shares(case: &Case, column: Option<RecoveryPath>) -> bool {
+    case.has_shared_table() && column.is_some_and(|it| RecoveryPath::all_of(case).contains(&it))
 }
 
 /// A case with a shared table may end at any of its paths. The cases that it replaces then say what is left open.
@@ -276,13 +282,9 @@ impl Row {
         let (mut cells, mut blocked) = (vec![live_cell(&live, has_own_case)], Vec::new());
         let mut are_exports_offered = true;
         for column in columns() {
-            let shares = |case: &Case| {
-                case.has_shared_table()
-                    && column.is_some_and(|it| RecoveryPath::all_of(case).contains(&it))
-            };
             let shown = cases.iter().filter_map(|(case, own, ending)| {
                 let shows = match ending {
-                    _ if *own != Some(column) && !shares(case) => {
+                    _ if *own != Some(column) && !shares(case, column) => {
                         against_path(corpus, case, column?, ending.as_ref()?)?
                     }
                     Some(ending) => of_column(corpus, case, column, ending),
@@ -291,12 +293,14 @@ impl Row {
                 Some((*case, shows))
             });
             let shown = Vec::from_iter(shown);
-            let mut cell = path_cell(column, &shown);
+            let unloaded = corpus.unloaded.iter().flat_map(|it| &it.paths);
+            let unloaded = Vec::from_iter(unloaded.filter(|it| it.0 == column).map(|it| it.1));
+            let mut cell = path_cell(column, &shown, !unloaded.is_empty());
             if let Some(path) = column.filter(|_| cell.answer == Answer::RightData) {
                 let has_ended_early = |case: &Case| {
                     !case.has_shared_table() && ending(case).is_some_and(|it| it.is_early())
                 };
-                cell.unjudged = seen::unjudged(path, &shown, has_ended_early);
+                cell.unjudged = seen::unjudged(path, &shown, &unloaded, has_ended_early);
             }
             // Cases of incremental exports are skipped without a simulated clock. Both kinds of export use the same operation,
             // so a service without full exports has no incremental ones either.
@@ -420,9 +424,14 @@ fn live_cell(shown: &[Shows], has_own_case: bool) -> Cell {
 }
 
 /// If the path has `data-*` cases, only they can establish "right data".
-fn path_cell(column: Option<RecoveryPath>, cases: &[(&Case, Shows)]) -> Cell {
+fn path_cell(
+    column: Option<RecoveryPath>,
+    cases: &[(&Case, Shows)],
+    has_unloaded_data_case: bool,
+) -> Cell {
     let shown = Vec::from_iter(cases.iter().map(|(_, it)| *it));
-    let has_data_case = cases.iter().any(|(case, _)| is_data_case_id(&case.id));
+    let has_data_case =
+        has_unloaded_data_case || cases.iter().any(|(case, _)| is_data_case_id(&case.id));
     let deciding_case_shows = |wanted| {
         let mut cases = cases.iter();
         cases.any(|(case, it)| *it == wanted && is_data_case_id(&case.id) == has_data_case)

@@ -17,8 +17,11 @@ pub(super) const QUICK: &str = "quick";
 /// The JSON member that is replaced by the key schema and the indexes of the dataset.
 const DEFINITION: &str = "$definition";
 
-/// The cases that a file expands to, each with the suffix of its id.
-pub(super) fn expand(mut file: Value) -> Result<Vec<(String, Value)>, Problem> {
+/// The cases that a file expands to, each with the suffix of its id. Those whose suffix is not wanted may be left out.
+pub(super) fn expand(
+    mut file: Value,
+    is_wanted: &dyn Fn(&str) -> bool,
+) -> Result<Vec<(String, Value)>, Problem> {
     if let Value::Object(members) = &mut file
         && let Some(name) = members.remove(stories::MEMBER)
     {
@@ -27,7 +30,7 @@ pub(super) fn expand(mut file: Value) -> Result<Vec<(String, Value)>, Problem> {
     if let Value::Object(members) = &mut file
         && let Some(listed) = members.remove(programs::MEMBER)
     {
-        return programs::expand(listed, members);
+        return programs::expand(listed, members, is_wanted);
     }
     if let Value::Object(members) = &mut file
         && let Some(kind) = members.remove(expressions::MEMBER)

@@ -141,6 +141,11 @@ impl Corpus {
                 all.entry(id.to_owned()).or_default().push(case.id.clone());
             }
         }
+        for case in &self.unloaded {
+            for id in &case.replaces {
+                all.entry(id.clone()).or_default().push(case.id.clone());
+            }
+        }
         all
     }
 }

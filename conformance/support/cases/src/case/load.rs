@@ -34,7 +34,7 @@ pub fn parse(id: &str, file: &str, text: &str) -> Result<Case, Box<CaseError>> {
 /// # Errors
 /// The first problem, with its position in the file.
 pub fn parse_all(id: &str, file: &str, text: &str) -> Result<Vec<Case>, Box<CaseError>> {
-    read(id, file, text, Validation::Full)
+    read(id, file, text, Validation::Full, &|_| true)
 }
 
 /// How much of a case file is checked.
@@ -45,11 +45,13 @@ pub(crate) enum Validation {
     Types,
 }
 
+/// Reads the cases of a file whose id is wanted.
 pub(crate) fn read(
     id: &str,
     file: &str,
     text: &str,
     validation: Validation,
+    is_wanted: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<Case>, Box<CaseError>> {
     let to_case_error = |problem: Problem| Box::new(CaseError::at_pointer(file, text, &problem));
     let mut value: Value =
@@ -75,8 +77,11 @@ pub(crate) fn read(
     if let Value::Object(members) = &mut value {
         members.remove("version");
     }
-    let expanded = datasets::expand(value).map_err(to_case_error)?.into_iter();
+    let is_wanted = |suffix: &str| is_wanted(&format!("{id}{suffix}"));
+    let expanded = datasets::expand(value, &is_wanted).map_err(to_case_error)?;
     expanded
+        .into_iter()
+        .filter(|(suffix, _)| is_wanted(suffix))
         .map(|(suffix, value)| {
             validated_case(format!("{id}{suffix}"), value, validation).map_err(to_case_error)
         })

@@ -26,10 +26,11 @@ struct Programs {
     quick: Vec<String>,
 }
 
-/// The cases of a file, each with the suffix of its id. `file` has the other members.
+/// The wanted cases of a file, each with the suffix of its id. `file` has the other members.
 pub(super) fn expand(
     programs: Value,
     file: &Map<String, Value>,
+    is_wanted: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<(String, Value)>, Problem> {
     let Programs { path, seed, quick } = deserialize_at("/programs", programs)?;
     let topics = Vec::from_iter(Situation::TOPICS.iter().map(|(topic, _)| *topic));
@@ -63,7 +64,10 @@ pub(super) fn expand(
         }
         (format!("-{topic}"), case.into())
     };
-    Ok(Situation::TOPICS.iter().map(case).collect())
+    let wanted = Situation::TOPICS
+        .iter()
+        .filter(|(topic, _)| is_wanted(&format!("-{topic}")));
+    Ok(wanted.map(case).collect())
 }
 
 /// Adds the `programs` member to the JSON Schema of a case, as the alternative to `steps`.

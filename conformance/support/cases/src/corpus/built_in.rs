@@ -6,10 +6,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The folders of the corpus that a run reads.
-pub const FOLDERS: [&str; 8] = [
+pub const FOLDERS: [&str; 9] = [
     "cases",
     "clauses",
     "exploration",
+    "index",
     "paths",
     "profiles",
     "records",
@@ -17,15 +18,11 @@ pub const FOLDERS: [&str; 8] = [
     "traces",
 ];
 
-/// The text of each file, by its path relative to `root`.
-pub fn read(root: &Path) -> Result<BTreeMap<String, String>, Box<dyn Error>> {
+/// The text of each file in one of these folders, by its path relative to `root`.
+pub fn read(root: &Path, folder: &str) -> Result<BTreeMap<String, String>, Box<dyn Error>> {
     let mut files = Vec::new();
-    for folder in FOLDERS
-        .map(|it| root.join(it))
-        .iter()
-        .filter(|it| it.is_dir())
-    {
-        collect_json_files(folder, &mut files)?;
+    if root.join(folder).is_dir() {
+        collect_json_files(&root.join(folder), &mut files)?;
     }
     let mut texts = BTreeMap::new();
     for file in files {

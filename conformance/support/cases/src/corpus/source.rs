@@ -3,25 +3,29 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
 
 use flate2::read::GzDecoder;
 use lookback_gate::folder::Contents;
 
 use super::CorpusError;
+use super::built_in::FOLDERS;
 
 const OPTION: &str = "--corpus";
 
-/// The embedded files, by their path relative to `corpus/`.
-static BUILT_IN: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
-    if let Some(folder) = option_env!("BUILT_IN_CORPUS_FOLDER") {
-        return super::built_in::read(Path::new(folder)).unwrap_or_default();
+/// What the build script has made of each of [`FOLDERS`].
+const PACKED: &[&[u8]] = include!(concat!(env!("OUT_DIR"), "/packed.rs"));
+
+/// The embedded files of the folder that `path` begins with, by their path relative to `corpus/`.
+fn built_in(path: &str) -> Option<BTreeMap<String, String>> {
+    let folder = path.split('/').next()?;
+    let position = FOLDERS.iter().position(|it| *it == folder)?;
+    if let Some(root) = option_env!("BUILT_IN_CORPUS_FOLDER") {
+        return super::built_in::read(Path::new(root), folder).ok();
     }
-    let packed: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/corpus.json.gz"));
     // The build script wrote this data, and the tests of the packages use it.
-    let text = io::read_to_string(GzDecoder::new(packed)).unwrap_or_default();
-    serde_json::from_str(&text).unwrap_or_default()
-});
+    let text = io::read_to_string(GzDecoder::new(*PACKED.get(position)?)).ok()?;
+    serde_json::from_str(&text).ok()
+}
 
 /// Where the corpus is read from: a folder, or the copy that is built into the program.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,10 +66,8 @@ impl Source {
         match self {
             Self::BuiltIn => {
                 let prefix = format!("{folder}/");
-                let matching = BUILT_IN
-                    .iter()
-                    .filter(|(path, _)| path.starts_with(&prefix));
-                files.extend(matching.map(|(path, text)| (path.clone(), text.clone())));
+                let all = built_in(folder).into_iter().flatten();
+                files.extend(all.filter(|(path, _)| path.starts_with(&prefix)));
             }
             Self::Folder(root) if root.join(folder).is_dir() => {
                 collect_json_files(root, &root.join(folder), &mut files)?
@@ -82,7 +84,7 @@ impl Source {
     /// The file is unreadable.
     pub fn file(&self, path: &str) -> Result<Option<String>, CorpusError> {
         match self {
-            Self::BuiltIn => Ok(BUILT_IN.get(path).cloned()),
+            Self::BuiltIn => Ok(built_in(path).and_then(|mut files| files.remove(path))),
             Self::Folder(root) => {
                 let path = root.join(path);
                 if path.is_file() {

@@ -196,15 +196,14 @@ impl Expectations {
 
     /// Begins an update with this catalogue. The first update notes all its cases, so that a run of a few cases does not make
     /// the others look new.
-    pub(super) fn note_catalogue(&mut self, cases: &[Case]) {
-        let ids = std::collections::BTreeSet::from_iter(cases.iter().map(|case| &case.id));
+    pub(super) fn note_catalogue(&mut self, ids: &std::collections::BTreeSet<&str>) {
         if self.ran.is_empty() {
             let built_in = ids.iter().filter(|id| !id.starts_with(OWN));
-            self.not_run = built_in.map(|id| (*id).clone()).collect();
+            self.not_run = built_in.map(|id| (*id).to_owned()).collect();
         }
-        self.not_run.retain(|id| ids.contains(id));
+        self.not_run.retain(|id| ids.contains(id.as_str()));
         self.ran
-            .retain(|id, _| id.starts_with(OWN) || ids.contains(id));
+            .retain(|id, _| id.starts_with(OWN) || ids.contains(id.as_str()));
     }
 
     /// Records that a case ran. `is_conclusive`: its entry now states the result of this run.

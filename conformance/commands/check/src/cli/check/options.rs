@@ -12,18 +12,16 @@ use super::case_files::CaseFile;
 use super::output::Output;
 use crate::aws::cost::Estimate;
 use crate::aws::plan::estimate_cases;
-use crate::case::{Case, Need, lint};
-use crate::check::{
-    ExpectationFile, ExpectationFileError, Selection, SmokeProfile, add_case_file_as,
-};
+use crate::case::{Case, Need};
+use crate::check::{ExpectationFile, ExpectationFileError, Selection};
 use crate::cli::args::CheckArgs;
 use crate::corpus::{Corpus, Source};
+use crate::expectations::Policy;
 use crate::expectations::standing::Rules;
-use crate::expectations::{Policy, Standing};
 use crate::report::file::ReportFile;
 use crate::report::{RunInfo, TargetReport};
 use crate::resume::{ResumeStore, TargetIdentity};
-use crate::run::{Options, RerunPolicy, Shared, UnsupportedCapabilities, Verdict};
+use crate::run::{Options, RerunPolicy, Shared, UnsupportedCapabilities};
 
 /// The default number of concurrent cases on a real clock.
 const JOBS: usize = 8;
@@ -39,77 +37,6 @@ impl CheckArgs {
     pub(super) fn job_count(&self, has_movable_clock: bool) -> usize {
         let default = if has_movable_clock { INSTANCES } else { JOBS };
         self.jobs.map_or(default, usize::from)
-    }
-
-    /// The ids of the cases that fail in the report of `--failed`.
-    fn failed_ids(&self, corpus: &Corpus) -> Result<Vec<String>, CommandError> {
-        let Some(path) = &self.failed else {
-            return Ok(Vec::new());
-        };
-        let (path_text, mut ids) = (path.display(), Vec::new());
-        let mut cases = ReportFile::read(path)?.report.cases;
-        cases.retain(|it| it.verdict != Verdict::Pass);
-        // A red gate is about what got worse, and not about the known failures beside it.
-        match cases.iter().any(|it| it.standing == Standing::Unexpected) {
-            true => cases.retain(|it| matches!(it.standing, Standing::Unexpected | Standing::Weak)),
-            false => cases.retain(|it| it.verdict == Verdict::Fail),
-        }
-        for case in cases {
-            match corpus.cases.iter().any(|it| it.id == case.id) {
-                true => ids.push(case.id),
-                false => {
-                    return Err(CommandError(format!(
-                        "--failed: {} fails in {path_text}, but is not in the catalogue; give its file with --case-file",
-                        case.id
-                    )));
-                }
-            }
-        }
-        match ids.is_empty() {
-            true => Err(CommandError(format!(
-                "--failed: no case fails in {path_text}; run all again, without this option"
-            ))),
-            false => Ok(ids),
-        }
-    }
-
-    /// The requested cases. Those of `--case-file` are added to the corpus.
-    pub(super) fn selection(
-        &self,
-        corpus_source: &Source,
-        corpus: &mut Corpus,
-        case_files: &[CaseFile],
-    ) -> Result<Selection, CommandError> {
-        let mut selection = Selection::default();
-        selection.ids.clone_from(&self.cases);
-        selection.filters.clone_from(&self.filters);
-        selection.level = self.level;
-        // Without a soak, a level that builds on others cannot be reached anyway.
-        selection.has_lower_levels = !self.aws.aws && self.replay.is_none();
-        selection.tier = self.tier();
-        for file in case_files {
-            selection
-                .ids
-                .extend(add_case_file_as(corpus, &file.path, &file.id)?);
-        }
-        selection.ids.extend(self.failed_ids(corpus)?);
-        // No profile leaves out a case that is requested by id.
-        if self.is_smoke() && selection.ids.is_empty() {
-            selection.smoke = Some(SmokeProfile::read(corpus_source)?);
-        }
-        if !selection.ids.is_empty() {
-            // Lint the cases that were named, which may just have been edited.
-            // With a misspelt clause id, a case would count as only weakly supported, and
-            // its failure would not affect the exit status.
-            let findings = lint::cases(corpus).into_iter();
-            for finding in findings.filter(|finding| selection.ids.contains(&finding.about)) {
-                lookback_command::print_diagnostic(&format!(
-                    "warning: {} {}",
-                    finding.about, finding.text
-                ));
-            }
-        }
-        Ok(selection)
     }
 
     /// The requested reports. The baseline is read now, because the run may overwrite its file.
@@ -194,11 +121,11 @@ impl CheckArgs {
     /// Describes the run and estimates its cost on AWS.
     pub(super) async fn estimate_cost(
         &self,
-        all_cases: &[Case],
+        corpus: &Corpus,
         selected: &[&Case],
     ) -> Result<(String, Estimate), CommandError> {
-        let unsupported =
-            UnsupportedCapabilities::declare(&self.lacks, all_cases).map_err(CommandError)?;
+        let unsupported = UnsupportedCapabilities::declare_among(&self.lacks, &corpus.ids())
+            .map_err(CommandError)?;
         let cases = selected
             .iter()
             .copied()
@@ -272,7 +199,7 @@ impl CheckArgs {
         corpus: &Corpus,
         setup: &TargetSetup,
     ) -> Result<Options, CommandError> {
-        let lacks = UnsupportedCapabilities::declare(&self.lacks, &corpus.cases);
+        let lacks = UnsupportedCapabilities::declare_among(&self.lacks, &corpus.ids());
         let shared = Shared::with_unsupported(lacks.map_err(CommandError)?)
             .with_started_service(setup.started.is_some())
             .in_smoke(self.is_smoke())

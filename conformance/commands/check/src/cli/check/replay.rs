@@ -64,6 +64,7 @@ pub async fn run(
             &args.target_version,
             &replay.results,
             &corpus.cases,
+            &corpus.ids(),
             &replay.prefix,
         )?);
     }

@@ -8,13 +8,14 @@ use crate::case::dimension::Dimension;
 use crate::finding::RecoveryPath;
 
 /// The dimensions that the catalogue has for a path, and in which no case has found right data, or one has ended before it could
-/// compare its items.
+/// compare its items. `unloaded` are those of the cases that the run has not loaded.
 pub(super) fn unjudged(
     path: RecoveryPath,
     cases: &[(&Case, Shows)],
+    unloaded: &[Option<Dimension>],
     has_ended_early: impl Fn(&Case) -> bool,
 ) -> Vec<Dimension> {
-    let mut seen = BTreeMap::<_, (bool, bool)>::new();
+    let mut seen = BTreeMap::from_iter(unloaded.iter().flatten().map(|it| (*it, (false, false))));
     for (case, shows) in cases {
         if let Some(dimension) = Dimension::of(case, path) {
             let (has_right_data, has_gap) = seen.entry(dimension).or_default();

@@ -36,10 +36,14 @@ impl UnsupportedCapabilities {
     /// # Errors
     /// A name is none of these.
     pub fn declare(names: &[String], cases: &[Case]) -> Result<Self, String> {
+        Self::declare_among(names, &Case::ids(cases))
+    }
+
+    /// [`Self::declare`] with the ids of the cases.
+    #[doc(hidden)]
+    pub fn declare_among(names: &[String], ids: &BTreeSet<&str>) -> Result<Self, String> {
         let is_case = |name: &str| {
-            cases
-                .iter()
-                .any(|case| case.id == name || case.capability() == name)
+            ids.contains(name) || ids.iter().any(|id| id.split('/').next() == Some(name))
         };
         capability::validate(names, is_case)?;
         Ok(Self::from_validated(names))

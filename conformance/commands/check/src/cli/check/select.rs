@@ -1,0 +1,107 @@
+//! Finds out which cases the options ask for, and loads those.
+
+use std::collections::BTreeSet;
+
+use lookback_command::CommandError;
+
+use super::case_files::CaseFile;
+use crate::case::lint;
+use crate::check::{Selection, SmokeProfile, add_case_file_as, filter_matches};
+use crate::cli::args::CheckArgs;
+use crate::corpus::{Corpus, CorpusError, Source};
+use crate::expectations::{OWN, Standing};
+use crate::report::file::ReportFile;
+use crate::run::Verdict;
+
+impl CheckArgs {
+    /// The ids of the cases that fail in the report of `--failed`.
+    fn failed_ids(&self) -> Result<Vec<String>, CommandError> {
+        let Some(path) = &self.failed else {
+            return Ok(Vec::new());
+        };
+        let path_text = path.display();
+        let mut cases = ReportFile::read(path)?.report.cases;
+        cases.retain(|it| it.verdict != Verdict::Pass);
+        // A red gate is about what got worse, and not about the known failures beside it.
+        match cases.iter().any(|it| it.standing == Standing::Unexpected) {
+            true => cases.retain(|it| matches!(it.standing, Standing::Unexpected | Standing::Weak)),
+            false => cases.retain(|it| it.verdict == Verdict::Fail),
+        }
+        let ids = Vec::from_iter(cases.into_iter().map(|it| it.id));
+        match ids.is_empty() {
+            true => Err(CommandError(format!(
+                "--failed: no case fails in {path_text}; run all again, without this option"
+            ))),
+            false => Ok(ids),
+        }
+    }
+
+    /// Generates only the cases that the options name, if they name any.
+    fn load(&self, source: &Source, failed_ids: &[String]) -> Result<Corpus, CorpusError> {
+        let ids = self.cases.iter().chain(failed_ids).chain(&self.explain);
+        let ids = BTreeSet::from_iter(ids.map(String::as_str));
+        let names_none = ids.is_empty() && self.filters.is_empty() && self.case_files.is_empty();
+        // A resumed run also goes on with the cases in its file.
+        if names_none || self.resume.is_some() {
+            return Corpus::load(source);
+        }
+        let corpus = Corpus::load_selected(source, &|id| {
+            ids.contains(id) || self.filters.iter().any(|it| filter_matches(it, id))
+        })?;
+        // Any other name is a clause, whose cases are listed, or a mistake, for which the nearest case is suggested.
+        match ids.difference(&corpus.ids()).all(|id| id.starts_with(OWN)) {
+            true => Ok(corpus),
+            false => Corpus::load(source),
+        }
+    }
+
+    /// The requested cases, and a corpus that has them, with those of `--case-file`.
+    pub(super) fn select(
+        &self,
+        corpus_source: &Source,
+        case_files: &[CaseFile],
+    ) -> Result<(Corpus, Selection), CommandError> {
+        let failed_ids = self.failed_ids()?;
+        let mut corpus = self.load(corpus_source, &failed_ids)?;
+        let mut selection = Selection::default();
+        selection.ids.clone_from(&self.cases);
+        selection.filters.clone_from(&self.filters);
+        selection.level = self.level;
+        // Without a soak, a level that builds on others cannot be reached anyway.
+        selection.has_lower_levels = !self.aws.aws && self.replay.is_none();
+        selection.tier = self.tier();
+        for file in case_files {
+            selection
+                .ids
+                .extend(add_case_file_as(&mut corpus, &file.path, &file.id)?);
+        }
+        let known_ids = corpus.ids();
+        let unknown = failed_ids
+            .iter()
+            .find(|id| !known_ids.contains(id.as_str()));
+        if let Some((id, path)) = unknown.zip(self.failed.as_ref()) {
+            return Err(CommandError(format!(
+                "--failed: {id} fails in {}, but is not in the catalogue; give its file with --case-file",
+                path.display()
+            )));
+        }
+        selection.ids.extend(failed_ids);
+        // No profile leaves out a case that is requested by id.
+        if self.is_smoke() && selection.ids.is_empty() {
+            selection.smoke = Some(SmokeProfile::read(corpus_source)?);
+        }
+        if !selection.ids.is_empty() {
+            // Lint the cases that were named, which may just have been edited.
+            // With a misspelt clause id, a case would count as only weakly supported, and
+            // its failure would not affect the exit status.
+            let findings = lint::cases(&corpus).into_iter();
+            for finding in findings.filter(|finding| selection.ids.contains(&finding.about)) {
+                lookback_command::print_diagnostic(&format!(
+                    "warning: {} {}",
+                    finding.about, finding.text
+                ));
+            }
+        }
+        Ok((corpus, selection))
+    }
+}
