@@ -2,7 +2,7 @@
 
 use std::env::consts::EXE_SUFFIX;
 use std::env::current_exe;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::io;
 use std::path::Path;
 use std::process::Command;
@@ -56,7 +56,11 @@ fn program(current_exe_path: &Path) -> Command {
         .filter(|it| it.ends_with("target"))
         .and_then(Path::parent);
     if let Some(root) = checkout.filter(|it| it.join("sim/command/Cargo.toml").is_file()) {
-        return cargo_run(root);
+        let folder = current_exe_path.parent().and_then(Path::file_name);
+        return cargo_run(
+            root,
+            folder.filter(|it| *it != "debug").unwrap_or("dev".as_ref()),
+        );
     }
     let name = format!("{PROGRAM}{EXE_SUFFIX}");
     let sibling_path = current_exe_path.with_file_name(&name);
@@ -81,11 +85,12 @@ fn with_original_argv0(process: Command) -> Command {
 }
 
 /// Runs the program through Cargo, which rebuilds it if necessary.
-fn cargo_run(root: &Path) -> Command {
+fn cargo_run(root: &Path, profile: &OsStr) -> Command {
     let mut cargo = Command::new("cargo");
     cargo
         .args(["run", "--quiet", "--bin", PROGRAM])
-        .args(lookback_command::IS_OPTIMISED.then_some("--release"))
+        .arg("--profile")
+        .arg(profile)
         .arg("--manifest-path")
         .arg(root.join("Cargo.toml"))
         .arg("--")

@@ -19,7 +19,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .canonicalize()?;
     let out = PathBuf::from(env::var("OUT_DIR")?);
     println!("cargo::rerun-if-env-changed=LOOKBACK_CORPUS_IN_PLACE");
-    let is_debug = env::var("PROFILE")? == "debug";
+    let is_debug = env::var("OPT_LEVEL")? == "0";
     if is_debug && env::var("LOOKBACK_CORPUS_IN_PLACE").is_ok_and(|it| it == "1") {
         println!("cargo::rustc-env=BUILT_IN_CORPUS_FOLDER={}", root.display());
         return Ok(fs::write(out.join("packed.rs"), "&[]")?);

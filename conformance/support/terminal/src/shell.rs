@@ -13,9 +13,7 @@ pub fn quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
-/// Whether this program was built by `--release` or for a package.
-#[doc(hidden)]
-pub const IS_OPTIMISED: bool = option_env!("LOOKBACK_UNOPTIMISED").is_none();
+const IS_OPTIMISED: bool = option_env!("LOOKBACK_UNOPTIMISED").is_none();
 
 /// Says in one line what a command suffers from a build without optimisation, if this is one.
 #[doc(hidden)]
