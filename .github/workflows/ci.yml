@@ -12,8 +12,12 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    # `full` takes several hours on two cores.
-    timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 360 || 90 }}
+    # `full` takes several hours on two cores, so its sections are dealt out to parallel jobs.
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '[0, 1, 2, 3, 4, 5, 6, 7]' || '[0]') }}
+    timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 240 || 90 }}
     env:
       MODE: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'full' || 'gate' }}
     steps:
@@ -37,18 +41,22 @@ jobs:
         with:
           path: .peers
           key: >-
-            peers-${{ env.MODE }}-${{ steps.python.outputs.python-version }}-${{ hashFiles('conformance/peers/peer',
+            peers-${{ env.MODE }}-${{ matrix.shard }}-${{ steps.python.outputs.python-version }}-${{ hashFiles('conformance/peers/peer',
             'conformance/packages/test', 'conformance/packages/node/package.json', 'conformance/packages/node/test/package.json',
             'conformance/tests/clients/*.sh', 'conformance/tests/clients/package.json', 'conformance/tests/clients/requirements.txt') }}
       - name: Allow the user namespaces of bubblewrap, which AppArmor blocks
         if: env.MODE == 'full'
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run "$MODE"
+        env:
+          SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
       - uses: actions/upload-artifact@v4
         if: always()
         with:
-          name: reports
-          path: target/ci/
+          name: reports-${{ matrix.shard }}
+          path: |
+            target/reports/
+            !target/reports/*/bin/
   container:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04

@@ -12,7 +12,7 @@ RUST_TEST = "conformance/rehearsal/tests/rehearsal/disaster.rs"
 OWN_STORE = "sim/examples/own_store/store.rs"
 # For a command: a file, and the text by which that file does the same.
 SAME = {
-    "cargo run": (".ci/run", "cargo run --locked --release -- check"),
+    "cargo run": (".ci/run", "cargo run --locked &&"),
     "cargo test": (".ci/run", "cargo test --locked --no-fail-fast"),
     "cargo run --release --example own_store": ("sim/Cargo.toml", '[[example]]\nname = "own_store"\ntest = true'),
     "python3 -m venv .venv && . .venv/bin/activate": (PACKAGES, "-m venv"),
