@@ -138,6 +138,9 @@ pub struct Options {
     /// The account that owns the bucket, if it is not the table's.
     #[doc(hidden)]
     pub bucket_owner: Option<String>,
+    /// The user states that nothing was written between the given export and the deletion of the table.
+    #[doc(hidden)]
+    pub has_no_later_writes: bool,
 }
 
 impl Default for Options {
@@ -170,6 +173,7 @@ impl Default for Options {
             restore_job: None,
             copy_kms_key: None,
             bucket_owner: None,
+            has_no_later_writes: false,
         }
     }
 }

@@ -68,6 +68,8 @@ pub struct Plan {
     pub(crate) source_description: Value,
     /// The recovery point, if the backup is one.
     pub(crate) point: Option<Point>,
+    /// Whether the backup is the one that the deletion of its table has left.
+    pub(crate) is_system_backup: bool,
     /// The instant to restore, in microseconds since the Unix epoch.
     pub(crate) instant_us: i64,
     /// The source table's point-in-time recovery window, if recovery is enabled.
@@ -135,6 +137,7 @@ impl Plan {
             live_description: None,
             source_description: Value::Null,
             point: None,
+            is_system_backup: false,
             instant_us: 0,
             recovery_window: None,
             planned_at_s: 0.0,
@@ -213,7 +216,9 @@ impl Plan {
         let backup = match (&self.point, self.backup_arn()) {
             (Some(point), _) => Some((point.table(), point.instant_us)),
             (None, Some(arn)) => {
-                Some(describe_backup(service, arn, options.table.as_deref()).await?)
+                let backup = describe_backup(service, arn, options.table.as_deref()).await?;
+                self.is_system_backup = backup.is_system;
+                Some((backup.table, backup.instant_us))
             }
             (None, None) => None,
         };

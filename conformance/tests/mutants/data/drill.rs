@@ -153,6 +153,7 @@ async fn drill(
             .as_str()
             .map_or(Origin::Latest, |arn| Origin::Backup(arn.to_owned())),
         export: Some(bucket.root.clone()),
+        has_no_later_writes: true,
         bucket: (mechanism != "system-backup").then_some(bucket),
         // Some defects depend on how many items came before, which requires a single sequential Scan.
         segments: NonZero::<u32>::MIN,
@@ -284,7 +285,6 @@ async fn create_and_back_up_source(
     let description =
         call_and_wait(target, "DescribeTable", json!({ "TableName": "orders" })).await;
     if mechanism == "system-backup" {
-        // Only an export of the last minute before the deletion can prove its backup.
         let export = json!({ "TableArn": description["Table"]["TableArn"], "S3Bucket": "drills" });
         let export = Request::of("ExportTableToPointInTime", &export);
         assert_eq!(target.call(&export).await.unwrap().status, 200);

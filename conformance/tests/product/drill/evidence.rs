@@ -171,3 +171,27 @@ async fn a_later_table_of_the_same_name_says_nothing_about_the_key_of_a_copy() {
         "equals the given export",
     );
 }
+
+#[tokio::test]
+async fn an_export_proves_a_system_backup_only_if_no_write_followed_it() {
+    let service = TestService::new(Choices::exact(), 3_600.0).await;
+    let table = json!({ "TableName": "orders", "DeletionProtectionEnabled": false });
+    service.call_ok("UpdateTable", table.clone()).await;
+    let location = export(&service, "last").await;
+    service.advance_s(40.0).await;
+    service.call_ok("DeleteTable", table).await;
+    service.advance_s(600.0).await;
+    let listed = service
+        .call_ok("ListBackups", json!({ "BackupType": "SYSTEM" }))
+        .await;
+    let arn = listed["BackupSummaries"][0]["BackupArn"].as_str().unwrap();
+    for (has_no_later_writes, verdict) in [(false, Status::Unproved), (true, Status::Passed)] {
+        let options = Options {
+            bucket: None,
+            export: Some(location.clone()),
+            has_no_later_writes,
+            ..service.options(Origin::Backup(arn.to_owned()))
+        };
+        assert_report(&service.drill(options).await, verdict, "--no-later-writes");
+    }
+}

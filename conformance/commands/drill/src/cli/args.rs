@@ -122,6 +122,9 @@ pub struct DrillArgs {
     /// Compare with an existing export, in a folder or in S3; for a table that no longer exists, or whose name the copy has taken
     #[arg(long, value_name = "EXPORT", value_parser = values::filled, conflicts_with = "bucket", help_heading = COMPARISON)]
     export: Option<String>,
+    /// For a SYSTEM backup: state that nothing was written between --export and the deletion of the table
+    #[arg(long, requires = "export", conflicts_with_all = ["bucket", "read_rate"], help_heading = COMPARISON)]
+    no_later_writes: bool,
     /// Read units per second on the live table [default: 500, at most a quarter of its capacity]
     #[arg(long, value_name = "UNITS", conflicts_with_all = ["bucket", "export"], help_heading = COMPARISON)]
     read_rate: Option<NonZero<u32>>,
@@ -301,6 +304,7 @@ impl DrillArgs {
             restore_job: self.restore_job.clone(),
             copy_kms_key: self.copy_kms_key.clone(),
             bucket_owner: self.bucket_owner.clone(),
+            has_no_later_writes: self.no_later_writes,
             ..Options::default()
         }
     }

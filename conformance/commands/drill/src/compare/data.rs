@@ -188,6 +188,16 @@ async fn doubt_about_given_export(plan: &Plan, verified: &Verified) -> Option<St
         return Some(format!("{statement}; give --export one of the whole table"));
     }
     let export_us = verified.last_export_us()?;
+    // A SYSTEM backup has to hold every write. One that has lost the last ones equals an earlier export.
+    if plan.is_system_backup && export_us <= plan.instant_us {
+        return (!plan.options.has_no_later_writes).then(|| {
+            format!(
+                "that cannot show a write between {} and the deletion at {}; if there was none, give --no-later-writes",
+                ManifestTime(export_us),
+                ManifestTime(plan.instant_us)
+            )
+        });
+    }
     (!plan.proving_us().contains(&export_us)).then(|| {
         format!(
             "that shows the table as of {}, and not at the instant {}",
@@ -422,6 +432,9 @@ fn limitations(data: &Data, plan: &Plan) -> Vec<String> {
             "That the service kept every acknowledged write: one that both the restore and the export lack does not show."
         }
         ComparedWith::Live(_) => &of_live,
+        _ if plan.is_system_backup && plan.options.has_no_later_writes => {
+            "That nothing was written after the export, as --no-later-writes states."
+        }
         _ if plan.is_copy_successor && data.doubt.is_none() => {
             "That the earlier table was not written within a minute of the instant. If it was, a correct copy may differ from the export in those keys: give their number as --tolerate."
         }

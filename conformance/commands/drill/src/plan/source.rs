@@ -59,12 +59,19 @@ impl RecoveryWindow {
     }
 }
 
-/// What a backup recorded of its table, in the shape of a table's description, and the backup's instant.
+/// What DescribeBackup says.
+pub struct Backup {
+    /// What it has recorded of its table, in the shape of a table's description.
+    pub table: Value,
+    pub instant_us: i64,
+    pub is_system: bool,
+}
+
 pub async fn describe_backup(
     service: &Service,
     arn: &str,
     table: Option<&str>,
-) -> Result<(Value, i64), Obstacle> {
+) -> Result<Backup, Obstacle> {
     let response = service
         .call("DescribeBackup", json!({ "BackupArn": arn }))
         .await;
@@ -106,10 +113,11 @@ pub async fn describe_backup(
     let bytes = source_description
         .count("/TableSizeBytes")
         .max(backup.count("/BackupDetails/BackupSizeBytes"));
-    Ok((
-        with_member(source_description, "TableSizeBytes", bytes),
+    Ok(Backup {
+        table: with_member(source_description, "TableSizeBytes", bytes),
         instant_us,
-    ))
+        is_system,
+    })
 }
 
 /// The instant for a point-in-time restore: the requested one if the recovery window contains it, or by default the latest.
