@@ -77,7 +77,7 @@ impl Check {
 pub struct Times {
     /// From the restore request until the copy was seen ACTIVE.
     pub active_s: Option<f64>,
-    /// From the restore request until the copy's indexes were ready too.
+    /// From the restore request until the copy's indexes were seen ready too.
     pub indexes_ready_s: Option<f64>,
     /// From the restore request until the copy was last seen unready. `None` unless the drill or a job has restored the copy.
     pub(crate) unready_s: Option<f64>,

@@ -11,7 +11,7 @@ use lookback_command::CommandError;
 use serde_json::Value;
 
 use crate::checkpoint::Timing;
-use crate::description::{is_building, is_readable};
+use crate::description::{is_building, is_readable, vectors};
 use crate::jobs;
 use crate::json::{JsonPointerExt, seconds, with_member};
 use crate::plan::{ComparedWith, Plan};
@@ -42,14 +42,19 @@ pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
         };
         report.not_proved.push(limitation.to_owned());
         let copy = wait_for_given_copy(work).await?;
-        // A job completes when its table is ACTIVE (rule 34 in `corpus/aws-backup.md`), but an index may take longer.
-        if let Some(job) = plan
-            .job
-            .filter(|_| !plan.given_copy.iter().any(is_building))
-        {
-            let time_s = Some(seconds(job.completed_us - job.created_us));
+        if let Some(job) = plan.job.filter(|_| !is_building(&copy)) {
+            // A job completes when its table is ACTIVE (rule 34 in `corpus/aws-backup.md`). Nothing records when an index
+            // became ready, so all that is known is that it is ready now.
+            let job_s = seconds(job.completed_us - job.created_us);
+            let ready_s = match copy.list("/GlobalSecondaryIndexes").is_empty()
+                && vectors(&copy).is_empty()
+            {
+                true => job_s,
+                false => job_s.max(plan.copy_service.now().await? - seconds(job.created_us)),
+            };
             let times = &mut report.times;
-            (times.active_s, times.indexes_ready_s, times.unready_s) = (time_s, time_s, time_s);
+            (times.active_s, times.unready_s) = (Some(job_s), Some(job_s));
+            times.indexes_ready_s = Some(ready_s);
         }
         return Ok(Restored {
             copy,

@@ -168,11 +168,13 @@ async fn a_job_that_is_not_known_is_waited_for_and_never_taken_to_have_ended() {
 }
 
 #[tokio::test]
-async fn the_dates_of_a_job_are_the_time_of_its_restore() {
+async fn the_time_of_a_job_ends_when_its_indexes_are_seen_ready() {
     let (service, of_point) = scene(Caller::Own).await;
     let options = service.restore_test(&of_point, Caller::Own, "theirs").await;
+    service.advance_s(5.0 * 3_600.0).await;
     for (minutes, verdict, phrase) in [
-        (60, Status::Passed, "within the limit"),
+        (600, Status::Passed, "within the limit"),
+        (60, Status::Unproved, "not known to be within"),
         (1, Status::Failed, "more than the limit"),
     ] {
         let options = Options {

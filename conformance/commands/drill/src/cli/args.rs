@@ -97,7 +97,8 @@ pub struct DrillArgs {
     /// Fail if the table and its indexes take longer, such as 45m
     ///
     /// The drill polls, so it can overstate that time by 5 %, at most by 10 s. For a short restore, the error is up to 0.5 s.
-    /// With --restore-job, the time is that from the job's creation to its completion.
+    /// With --restore-job, the time counts from the job's creation. A job does not record when its global indexes were ready,
+    /// so start the drill before the limit has passed.
     #[arg(long, value_name = "TIME", value_parser = age)]
     max_restore_time: Option<Duration>,
     /// Real DynamoDB, with the credentials that the AWS SDKs find; not yet run on AWS

@@ -38,7 +38,7 @@ impl Report {
                 }
                 dl.figures {
                     (key_figure("Until ACTIVE", self.times.active_s.map(duration)))
-                    (key_figure("Until indexes are ready", self.times.indexes_ready_s.map(duration)))
+                    (key_figure("Until indexes were seen ready", self.times.indexes_ready_s.map(duration)))
                     (key_figure("Newest restorable instant", self.times.latest_restorable_age_s.map(|age_s| duration(age_s) + " ago")))
                     (key_figure("Items in the copy", self.data.as_ref().map(|data| data.items.to_string())))
                 }
