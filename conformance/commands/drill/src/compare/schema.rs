@@ -14,6 +14,9 @@ use crate::json::JsonPointerExt;
 use crate::plan::SettingsThen;
 use crate::record::{Check, Status};
 
+const NAMED_BY_POINT: &str = ", although the recovery point names it. It may have been unfinished or defined otherwise then, or the \
+    job may have left it out on request. To prove that it is restored, drill a backup of DynamoDB, which records its indexes";
+
 /// What defines a vector index beyond its name and projection.
 fn vector_definition(index: &Value) -> impl PartialEq {
     let search_schema = index.list("/SearchSchema").iter().map(Value::to_string);
@@ -67,15 +70,15 @@ pub fn check(
             && names_then.is_some_and(|it| !it.contains(name(index)));
         if then == SettingsThen::Known || source.list("/LocalSecondaryIndexes").contains(index) {
             problems.push(problem);
+        } else if names_then.is_some_and(|it| it.contains(name(index))) {
+            doubts.push(problem + NAMED_BY_POINT);
         } else if !is_newer {
             doubts.push(problem + ", but the source may have got it after the instant");
         }
     }
     for lost in names_then.into_iter().flatten() {
         if !restored().chain(indexes(source)).any(|it| name(it) == lost) {
-            doubts.push(format!(
-                "the index {lost} is missing, although the recovery point names it"
-            ));
+            doubts.push(format!("the index {lost} is missing{NAMED_BY_POINT}"));
         }
     }
     let (status, detail) = match problems.is_empty() {
@@ -98,6 +101,18 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn an_index_that_the_point_names_is_not_called_newer() {
+        let source = json!({ "GlobalSecondaryIndexes": [{ "IndexName": "by-a" }] });
+        let names = BTreeSet::from(["by-a".to_owned()]);
+        let lost = check(&source, &json!({}), SettingsThen::Later, Some(&names));
+        assert_eq!(lost.status, Status::Unproved);
+        assert!(
+            lost.detail.contains("the recovery point names it"),
+            "{lost:?}"
+        );
+    }
 
     #[test]
     fn key_attributes_may_be_listed_in_either_order_but_keep_their_roles() {
