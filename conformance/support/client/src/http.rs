@@ -13,12 +13,19 @@ use crate::{ChildLink, Unreachable};
 /// An HTTP client for one server.
 #[derive(Debug, Default)]
 pub struct HttpClient {
-    /// The connections, and the offset of the child's clock when they were opened.
-    transport: Mutex<(Arc<Transport>, Duration)>,
+    pool: Mutex<Pool>,
     child: Option<Arc<ChildLink>>,
     /// Set once a connection without TLS has broken: some emulators close a connection after its first response without
     /// announcing it. TLS connections are always reused, because a handshake costs more than a request.
     keep_alive_disabled: AtomicBool,
+}
+
+/// Connections, and the conditions under which they were opened.
+#[derive(Debug, Default)]
+struct Pool {
+    transport: Arc<Transport>,
+    clock_offset: Duration,
+    closes_connections: bool,
 }
 
 impl HttpClient {
@@ -26,7 +33,11 @@ impl HttpClient {
     pub(crate) fn over(child: Option<&Arc<ChildLink>>) -> Self {
         let transport = child.map(|_| Arc::new(Transport::to_child()));
         Self {
-            transport: Mutex::new((transport.unwrap_or_default(), Duration::ZERO)),
+            pool: Mutex::new(Pool {
+                transport: transport.unwrap_or_default(),
+                clock_offset: Duration::ZERO,
+                closes_connections: false,
+            }),
             child: child.cloned(),
             ..Self::default()
         }
@@ -45,16 +56,22 @@ impl HttpClient {
     }
 
     /// No connection is used again after the child's clock has moved: the next request would race with its idle time-out.
-    fn transport(&self) -> Arc<Transport> {
-        let mut current = self
-            .transport
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
-        let offset = self.child.as_ref().map(|it| it.clock_offset());
-        if let Some(offset) = offset.filter(|it| *it != current.1) {
-            *current = (Arc::new(Transport::to_child()), offset);
+    /// Nor after keep-alive has ended, because `Connection: close` does not keep a request off an idle connection.
+    fn transport(&self, closes_connections: bool) -> Arc<Transport> {
+        let mut pool = self.pool.lock().unwrap_or_else(PoisonError::into_inner);
+        let clock_offset = self
+            .child
+            .as_ref()
+            .map_or(Duration::ZERO, |it| it.clock_offset());
+        if (pool.clock_offset, pool.closes_connections) != (clock_offset, closes_connections) {
+            let transport = self.child.as_ref().map(|_| Arc::new(Transport::to_child()));
+            *pool = Pool {
+                transport: transport.unwrap_or_default(),
+                clock_offset,
+                closes_connections,
+            };
         }
-        current.0.clone()
+        pool.transport.clone()
     }
 
     /// Sends a GET, or a POST if there is a JSON body. Returns the status and the response body.
@@ -91,6 +108,7 @@ impl HttpClient {
         let avoids_keep_alive = self.child.as_ref().is_some_and(|it| it.avoids_keep_alive());
         let close = (avoids_keep_alive || self.keep_alive_disabled.load(Ordering::Relaxed))
             .then(|| ("connection".to_owned(), "close".to_owned()));
+        let transport = self.transport(close.is_some());
         let build = || -> hyper::http::Result<_> {
             let mut request = hyper::Request::builder()
                 .method(method)
@@ -105,7 +123,7 @@ impl HttpClient {
             Ok(request)
         };
         let request = build().map_err(|error| Unreachable::Broken(error.to_string()))?;
-        let response = self.transport().fetch(request).await;
+        let response = transport.fetch(request).await;
         if matches!(response, Err(TransportError::Interrupted(_))) && !url.starts_with("https:") {
             self.keep_alive_disabled.store(true, Ordering::Relaxed);
         }
@@ -233,11 +251,14 @@ mod tests {
             }
         });
         let http = HttpClient::default();
+        // Each leaves an idle connection.
+        let (one, other) = tokio::join!(http.send(&url, None), http.send(&url, None));
+        assert!(one.is_ok() && other.is_ok());
         let mut answered = Vec::new();
         for _ in 0..5 {
             answered.push(http.send(&url, None).await.is_ok());
         }
-        assert_eq!(answered, [true, false, true, true, true]);
+        assert_eq!(answered, [false, true, true, true, true]);
         server.abort();
     }
 }
