@@ -61,7 +61,7 @@ const OPERATIONS: [(&str, Handler); 39] = [
     ("DescribeBackupVault", vault::describe),
     ("DeleteBackupVault", vault::delete),
     ("ListBackupVaults", vault::list),
-    ("PutBackupVaultAccessPolicy", vault::put_policy),
+    ("PutBackupVaultAccessPolicy", policy::put),
     ("StartBackupJob", backup_job::start),
     ("DescribeBackupJob", backup_job::describe),
     ("ListBackupJobs", backup_job::list),
@@ -76,8 +76,8 @@ const OPERATIONS: [(&str, Handler); 39] = [
     ("DescribeRestoreJob", restore_job::describe),
     ("ListRestoreJobs", restore_job::list),
     ("PutRestoreValidationResult", restore_job::put_validation),
-    ("GetBackupVaultAccessPolicy", vault::get_policy),
-    ("DeleteBackupVaultAccessPolicy", vault::delete_policy),
+    ("GetBackupVaultAccessPolicy", policy::get),
+    ("DeleteBackupVaultAccessPolicy", policy::delete),
     ("PutBackupVaultLockConfiguration", lock::put),
     ("DeleteBackupVaultLockConfiguration", lock::delete),
     ("ListCopyJobs", copy_job::list),
@@ -194,6 +194,7 @@ impl Service {
             let input = Input::parse(body)?;
             // Under its own name, TagResource would share the rate limit of DynamoDB's.
             let call = self.begin_call(now_us, caller, TARGET_PREFIX)?;
+            policy::authorize(self, &call, name, &input)?;
             match name.starts_with("Start") {
                 true => job::start_once(self, &call, name, input, handler),
                 false => handler(self, &call, &input),

@@ -37,6 +37,7 @@
 //! 2. If the bucket exists, call [`Service::open_import`], then [`Service::import_items`] for each batch.
 //! 3. Report the result with [`Service::import_ended`].
 
+mod access_policy;
 mod arn;
 mod aws_backup;
 mod backup;
@@ -64,6 +65,8 @@ mod storage;
 mod table;
 mod tenant;
 
+#[doc(hidden)]
+pub use access_policy::{Access, AccessPolicy};
 pub use caller::Caller;
 pub use choices::{ChoiceKind, ChoiceKinds, Choices, Mode};
 // Former names, kept for compatibility.

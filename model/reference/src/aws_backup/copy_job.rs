@@ -10,7 +10,8 @@ use super::lifecycle::Lifecycle;
 use super::page::Page;
 use super::point::{self, Origin, point_arn};
 use super::vault::{checked_name, vault_arn};
-use super::{joined, time};
+use super::{AwsBackup, joined, time};
+use crate::access_policy::Access;
 use crate::caller::Caller;
 use crate::promises::rate_limits::Throttling;
 use crate::service::{Call, Service};
@@ -148,23 +149,57 @@ impl CopyJob {
         holdings.copy_jobs.insert(self.run.id.clone(), self);
     }
 
-    /// Why the destination vault does not take the copy. Nothing has checked that before the job's end (rules 46 and 52).
-    fn rejection(&self, service: &mut Service, account: &str) -> Option<Ending> {
-        let (owner, name) = &self.destination;
-        let vault = service.aws_backup.of(owner).vaults.get(name).filter(|it| {
-            owner.account == account
-                || it
-                    .policy
-                    .as_ref()
-                    .is_some_and(|it| it.allows_copies_from(account))
-        });
-        if let Some(vault) = vault {
-            return vault.lock?.rejection("Copy", self.lifecycle, name);
+    /// Why the copy is not permitted, for a remark (rules 46 and 65).
+    fn denial(&self, state: &mut AwsBackup, caller: &Caller) -> Option<String> {
+        let ((owner, name), account) = (&self.destination, &caller.account);
+        let source_arn = self.origin.source_vault_arn.as_deref().unwrap_or_default();
+        let out = Access {
+            account,
+            role: Some(&self.run.role),
+            action: "backup:CopyFromBackupVault",
+            resources: &[source_arn, &self.source_arn],
+        };
+        let source = state
+            .of(caller)
+            .vaults
+            .get(source_arn.rsplit(':').next().unwrap_or_default());
+        if source
+            .and_then(|it| it.policy.as_ref())
+            .is_some_and(|it| it.denies(&out))
+        {
+            return Some(format!(
+                "the policy of the vault {source_arn} denies {}",
+                out.action
+            ));
         }
-        service.aws_backup.remark(format!(
-            "the vault {} does not exist, or its policy does not allow backup:CopyIntoBackupVault to {account}",
-            vault_arn(owner, name)
-        ));
+        let arn = vault_arn(owner, name);
+        let into = Access {
+            action: "backup:CopyIntoBackupVault",
+            resources: &[&arn],
+            ..out
+        };
+        let is_own = owner.account == *account;
+        let is_taken = state.of(owner).vaults.get(name).is_some_and(|vault| {
+            vault.policy.as_ref().map_or(is_own, |it| {
+                (is_own || it.allows(&into)) && !it.denies(&into)
+            })
+        });
+        (!is_taken).then(|| {
+            format!(
+                "the vault {arn} does not exist, or its policy does not allow {} to {}",
+                into.action, self.run.role
+            )
+        })
+    }
+
+    /// Why the copy is not stored. Nothing has checked that before the job's end (rules 46 and 52).
+    fn rejection(&self, service: &mut Service, caller: &Caller) -> Option<Ending> {
+        let Some(denial) = self.denial(&mut service.aws_backup, caller) else {
+            let (owner, name) = &self.destination;
+            let lock = service.aws_backup.of(owner).vaults.get(name)?.lock?;
+            return lock.rejection("Copy", self.lifecycle, name);
+        };
+        service.aws_backup.remark(denial);
         Some(Ending::denied(
             "Access Denied trying to call AWS Backup service",
         ))
@@ -195,7 +230,7 @@ pub(super) fn end(service: &mut Service, call: &Call<'_>, id: &str) {
         return;
     };
     if job.run.ending == Ending::Completed {
-        if let Some(ending) = job.rejection(service, &call.caller.account) {
+        if let Some(ending) = job.rejection(service, call.caller) {
             job.run.fail(call.now_us, ending);
         } else {
             let (owner, name) = &job.destination;

@@ -3,6 +3,8 @@
 use lookback_protocol::error::ServiceError;
 use serde_json::json;
 
+use crate::arn::partition;
+use crate::caller::Caller;
 use crate::http::Answer;
 
 const ACCESS_DENIED: &str = "AccessDeniedException";
@@ -46,6 +48,19 @@ impl Error {
     /// Also the error for a vault that does not exist (rule 8).
     pub fn access_denied() -> Self {
         let message = "Insufficient privileges to perform this action.";
+        Self::new(ACCESS_DENIED, message)
+    }
+
+    /// Rule 65.
+    pub fn denied_by_policy(caller: &Caller, action: &str, resource: &str) -> Self {
+        let user = format!(
+            "arn:{}:iam::{}:root",
+            partition(&caller.region),
+            caller.account
+        );
+        let message = format!(
+            "User: {user} is not authorized to perform: {action} on resource: {resource} with an explicit deny in a resource-based policy"
+        );
         Self::new(ACCESS_DENIED, message)
     }
 

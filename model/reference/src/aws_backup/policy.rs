@@ -1,75 +1,97 @@
-//! The access policy of a vault, as far as it decides whether another account may copy into the vault (rule 46).
+//! The access policy of a vault, and the calls that it denies (rule 65).
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::error::Error;
+use super::input::Input;
+use super::vault::{named, vault_arn};
+use crate::access_policy::{Access, AccessPolicy};
+use crate::service::{Call, Service};
 
-const COPY_ACTION: &str = "backup:copyintobackupvault";
-
-#[derive(Debug)]
-pub(super) struct Policy {
-    pub text: String,
-    statements: Vec<Value>,
-}
-
-/// A policy may give one value in place of a list.
-fn listed(value: Option<&Value>) -> &[Value] {
-    match value {
-        Some(Value::Array(values)) => values,
-        Some(value) => std::slice::from_ref(value),
-        None => &[],
+/// Rejects a call that names a vault or one of its points, if the vault's policy denies it.
+pub(super) fn authorize(
+    service: &mut Service,
+    call: &Call<'_>,
+    operation: &str,
+    input: &Input,
+) -> Result<(), Error> {
+    // The operation itself rejects a member of another type.
+    let text = |member| input.optional_text(member).ok().flatten();
+    let holdings = &*service.aws_backup.of(call.caller);
+    let arn = text("RecoveryPointArn").or(text("ResourceArn"));
+    let point = arn.and_then(|it| holdings.points.get(it));
+    let name = point
+        .map(|it| it.vault.as_str())
+        .or(text("BackupVaultName"))
+        .or_else(|| arn?.strip_prefix(&vault_arn(call.caller, "")));
+    let Some((name, policy)) =
+        name.and_then(|it| Some((it, holdings.vaults.get(it)?.policy.as_ref()?)))
+    else {
+        return Ok(());
+    };
+    let vault = vault_arn(call.caller, name);
+    let resource = point.map_or(&vault, |it| &it.arn);
+    let access = Access {
+        account: &call.caller.account,
+        role: None,
+        action: &format!("backup:{operation}"),
+        resources: &[&vault, resource],
+    };
+    match policy.denies(&access) {
+        true => Err(Error::denied_by_policy(
+            call.caller,
+            access.action,
+            resource,
+        )),
+        false => Ok(()),
     }
 }
 
-/// Whether a text fits a pattern in which `*` stands for anything.
-pub(super) fn fits(pattern: &str, text: &str) -> bool {
-    let mut parts = pattern.split('*');
-    let after_first = text.strip_prefix(parts.next().unwrap_or_default());
-    match (after_first, parts.next_back()) {
-        (Some(rest), Some(last)) => parts
-            .try_fold(rest, |rest, part| Some(rest.split_once(part)?.1))
-            .is_some_and(|rest| rest.ends_with(last)),
-        (rest, _) => rest == Some(""),
+pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+    let vault = named(service, call, input)?;
+    let invalid =
+        "Provided Policy is not valid. Please input a valid policy and retry the request.";
+    let policy =
+        AccessPolicy::parse(input.text("Policy")?).ok_or_else(|| Error::invalid_value(invalid))?;
+    let name = vault.name.clone();
+    let denies_jobs = ["backup:StartBackupJob", "backup:StartCopyJob"]
+        .into_iter()
+        .any(|action| {
+            policy.denies(&Access {
+                account: &call.caller.account,
+                role: None,
+                action,
+                resources: &[&vault_arn(call.caller, &name)],
+            })
+        });
+    let of_plans =
+        denies_jobs.then_some("a plan starts its jobs without a call that could be denied");
+    let reason = policy.unenforced().or(of_plans);
+    vault.policy = Some(policy);
+    if let Some(reason) = reason {
+        service.aws_backup.remark(format!(
+            "the policy of the vault {name} is not enforced in full: {reason}"
+        ));
     }
+    Ok(json!({}))
 }
 
-impl Policy {
-    pub fn parse(text: &str) -> Result<Self, Error> {
-        let document: Value = serde_json::from_str(text).unwrap_or_default();
-        let statements = listed(document.get("Statement"));
-        let has_effect = |it: &Value| {
-            it.get("Effect")
-                .is_some_and(|it| it == "Allow" || it == "Deny")
-        };
-        match !statements.is_empty() && statements.iter().all(has_effect) {
-            true => Ok(Self {
-                text: text.to_owned(),
-                statements: statements.to_vec(),
-            }),
-            false => Err(Error::invalid_value(
-                "Provided Policy is not valid. Please input a valid policy and retry the request.",
-            )),
-        }
-    }
+pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+    let vault = named(service, call, input)?;
+    let policy = vault
+        .policy
+        .as_ref()
+        .ok_or_else(|| Error::not_found("an access policy of this vault"))?;
+    Ok(
+        json!({ "BackupVaultName": vault.name, "BackupVaultArn": vault_arn(call.caller, &vault.name), "Policy": policy.text }),
+    )
+}
 
-    /// Conditions are not evaluated. They are taken to favour the copy, as one on the organization would.
-    pub fn allows_copies_from(&self, account: &str) -> bool {
-        let applies = |statement: &&Value| {
-            let principal = statement.get("Principal");
-            let principals = listed(principal.and_then(|it| it.get("AWS")).or(principal));
-            let actions = listed(statement.get("Action"));
-            let is_account =
-                |it: &str| it == "*" || it == account || it.split(':').nth(4) == Some(account);
-            let is_copy = |it: &str| fits(&it.to_ascii_lowercase(), COPY_ACTION);
-            principals.iter().filter_map(Value::as_str).any(is_account)
-                && actions.iter().filter_map(Value::as_str).any(is_copy)
-        };
-        let is_allowing = |it: &&Value| it.get("Effect").is_some_and(|it| it == "Allow");
-        let (allowing, denying): (Vec<_>, Vec<_>) = self
-            .statements
-            .iter()
-            .filter(applies)
-            .partition(is_allowing);
-        !allowing.is_empty() && denying.iter().all(|it| it.get("Condition").is_some())
-    }
+pub(super) fn delete(
+    service: &mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<Value, Error> {
+    named(service, call, input)?.policy = None;
+    Ok(json!({}))
 }

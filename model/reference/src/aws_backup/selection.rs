@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use super::error::Error;
 use super::input::Input;
 use super::page::Page;
-use super::policy::fits;
 use super::tags::Tags;
 use super::{joined, plan, time};
+use crate::access_policy;
 use crate::ids::uuid;
 use crate::promises::rate_limits::Throttling;
 use crate::service::{Call, Service};
@@ -40,6 +40,11 @@ const OPERATORS: [Operator; 4] = [
         is_negated: true,
     },
 ];
+
+/// Unlike a policy, a selection has only the wildcard `*`, and no ARN or tag has a question mark.
+fn fits(pattern: &str, text: &str) -> bool {
+    !pattern.contains('?') && access_policy::fits(pattern, text)
+}
 
 #[derive(Clone, Copy, Debug)]
 struct Operator {

@@ -6,9 +6,9 @@ use super::error::Error;
 use super::input::Input;
 use super::lock::Lock;
 use super::page::Page;
-use super::policy::Policy;
 use super::tags::{self, Tags};
 use super::{Holdings, arn, joined, time};
+use crate::access_policy::AccessPolicy;
 use crate::arn::partition;
 use crate::caller::Caller;
 use crate::promises::rate_limits::Throttling;
@@ -20,12 +20,12 @@ pub(super) const VAULT_TYPE: &str = "BACKUP_VAULT";
 
 #[derive(Debug)]
 pub(super) struct Vault {
-    name: String,
+    pub name: String,
     serial: u64,
     created_us: i64,
     creator_request_id: Option<String>,
     pub key_arn: String,
-    pub policy: Option<Policy>,
+    pub policy: Option<AccessPolicy>,
     pub lock: Option<Lock>,
     pub tags: Tags,
 }
@@ -184,38 +184,4 @@ pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Res
     let vaults = holdings.vaults.values().filter(|_| !wants_shared);
     let entries = vaults.map(|it| (it.created_us, it.serial, it));
     Ok(page.of(entries, |it| it.describe(call.caller, holdings)))
-}
-
-pub(super) fn put_policy(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
-    let vault = named(service, call, input)?;
-    vault.policy = Some(Policy::parse(input.text("Policy")?)?);
-    Ok(json!({}))
-}
-
-pub(super) fn get_policy(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
-    let vault = named(service, call, input)?;
-    let policy = vault
-        .policy
-        .as_ref()
-        .ok_or_else(|| Error::not_found("an access policy of this vault"))?;
-    Ok(
-        json!({ "BackupVaultName": vault.name, "BackupVaultArn": vault_arn(call.caller, &vault.name), "Policy": policy.text }),
-    )
-}
-
-pub(super) fn delete_policy(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
-    named(service, call, input)?.policy = None;
-    Ok(json!({}))
 }

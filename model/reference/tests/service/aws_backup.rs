@@ -5,6 +5,7 @@ mod jobs;
 mod locks;
 mod plans;
 mod points;
+mod policies;
 mod programs;
 mod recorded;
 mod restores;
@@ -94,7 +95,8 @@ impl TestService {
         }
         let error = error_response(&text(&body["__type"]), text(&body["Message"]));
         // Rules 3 and 8.
-        assert_eq!(answer.status, if error == forbidden() { 403 } else { 400 });
+        let is_denied = error.code == forbidden().code;
+        assert_eq!(answer.status, if is_denied { 403 } else { 400 });
         Err(error)
     }
 
@@ -163,6 +165,13 @@ impl TestService {
             }
             input["NextToken"] = page["NextToken"].clone();
         }
+    }
+
+    fn has_remarked(&self, words: &str) -> bool {
+        self.service
+            .aws_backup_remarks()
+            .iter()
+            .any(|it| it.contains(words))
     }
 
     /// Declares a plan that takes `Music`.

@@ -85,6 +85,18 @@ fn rule_46_another_account_takes_a_copy_only_if_its_policy_allows_it() {
     for (statements, state) in [
         (Value::Null, "FAILED"),
         (allow.clone(), "COMPLETED"),
+        (statement("Allow", json!({"AWS": ROLE}), copy), "COMPLETED"),
+        (
+            statement("Allow", json!({"AWS": format!("{ROLE}-other")}), copy),
+            "FAILED",
+        ),
+        (
+            merged(
+                allow.clone(),
+                json!({"Resource": "arn:*:backup-vault:other"}),
+            ),
+            "FAILED",
+        ),
         (
             json!([statement("Allow", json!("*"), "backup:Copy*")]),
             "COMPLETED",

@@ -1,0 +1,114 @@
+//! What the access policy of a vault denies.
+
+use super::copies::copy_input;
+use super::*;
+
+/// Denies everything to everyone, but for the members of `more`. One that is null is left out.
+fn deny(aws: &mut TestService, vault: &str, more: Value) {
+    let all = json!({"Effect": "Deny", "Principal": "*", "Action": "backup:*", "Resource": "*"});
+    let mut statement = merged(all, more);
+    statement
+        .as_object_mut()
+        .unwrap()
+        .retain(|_, it| !it.is_null());
+    let policy = json!({"Statement": [statement]}).to_string();
+    aws.backup_ok(
+        "PutBackupVaultAccessPolicy",
+        json!({"BackupVaultName": vault, "Policy": policy}),
+    );
+}
+
+#[test]
+fn rule_65_a_denial_stops_every_call_on_the_vault_and_its_points() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    let point = aws.point(json!({}));
+    deny(&mut aws, "main", json!({}));
+    for (operation, input) in [
+        (
+            "StartRestoreJob",
+            restore_input(&point, json!({"targetTableName": "Copy"})),
+        ),
+        ("StartBackupJob", backup_input(json!({}))),
+        ("StartCopyJob", copy_input(&point, "us-east-1:111122223333")),
+        ("DeleteRecoveryPoint", in_main(&point)),
+        ("ListTags", json!({"ResourceArn": point})),
+        (
+            "DeleteBackupVaultAccessPolicy",
+            json!({"BackupVaultName": "main"}),
+        ),
+    ] {
+        let error = aws.backup_error(operation, input);
+        assert_eq!(error.code, "AccessDeniedException");
+        assert!(error.message.contains(&format!("backup:{operation} on")));
+    }
+}
+
+#[test]
+fn rule_65_a_denial_applies_or_not_or_is_said_to_be_unenforced() {
+    for (more, outcome) in [
+        (json!({"Principal": {"AWS": ["111122223333"]}}), "denied"),
+        (
+            json!({"Principal": {"AWS": "arn:aws:iam::111122223333:root"}}),
+            "denied",
+        ),
+        (json!({"Principal": {"AWS": "444455556666"}}), "done"),
+        (json!({"Principal": {"AWS": ROLE}}), "unenforced"),
+        (
+            json!({"Principal": null, "NotPrincipal": {"AWS": "444455556666"}}),
+            "denied",
+        ),
+        (
+            json!({"Principal": null, "NotPrincipal": {"AWS": ROLE}}),
+            "unenforced",
+        ),
+        (json!({"Action": "BACKUP:d?lete*point"}), "denied"),
+        (json!({"Action": "backup:StartRestoreJob"}), "done"),
+        (
+            json!({"Action": null, "NotAction": "backup:List*"}),
+            "denied",
+        ),
+        (
+            json!({"Action": null, "NotAction": ["backup:Delete*", "backup:Start*"]}),
+            "done",
+        ),
+        (
+            json!({"Resource": "arn:aws:backup:*:*:recovery-point:*"}),
+            "denied",
+        ),
+        (json!({"Resource": "arn:aws:ec2:*::snapshot/*"}), "done"),
+        (
+            json!({"Resource": null, "NotResource": "arn:aws:backup:*"}),
+            "done",
+        ),
+        (json!({"Condition": {}}), "denied"),
+        (
+            json!({"Condition": {"ArnNotLike": {"aws:PrincipalArn": ROLE}}}),
+            "unenforced",
+        ),
+    ] {
+        let mut aws = TestService::with_fixed_delays().with_vault();
+        let point = aws.point(json!({}));
+        deny(&mut aws, "main", more.clone());
+        let seen = match aws.call_backup("DeleteRecoveryPoint", in_main(&point)) {
+            Err(_) => "denied",
+            Ok(_) if aws.has_remarked("not enforced in full") => "unenforced",
+            Ok(_) => "done",
+        };
+        assert_eq!(seen, outcome, "{more}");
+    }
+}
+
+#[test]
+fn rule_65_either_vault_can_deny_a_copy_within_its_account() {
+    for (vault, action) in [("safe", "backup:CopyInto*"), ("main", "backup:CopyFrom*")] {
+        let mut aws = TestService::with_fixed_delays().with_vault();
+        aws.backup_ok("CreateBackupVault", json!({"BackupVaultName": "safe"}));
+        deny(
+            &mut aws,
+            vault,
+            json!({"Action": action, "Principal": {"AWS": ROLE}}),
+        );
+        let input = copy_input(&aws.point(json!({})), "us-east-1:111122223333");
+        assert_eq!(aws.run_job("Copy", input)["State"], "FAILED", "{action}");
+    }
+}
