@@ -145,9 +145,9 @@ fn all_of(conditions: &Input) -> Result<Vec<Condition>, Error> {
 }
 
 impl Selection {
-    /// `has_opted_in` is the region's setting for DynamoDB, which only a pattern that names the service overrides.
+    /// `has_opted_in` is the region's setting for DynamoDB, which only a pattern that names the type `table` overrides.
     pub fn takes(&self, arn: &str, tags: &Tags, has_opted_in: bool) -> bool {
-        let is_named = |it: &String| fits(it, arn) && (has_opted_in || it != EVERYTHING);
+        let is_named = |it: &String| fits(it, arn) && (has_opted_in || it.contains(":table"));
         let is_tagged = has_opted_in && self.any_of.iter().any(|it| it.holds(tags));
         (is_tagged || self.resources.iter().any(is_named))
             && self.all_of.iter().all(|it| it.holds(tags))

@@ -65,6 +65,16 @@ fn rule_48_arns_and_tags_are_united_and_conditions_and_exclusions_narrow_them() 
         (json!({"Resources": ["arn:aws:ec2:*:*:volume/*"]}), "", ""),
         (json!({"Resources": ["*"]}), "Music orders orders-test", ""),
         (
+            json!({"Resources": ["arn:aws:dynamodb:*"]}),
+            "Music orders orders-test",
+            "",
+        ),
+        (
+            json!({"Resources": ["arn:aws:dynamodb:us-east-1:*:*"]}),
+            "Music orders orders-test",
+            "",
+        ),
+        (
             json!({"ListOfTags": [tag("stage", "prod"), tag("stage", "test")], "Resources": [MUSIC]}),
             "Music orders",
             "Music",
