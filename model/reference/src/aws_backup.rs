@@ -16,6 +16,7 @@ mod event;
 mod firing;
 mod input;
 mod job;
+mod job_faults;
 mod lifecycle;
 mod lock;
 mod page;
@@ -44,6 +45,7 @@ use crate::service::{Call, Service};
 use crate::storage::{Pin, StoreId, StoreReferences};
 use error::Error;
 use input::Input;
+pub use job_faults::{JobFaults, SCHEDULED_BACKUP, SCHEDULED_COPY};
 
 /// The prefix of a target that names an operation of AWS Backup. The real service has routes instead, whose parameters
 /// are members of the body here.
@@ -107,6 +109,7 @@ type ById<T> = IndexMap<String, T, FxBuildHasher>;
 pub(crate) struct AwsBackup {
     holdings: BTreeMap<Caller, Holdings>,
     events: BTreeSet<event::Event>,
+    job_faults: Option<std::sync::Arc<dyn JobFaults>>,
     /// See [`Service::aws_backup_remarks`].
     remarks: Vec<String>,
 }

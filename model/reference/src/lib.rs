@@ -67,6 +67,8 @@ mod tenant;
 
 #[doc(hidden)]
 pub use access_policy::{Access, AccessPolicy};
+#[doc(hidden)]
+pub use aws_backup::{JobFaults, SCHEDULED_BACKUP, SCHEDULED_COPY};
 pub use caller::Caller;
 pub use choices::{ChoiceKind, ChoiceKinds, Choices, Mode};
 // Former names, kept for compatibility.

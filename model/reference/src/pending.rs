@@ -42,9 +42,7 @@ impl Service {
     /// Copies one batch of a due restore or of an index backfill for the named tables of an account, in any region.
     /// Returns false once those tables are complete. Unknown names are ignored.
     pub fn prepare_tables(&mut self, now_us: i64, account: &str, names: &[&str]) -> bool {
-        if self.aws_backup.has_due_event(now_us) {
-            self.advance_to(now_us);
-        }
+        self.run_due_jobs(now_us);
         let storage = &mut self.storage;
         self.tenants
             .range(Caller::new(account, "")..)

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
-use lookback_reference::Answer;
+use lookback_reference::{Answer, SCHEDULED_BACKUP, SCHEDULED_COPY};
 
 /// What happens to one call. The SDK sees each as it would on a real network, and retries where it would there.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,6 +56,12 @@ const PAGED: [&str; 15] = [
     "ListRecoveryPointsByResource",
 ];
 
+/// Whether this name stands for the jobs that backup plans start. They are counted apart from calls, and can only fail.
+#[doc(hidden)]
+pub fn is_scheduled_job(operation: &str) -> bool {
+    [SCHEDULED_BACKUP, SCHEDULED_COPY].contains(&operation)
+}
+
 /// How much of a request the service executes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Extent {
@@ -95,6 +101,7 @@ impl Fault {
     #[doc(hidden)]
     pub fn affects(&self, operation: &str) -> bool {
         match self {
+            _ if is_scheduled_job(operation) => *self == Self::FailJob,
             Self::Unprocessed | Self::ShortPage | Self::AccessDenied | Self::FailJob => {
                 Self::partial(operation).as_ref() == Some(self)
             }

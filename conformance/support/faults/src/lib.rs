@@ -9,6 +9,8 @@ mod fault;
 mod placed;
 mod plan;
 
+#[doc(hidden)]
+pub use fault::is_scheduled_job;
 pub use fault::{Extent, Fault};
 pub use placed::PlacedFault;
 pub use plan::{Call, Plan, Rule, When};

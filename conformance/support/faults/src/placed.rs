@@ -4,7 +4,7 @@ use std::fmt;
 
 use oorandom::Rand64;
 
-use crate::Fault;
+use crate::{Fault, is_scheduled_job};
 
 /// Per-call fault probabilities. Each seed selects one.
 const RATES: [f64; 4] = [0.03, 0.1, 0.2, 0.4];
@@ -50,6 +50,10 @@ impl PlacedFault {
             .fold(seed, |key, byte| seeded_rng(key, byte.into()).rand_u64());
         let mut rng = seeded_rng(key, nth);
         let decay = (FULL_RATE_CALLS / nth as f64).min(1.0);
+        if is_scheduled_job(operation) {
+            return (rng.rand_float() < rate * decay)
+                .then(|| Self::new(operation, nth, Fault::FailJob));
+        }
         // Only the first transfer or job of a kind fails, so that one more try is enough.
         let is_failure = |it: &Fault| matches!(it, Fault::AccessDenied | Fault::FailJob);
         let partial = Fault::partial(operation).filter(|it| !is_failure(it) || nth == 1);
@@ -99,6 +103,7 @@ impl fmt::Display for PlacedFault {
             Fault::Unprocessed => write!(f, "{call} returned UnprocessedItems"),
             Fault::ShortPage => write!(f, "{call} returned a short page"),
             Fault::AccessDenied => write!(f, "{call} ended FAILED with S3AccessDenied"),
+            Fault::FailJob if is_scheduled_job(&self.operation) => write!(f, "{call} ended FAILED"),
             Fault::FailJob => write!(f, "the job of {call} ended FAILED"),
             Fault::StaleRead => write!(f, "{call} missed the writes of the last second"),
         }?;

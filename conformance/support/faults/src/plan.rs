@@ -125,21 +125,30 @@ impl Plan {
             let fault = hook(&call);
             from_hook = from_hook.or(fault);
         }
-        self.trigger_rules(|name| name.is_none_or(|name| name == operation))
+        self.trigger_rules(|rule| rule.operation.as_ref().is_none_or(|name| name == operation))
             .or(from_hook)
     }
 
     /// Like [`Plan::next_fault`] for a call to a service other than DynamoDB: only rules that name
     /// its operation see it.
     pub fn next_named_fault(&mut self, operation: &str) -> Option<Fault> {
-        self.trigger_rules(|name| name == Some(operation))
+        self.trigger_rules(|rule| rule.operation.as_deref() == Some(operation))
     }
 
-    /// Counts a call for each rule whose operation `matches`, and returns the first triggered fault.
-    fn trigger_rules(&mut self, matches: impl Fn(Option<&str>) -> bool) -> Option<Fault> {
+    /// Counts a job of a backup plan, which only the rules of [`Fault::FailJob`] see.
+    #[doc(hidden)]
+    pub fn fails_next_job(&mut self, operation: &str) -> bool {
+        let matches = |rule: &Rule| {
+            rule.fault == Fault::FailJob && rule.operation.as_ref().is_none_or(|it| it == operation)
+        };
+        self.trigger_rules(matches).is_some()
+    }
+
+    /// Counts a call for each rule that `matches`, and returns the first triggered fault.
+    fn trigger_rules(&mut self, matches: impl Fn(&Rule) -> bool) -> Option<Fault> {
         let mut from_rule = None;
         self.rules.retain_mut(|(rule, matched_calls)| {
-            if !matches(rule.operation.as_deref()) {
+            if !matches(rule) {
                 return true;
             }
             *matched_calls += 1;

@@ -16,7 +16,7 @@ use super::page::Page;
 use super::point::{self, Origin, point_arn};
 use super::tags::{self, Tags};
 use super::vault::{self, vault_arn};
-use super::{Holdings, joined, time};
+use super::{Holdings, SCHEDULED_BACKUP, joined, time};
 use crate::arn::{Arn, table_arn};
 use crate::service::{Call, Service};
 
@@ -142,6 +142,9 @@ pub(super) fn accept<'s>(
     let times_us = (start_us, start_us + service.choices.job_run_us(serial));
     let mut run = Run::new(service, call, serial, (role, resource), times_us);
     run.created_by.clone_from(&terms.created_by);
+    if run.created_by.is_some() {
+        run.expose_to_faults(service, SCHEDULED_BACKUP, &terms.vault);
+    }
     let start_by_us = call.now_us + window_us;
     if start_us > start_by_us {
         run.fail(start_by_us.min(complete_by_us), Ending::Expired);

@@ -10,7 +10,7 @@ use super::lifecycle::Lifecycle;
 use super::page::Page;
 use super::point::{self, Origin, point_arn};
 use super::vault::{checked_name, vault_arn};
-use super::{AwsBackup, joined, time};
+use super::{AwsBackup, SCHEDULED_COPY, joined, time};
 use crate::access_policy::Access;
 use crate::caller::Caller;
 use crate::promises::rate_limits::Throttling;
@@ -105,6 +105,9 @@ pub(super) fn follow(
     if let Some(mut job) = CopyJob::new(service, call, &backup.role, point_arn, action) {
         job.backup_job_id = Some(backup.id.clone());
         job.run.created_by.clone_from(&backup.created_by);
+        let (owner, vault) = &action.destination;
+        job.run
+            .expose_to_faults(service, SCHEDULED_COPY, &vault_arn(owner, vault));
         job.accept(service, call);
     }
 }

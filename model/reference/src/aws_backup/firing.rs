@@ -108,9 +108,7 @@ impl Service {
     /// Plans would start too many jobs. A firing that takes no table counts as one.
     #[doc(hidden)]
     pub fn check_step(&mut self, now_us: i64, to_us: i64) -> Result<(), String> {
-        if self.aws_backup.has_due_event(now_us) {
-            self.advance_to(now_us);
-        }
+        self.run_due_jobs(now_us);
         let mut job_count = 0;
         for (owner, holdings) in &self.aws_backup.holdings {
             for plan in holdings.plans.values() {

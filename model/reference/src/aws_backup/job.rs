@@ -93,10 +93,17 @@ impl Run {
             created_by: None,
         };
         if service.answers_in_part {
-            let message = format!("The role {role} is not authorized to perform this job");
-            run.fail(start_us, Ending::denied(message));
+            run.fail_by_fault();
         }
         run
+    }
+
+    pub fn fail_by_fault(&mut self) {
+        let message = format!(
+            "The role {} is not authorized to perform this job",
+            self.role
+        );
+        self.fail(self.start_us, Ending::denied(message));
     }
 
     /// Lets an automatic clock get to the job's start, and schedules a step of the job.

@@ -4,6 +4,7 @@
 //! get at most two, so an SDK's three attempts are enough. The response to CompleteMultipartUpload is never lost, and only the
 //! first export, import or job of a kind fails.
 
+mod jobs;
 mod test_servers;
 mod time;
 
@@ -102,6 +103,8 @@ struct State {
     server: Option<Running>,
     /// The number of faults injected so far, by the hash of the request's operation and content.
     faults_by_request: BTreeMap<u64, u8>,
+    /// The series of scheduled jobs that have begun, by their hashes, and whether one of their jobs has failed.
+    job_series: BTreeMap<u64, bool>,
     /// The hashes of the reads that were served since the last write.
     reads: BTreeSet<u64>,
     /// The last request, and how often it has come in a row.
@@ -146,6 +149,7 @@ impl Session {
             tests: Vec::new(),
             server: None,
             faults_by_request: BTreeMap::new(),
+            job_series: BTreeMap::new(),
             reads: BTreeSet::new(),
             repeated: (0, 0),
             time: Time::new(),
@@ -313,6 +317,35 @@ impl Session {
         }
     }
 
+    /// Counts a call or a job, and returns the replay's fault for it, or a random one that `may_draw` accepts.
+    fn next_fault(
+        &self,
+        state: &mut State,
+        operation: &str,
+        may_draw: impl Fn(&Fault) -> bool,
+    ) -> Option<PlacedFault> {
+        let nth = state
+            .calls_by_operation
+            .entry(operation.to_owned())
+            .or_default();
+        *nth += 1;
+        let nth_in_span = state.set_ups.count(operation);
+        // `lookback serve` has one server, which stands for that of any test.
+        let is_own = |it: &&PlacedFault| it.test.is_none() || state.rehearsal_clock.is_none();
+        match &self.source {
+            FaultSource::Fixed(faults) => faults
+                .iter()
+                .filter(is_own)
+                .find(|it| it.nth == *nth && it.operation == operation)
+                .cloned(),
+            FaultSource::Random { exclusions } => nth_in_span
+                .and_then(|nth| PlacedFault::draw(state.activity.scenario.seed, operation, nth))
+                .filter(|drawn| may_draw(&drawn.fault))
+                .map(|drawn| PlacedFault::new(operation, *nth, drawn.fault))
+                .filter(|planned_fault| !exclusions.iter().any(|it| it.covers(planned_fault))),
+        }
+    }
+
     /// Counts a call. Returns its fault, and whether it repeats a read that was served.
     pub(crate) fn record(&self, operation: &str, content: &[u8]) -> (Option<Fault>, bool) {
         let request = request_hash(operation, content);
@@ -329,28 +362,11 @@ impl Session {
         );
         state.activity.has_created_table |= matches!(operation, "CreateTable" | "ImportTable");
         state.activity.has_called_aws_backup |= aws_backup::is_operation(operation);
-        let nth = state
-            .calls_by_operation
-            .entry(operation.to_owned())
-            .or_default();
-        *nth += 1;
         let earlier_faults = state.faults_by_request.remove(&request).unwrap_or(0);
-        let nth_in_span = state.set_ups.count(operation);
-        // `lookback serve` has one server, which stands for that of any test.
-        let is_own = |it: &&PlacedFault| it.test.is_none() || state.rehearsal_clock.is_none();
-        let planned_fault = match &self.source {
-            FaultSource::Fixed(faults) => faults
-                .iter()
-                .filter(is_own)
-                .find(|it| it.nth == *nth && it.operation == operation)
-                .cloned(),
-            FaultSource::Random { .. } if earlier_faults >= FAULTS_PER_REQUEST_MAX => None,
-            FaultSource::Random { exclusions } => nth_in_span
-                .and_then(|nth| PlacedFault::draw(state.activity.scenario.seed, operation, nth))
-                .filter(|drawn| drawn.fault != Fault::StaleRead || may_be_stale(content))
-                .map(|drawn| PlacedFault::new(operation, *nth, drawn.fault))
-                .filter(|planned_fault| !exclusions.iter().any(|it| it.covers(planned_fault))),
-        };
+        let planned_fault = self.next_fault(state, operation, |fault| {
+            earlier_faults < FAULTS_PER_REQUEST_MAX
+                && (*fault != Fault::StaleRead || may_be_stale(content))
+        });
         // The count is never reset, because identical requests of several threads cannot be told apart.
         let faults = earlier_faults.saturating_add(planned_fault.is_some().into());
         if faults > 0 {

@@ -15,7 +15,7 @@
 
 use std::time::Duration;
 
-use lookback_faults::{Fault, Plan, Rule, When};
+use lookback_faults::{Fault, Plan, Rule, When, is_scheduled_job};
 use lookback_protocol::shape;
 use serde::{Deserialize, Serialize};
 
@@ -105,6 +105,7 @@ pub(crate) fn is_operation(name: &str) -> bool {
     shape::api().is_ok_and(|api| api.operations.contains_key(name))
         || super::s3_faults::is_operation(name)
         || lookback_client::aws_backup::is_operation(name)
+        || is_scheduled_job(name)
 }
 
 /// Validates the JSON form of a rule, and converts it.
@@ -136,6 +137,9 @@ pub(crate) fn rule(entry: Entry) -> Result<Rule, String> {
             None => return Err(format!("unknown kind {kind:?}")),
         },
     };
+    if entry.operation.as_deref().is_some_and(is_scheduled_job) && fault != Fault::FailJob {
+        return Err("the job of a plan can only get \"fail_job\"".to_owned());
+    }
     Ok(Rule {
         operation: entry.operation,
         when,

@@ -2,11 +2,12 @@
 
 mod aws_backup;
 mod call;
+mod job_faults;
 mod rehearsal;
 mod reply;
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use axum::Router;
@@ -32,6 +33,7 @@ use super::{control, faults, health, operation, origin, other_services, s3_fault
 use crate::scenario::{Session, skip_to_awaited_event};
 use crate::storage::Store;
 use call::{caller, handle_operation};
+use job_faults::FaultSources;
 use reply::{Reply, json_reply};
 
 /// The largest body of an operation, in bytes: 16 MB (WIRE-015).
@@ -47,8 +49,8 @@ const SLEEP_US_MIN: i64 = 990_000;
 pub struct State {
     pub(super) scheduler: Arc<Scheduler>,
     /// The faults to inject.
-    plan: std::sync::Mutex<Plan>,
-    /// The `lookback rehearse` scenario being run, whose faults apply in addition to `plan`.
+    faults: Arc<FaultSources>,
+    /// The `lookback rehearse` scenario being run, whose faults apply in addition to the posted ones.
     session: Option<Arc<Session>>,
     /// Present if the client has to sleep through long waits.
     patience: Option<Arc<Patience>>,
@@ -63,7 +65,11 @@ pub struct State {
 
 impl State {
     /// The state of one server.
-    pub fn new(clock: Clock, backend: Box<dyn Backend>, store: Arc<Store>) -> Self {
+    pub fn new(clock: Clock, mut backend: Box<dyn Backend>, store: Arc<Store>) -> Self {
+        let faults = Arc::new(FaultSources::default());
+        if let Some(service) = backend.files() {
+            service.set_job_faults(faults.clone());
+        }
         let started_ns = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .map_or(0, |time| time.as_nanos() as u64);
@@ -74,7 +80,7 @@ impl State {
             s3: store.is_local().then(|| S3Api::new(Arc::clone(&store))),
             clock_kind: clock.kind(),
             scheduler: Scheduler::new(clock, backend, store),
-            plan: std::sync::Mutex::default(),
+            faults,
             session: None,
             patience: None,
         }
@@ -85,6 +91,9 @@ impl State {
         session: Option<Arc<Session>>,
         patience: Option<Arc<Patience>>,
     ) -> Self {
+        if let Some(session) = &session {
+            self.faults.session.get_or_init(|| Arc::clone(session));
+        }
         Self {
             session,
             patience,
@@ -184,6 +193,9 @@ async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
         return state
             .error_reply(StatusCode::BAD_REQUEST, &ServiceError::validation(text))
             .await;
+    }
+    if parts.uri.path().starts_with(faults::PATH) {
+        state.settle_jobs().await;
     }
     match (&parts.method, parts.uri.path()) {
         (&Method::POST, "/") => handle_operation(state, parts, body).await,
@@ -321,16 +333,12 @@ impl State {
         json_reply(status, body, model.clock.now_us())
     }
 
-    fn plan(&self) -> MutexGuard<'_, Plan> {
-        self.plan.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Runs a handler of the fault injection route. Its error message becomes HTTP 400.
     async fn faults_reply(
         &self,
         handler: impl FnOnce(&mut Plan) -> Result<String, String>,
     ) -> Reply {
-        let result = handler(&mut self.plan());
+        let result = handler(&mut self.faults.plan());
         let (status, body) = match result {
             Ok(body) => (StatusCode::OK, body),
             Err(text) => (StatusCode::BAD_REQUEST, control::error_body(&text)),
@@ -340,7 +348,7 @@ impl State {
 
     /// The fault to inject into this call, if any.
     fn next_fault(&self, operation: &str, caller: &Caller, body: &[u8]) -> Option<Fault> {
-        let mut plan = self.plan();
+        let mut plan = self.faults.plan();
         if plan.is_empty() {
             return None;
         }
@@ -349,7 +357,7 @@ impl State {
 
     async fn next_s3_fault(&self, parts: &Parts) -> Option<Fault> {
         let operation = s3_faults::operation(parts)?;
-        let fault = self.plan().next_named_fault(operation);
+        let fault = self.faults.plan().next_named_fault(operation);
         let uri = parts.uri.to_string();
         self.before_call(operation, uri.as_bytes(), fault, None)
             .await
@@ -411,6 +419,7 @@ impl State {
         {
             patience.note_sleep();
         }
+        model.run_due_jobs();
         moved
     }
 

@@ -41,6 +41,14 @@ pub(crate) struct Model {
     is_worker_running: bool,
 }
 
+impl Model {
+    pub fn run_due_jobs(&mut self) {
+        if let Some(service) = self.backend.files() {
+            service.run_due_jobs(self.clock.now_us());
+        }
+    }
+}
+
 /// Owns the model's lock and the transfer worker.
 pub(crate) struct Scheduler {
     model: Arc<Mutex<Model>>,

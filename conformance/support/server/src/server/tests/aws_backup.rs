@@ -2,14 +2,17 @@
 
 use std::num::NonZeroUsize;
 
+use lookback_faults::{Fault, PlacedFault};
 use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
 
 use super::client::{Client, RawResponse, authorization, operation, request, round_trip};
+use crate::scenario::{Mark, Scenario, Session};
 use crate::server::clock::ClockKind;
 use crate::server::{Accounts, Config, Running, Server, new_service};
 
 const ORDERS: &str = "arn:aws:dynamodb:us-east-1:111122223333:table/orders";
+const DAY_S: u32 = 86_400;
 
 struct Shop(Running);
 
@@ -48,7 +51,11 @@ impl Shop {
             ..Settings::default()
         });
         let service = Box::new(service.with_items_per_step(NonZeroUsize::MIN));
-        let shop = Self(Server::start_with(config, service).await.unwrap());
+        Self::on(Server::start_with(config, service).await.unwrap()).await
+    }
+
+    async fn on(server: Running) -> Self {
+        let shop = Self(server);
         let table = json!({
             "TableName": "orders", "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
             "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
@@ -97,6 +104,30 @@ impl Shop {
         let response = self.send(line, body).await;
         assert_eq!(response.status, 200, "{line}: {}", response.text());
         response.json()
+    }
+
+    /// Declares a daily plan with a copy, which first fires in 12 hours.
+    async fn plan(&self, name: &str, resource: &str) -> String {
+        let now = self.ok("GET /_lookback/clock", Value::Null).await;
+        let hour = (now["now"].as_f64().unwrap() as u64 / 3_600 + 12) % 24;
+        let rule = json!({
+            "RuleName": "daily", "TargetBackupVaultName": "main", "ScheduleExpression": format!("cron(0 {hour} * * ? *)"),
+            "CopyActions": [{"DestinationBackupVaultArn": "arn:aws:backup:us-east-1:111122223333:backup-vault:main"}],
+        });
+        let plan = json!({"BackupPlan": {"BackupPlanName": name, "Rules": [rule]}});
+        let plan = self.ok("PUT /backup/plans", plan).await;
+        let path = format!("/backup/plans/{}", plan["BackupPlanId"].as_str().unwrap());
+        let selection = json!({"BackupSelection": {"SelectionName": "all", "IamRoleArn": "role", "Resources": [resource]}});
+        self.ok(&format!("PUT {path}/selections"), selection).await;
+        path
+    }
+
+    /// The first letter of the state of each `Backup` or `Copy` job, oldest first.
+    async fn states(&self, kind: &str) -> String {
+        let line = format!("GET /{}-jobs/", kind.to_lowercase());
+        let page = self.ok(&line, Value::Null).await;
+        let jobs = page[format!("{kind}Jobs")].as_array().unwrap().iter().rev();
+        jobs.map(|it| &it["State"].as_str().unwrap()[..1]).collect()
     }
 
     /// Starts a backup job, and returns the line that describes it and the ARN of its point.
@@ -273,5 +304,62 @@ async fn a_plan_fires_only_when_the_clock_is_moved_and_not_without_limit() {
         let jobs = shop.ok("GET /backup-jobs/", Value::Null).await;
         assert_eq!(jobs["BackupJobs"].as_array().unwrap().len(), job_count);
         shop.advance(3_600).await;
+    }
+}
+
+#[tokio::test]
+async fn a_fault_fails_the_jobs_that_a_plan_starts_while_it_is_posted() {
+    let shop = Shop::open(Choices::exact(), ClockKind::Manual).await;
+    shop.plan("nightly", "*").await;
+    shop.advance(DAY_S).await;
+    let faults = json!([{"nth": 1, "kind": "throttle"}, {"rate": 1.0, "kind": "fail_job"}]);
+    shop.ok("POST /_lookback/faults", faults.clone()).await;
+    shop.advance(2 * DAY_S).await;
+    let left = shop.ok("GET /_lookback/faults", Value::Null).await;
+    assert_eq!(left["faults"][0], faults[0], "a job is no call");
+    shop.ok("DELETE /_lookback/faults", Value::Null).await;
+    assert_eq!(shop.states("Backup").await, "CFF");
+    shop.fault("ScheduledCopyJob", "fail_job").await;
+    shop.advance(2 * DAY_S).await;
+    assert_eq!(shop.states("Copy").await, "CFC");
+    let idle = json!([{"operation": "ScheduledBackupJob", "nth": 1, "kind": "throttle"}]);
+    assert_eq!(shop.send("POST /_lookback/faults", idle).await.status, 400);
+}
+
+#[tokio::test]
+async fn a_replay_counts_the_jobs_of_plans_apart_from_calls() {
+    let mut scenario = Scenario::empty(1);
+    for (operation, nth) in [("StartBackupJob", 1), ("ScheduledBackupJob", 2)] {
+        scenario
+            .faults
+            .push(PlacedFault::new(operation, nth, Fault::FailJob));
+    }
+    let session = Session::replay(&scenario);
+    let shop = Shop::on(session.serve(ClockKind::Manual).await.unwrap()).await;
+    shop.plan("nightly", "*").await;
+    shop.advance(3 * DAY_S).await;
+    shop.back_up().await;
+    assert_eq!(shop.states("Backup").await, "CFCF");
+}
+
+#[tokio::test]
+async fn a_seed_fails_one_night_of_a_table_but_not_its_first_nor_one_of_a_set_up() {
+    for set_up_days in [0, 3] {
+        let mut failed_count = 0;
+        for seed in 1..=5 {
+            let session = Session::random(seed, &[]);
+            session.mark(Mark::Stop);
+            let shop = Shop::on(session.serve(ClockKind::Manual).await.unwrap()).await;
+            shop.plan("nightly", "*").await;
+            shop.advance(set_up_days * DAY_S).await;
+            shop.ok("POST /_lookback/faults/start", Value::Null).await;
+            shop.advance(5 * DAY_S).await;
+            let mut faults = session.activity().scenario.faults;
+            faults.retain(|it| it.operation == "ScheduledBackupJob");
+            assert!(faults.len() <= 1, "{faults:?}");
+            assert!(faults.iter().all(|it| it.nth > set_up_days.max(1).into()));
+            failed_count += faults.len();
+        }
+        assert!(failed_count > 0);
     }
 }
