@@ -15,6 +15,7 @@ const NEVER: i64 = -1;
 pub(super) const DAYS_MAX: i64 = 36_500;
 /// The shortest stay in cold storage.
 const COLD_DAYS_MIN: i64 = 90;
+const CONTINUOUS_DAYS_MAX: i64 = 35;
 
 /// Both numbers count from the point's creation.
 #[derive(Clone, Copy, Debug, Default)]
@@ -47,6 +48,21 @@ impl Lifecycle {
                 is_endless: given.integer(DELETE, NEVER, DAYS_MAX)? == Some(NEVER),
             })),
         }
+    }
+
+    /// Whether a rule with `EnableContinuousBackup` may have it (rule 66).
+    pub fn check_continuous(self) -> Result<(), Error> {
+        let message = match (self.cold_after_days, self.delete_after_days) {
+            (None, Some(..=CONTINUOUS_DAYS_MAX)) => return Ok(()),
+            (Some(_), _) => format!("Invalid lifecycle. {COLD} is unavailable"),
+            (None, None) => {
+                "Lifecycle must be specified for backup rule enabled continuous backup".to_owned()
+            }
+            (None, Some(_)) => format!(
+                "Invalid lifecycle. {DELETE} of a continuous rule cannot be more than {CONTINUOUS_DAYS_MAX} days"
+            ),
+        };
+        Err(Error::invalid_value(message))
     }
 
     /// The lifecycle of a copy. One that is asked never to expire does so with its source (rules 44 and 58).

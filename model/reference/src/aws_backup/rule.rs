@@ -16,6 +16,22 @@ use crate::service::{Call, Service};
 /// A week.
 const COMPLETION_MINUTES_DEFAULT: i64 = 10_080;
 
+/// By how much the completion window exceeds the start window (rule 67).
+const RUN_MINUTES_MIN: i64 = 60;
+
+/// `CompletionWindowMinutes`. How AWS compares one window with the default of the other is not known, so that is accepted.
+fn completion_minutes(input: &Input) -> Result<i64, Error> {
+    let start = input.integer("StartWindowMinutes", i64::MIN, i64::MAX)?;
+    match input.integer("CompletionWindowMinutes", 1, WINDOW_MINUTES_MAX)? {
+        Some(minutes) if start.is_some_and(|it| it > minutes - RUN_MINUTES_MIN) => {
+            Err(Error::invalid_value(format!(
+                "CompletionWindowMinutes must be at least {RUN_MINUTES_MIN} greater than StartWindowMinutes"
+            )))
+        }
+        minutes => Ok(minutes.unwrap_or(COMPLETION_MINUTES_DEFAULT)),
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct Rule {
     pub name: String,
@@ -49,8 +65,7 @@ impl Rule {
         {
             return Err(Error::invalid_value("Lookback has no air-gapped vaults"));
         }
-        let completion_minutes = input.integer("CompletionWindowMinutes", 1, WINDOW_MINUTES_MAX)?;
-        let completion_minutes = completion_minutes.unwrap_or(COMPLETION_MINUTES_DEFAULT);
+        let completion_minutes = completion_minutes(input)?;
         let created_by = json!({
             "BackupRuleId": id, "BackupRuleName": name, "BackupRuleCron": expression, "BackupRuleTimezone": zone,
         });
@@ -64,6 +79,12 @@ impl Rule {
             created_by: Some(Arc::new(joined(plan.clone(), created_by))),
             ..Terms::parse(input, vault, Some(completion_minutes))?
         };
+        if input.flag("EnableContinuousBackup")? {
+            terms.lifecycle.check_continuous()?;
+            service.aws_backup.remark(format!(
+                "the rule {name} is continuous, but AWS Backup takes only snapshots of tables: enable their point-in-time recovery"
+            ));
+        }
         let defaults = json!({
             "RuleId": id,
             "ScheduleExpression": expression,

@@ -172,3 +172,26 @@ fn a_step_of_the_clock_has_a_limit_of_jobs() {
         "{error}"
     );
 }
+
+#[test]
+fn rules_66_67_a_continuous_rule_and_a_completion_window_have_bounds() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    let continuous = |lifecycle| json!({"EnableContinuousBackup": true, "Lifecycle": lifecycle});
+    let windows = |start, end| json!({"StartWindowMinutes": start, "CompletionWindowMinutes": end});
+    let rows = [
+        (continuous(json!({"DeleteAfterDays": 35})), true),
+        (continuous(json!({"DeleteAfterDays": 36})), false),
+        (continuous(json!({"DeleteAfterDays": -1})), false),
+        (continuous(json!({"MoveToColdStorageAfterDays": 1})), false),
+        (continuous(Value::Null), false),
+        (windows(60, 120), true),
+        (windows(60, 119), false),
+        (windows(480, 120), false),
+    ];
+    let accepted = rows.clone().map(|(more, _)| {
+        aws.call_backup("CreateBackupPlan", plan_input(&[rule("r", more)]))
+            .is_ok()
+    });
+    assert_eq!(accepted, rows.map(|it| it.1));
+    assert!(aws.has_remarked("only snapshots"));
+}
