@@ -19,6 +19,7 @@ mod job;
 mod job_faults;
 mod lifecycle;
 mod lock;
+mod notifications;
 mod page;
 mod plan;
 mod point;
@@ -58,7 +59,7 @@ const REMARKS_MAX: usize = 5;
 
 type Handler = fn(&mut Service, &Call<'_>, &Input) -> Result<Value, Error>;
 
-const OPERATIONS: [(&str, Handler); 39] = [
+const OPERATIONS: [(&str, Handler); 42] = [
     ("CreateBackupVault", vault::create),
     ("DescribeBackupVault", vault::describe),
     ("DeleteBackupVault", vault::delete),
@@ -98,6 +99,9 @@ const OPERATIONS: [(&str, Handler); 39] = [
     ("ListTags", tags::list),
     ("DescribeRegionSettings", settings::describe),
     ("UpdateRegionSettings", settings::update),
+    ("PutBackupVaultNotifications", notifications::put),
+    ("GetBackupVaultNotifications", notifications::get),
+    ("DeleteBackupVaultNotifications", notifications::delete),
 ];
 
 /// Years of a plan leave hundreds of thousands of points, which are looked up by random ids. The order of the entries depends on

@@ -27,7 +27,7 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
 
 /// The operation, its method and its path. A segment that begins with a capital stands for that member.
 #[rustfmt::skip]
-const ROUTES: [(&str, &str, &str); 39] = [
+const ROUTES: [(&str, &str, &str); 42] = [
     ("CreateBackupVault", "PUT", "/backup-vaults/BackupVaultName"),
     ("DescribeBackupVault", "GET", "/backup-vaults/BackupVaultName"),
     ("DeleteBackupVault", "DELETE", "/backup-vaults/BackupVaultName"),
@@ -67,6 +67,9 @@ const ROUTES: [(&str, &str, &str); 39] = [
     ("ListTags", "GET", "/tags/ResourceArn/"),
     ("DescribeRegionSettings", "GET", "/account-settings"),
     ("UpdateRegionSettings", "PUT", "/account-settings"),
+    ("PutBackupVaultNotifications", "PUT", "/backup-vaults/BackupVaultName/notification-configuration"),
+    ("GetBackupVaultNotifications", "GET", "/backup-vaults/BackupVaultName/notification-configuration"),
+    ("DeleteBackupVaultNotifications", "DELETE", "/backup-vaults/BackupVaultName/notification-configuration"),
 ];
 
 /// The members of a query that are no filter. The name of a filter has `By` before that of its parameter.

@@ -27,6 +27,7 @@ pub(super) struct Vault {
     pub key_arn: String,
     pub policy: Option<AccessPolicy>,
     pub lock: Option<Lock>,
+    pub notifications: Option<Value>,
     pub tags: Tags,
 }
 
@@ -141,6 +142,7 @@ pub(super) fn create(
         key_arn: key_arn.map_or_else(managed_key, str::to_owned),
         policy: None,
         lock: None,
+        notifications: None,
         tags: tags::parse(input, "BackupVaultTags")?,
     };
     let output = vault.identify(call.caller);

@@ -39,7 +39,7 @@ pub fn check_version(id: Option<&str>) -> S3Result<()> {
         None | Some(NULL_VERSION_ID) => Ok(()),
         Some(_) => Err(s3_error!(
             InvalidArgument,
-            "Invalid version id specified: the bucket is not versioned"
+            "Invalid version id specified: Lookback keeps no earlier versions"
         )),
     }
 }

@@ -147,9 +147,10 @@ const SUBRESOURCES: &[Subresource] = &[
     subresource("encryption", Some(validate::<ServerSideEncryptionConfiguration>), Ok(
         "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>\
          </ApplyServerSideEncryptionByDefault><BucketKeyEnabled>false</BucketKeyEnabled></Rule></ServerSideEncryptionConfiguration>")),
-    // Read-only: enabling these implies that S3 retains copies of the data, which would mislead a recovery test.
-    subresource("versioning", None, Ok("<VersioningConfiguration/>")),
-    subresource("replication", None, Err("ReplicationConfigurationNotFoundError")),
+    subresource("versioning", Some(validate::<VersioningConfiguration>), Ok("<VersioningConfiguration/>")),
+    subresource("notification", Some(validate::<NotificationConfiguration>), Ok("<NotificationConfiguration/>")),
+    subresource("replication", Some(validate::<ReplicationConfiguration>), Err("ReplicationConfigurationNotFoundError")),
+    // Read-only: a test would delete what S3 keeps.
     subresource("object-lock", None, Err("ObjectLockConfigurationNotFoundError")),
 ];
 

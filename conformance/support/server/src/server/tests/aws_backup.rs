@@ -363,3 +363,30 @@ async fn a_seed_fails_one_night_of_a_table_but_not_its_first_nor_one_of_a_set_up
         assert!(failed_count > 0);
     }
 }
+
+#[tokio::test]
+async fn rule_68_the_notifications_of_a_vault_are_stored() {
+    let shop = Shop::open(Choices::exact(), ClockKind::Manual).await;
+    let line = |method| format!("{method} /backup-vaults/main/notification-configuration");
+    let of = |topic, event| json!({"SNSTopicArn": topic, "BackupVaultEvents": [event]});
+    let (topic, event) = (
+        "arn:aws:sns:us-east-1:111122223333:alarms",
+        "COPY_JOB_FAILED",
+    );
+    shop.ok(&line("PUT"), of(topic, event)).await;
+    assert_eq!(
+        shop.send(&line("PUT"), of("alarms", event)).await.status,
+        400
+    );
+    let read = shop.ok(&line("GET"), Value::Null).await;
+    assert_eq!(read["SNSTopicArn"], topic);
+    assert_eq!(read["BackupVaultEvents"], json!([event]));
+    for _ in 0..2 {
+        shop.ok(&line("DELETE"), Value::Null).await;
+    }
+    let gone = shop.send(&line("GET"), Value::Null).await;
+    assert_eq!(
+        gone.header("x-amzn-errortype"),
+        Some("ResourceNotFoundException")
+    );
+}
