@@ -61,9 +61,7 @@ fn parse_vault_arn(arn: &str) -> Result<Destination, Error> {
     {
         return Ok((Caller::new(account, region), checked_name(name)?.to_owned()));
     }
-    Err(Error::invalid_value(
-        "DestinationBackupVaultArn must have the form arn:aws:backup:REGION:ACCOUNT:backup-vault:NAME",
-    ))
+    Err(Error::invalid_value("Invalid backup vault ARN"))
 }
 
 pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {

@@ -64,6 +64,14 @@ impl Error {
         Self::new(ACCESS_DENIED, message)
     }
 
+    /// The same error about a rule of a plan (rule 69).
+    pub fn in_rule(self) -> Self {
+        Self::new(
+            self.name,
+            format!("Error in some rules due to : {}", self.message),
+        )
+    }
+
     pub fn limit_exceeded(message: String) -> Self {
         Self::new("LimitExceededException", message)
     }

@@ -120,6 +120,16 @@ impl Input {
         Ok(map.unwrap_or_default())
     }
 
+    /// The id of a `plan` or a `selection`, which is a UUID (rule 69).
+    pub fn id(&self, member: &str, kind: &str) -> Result<&str, Error> {
+        let id = self.text(member)?;
+        let is_uuid = id.split('-').map(str::len).eq([8, 4, 4, 4, 12])
+            && id.bytes().all(|it| it == b'-' || it.is_ascii_hexdigit());
+        is_uuid
+            .then_some(id)
+            .ok_or_else(|| Error::invalid_value(format!("Invalid Backup {kind} ID")))
+    }
+
     /// The name of a rule or a selection.
     pub fn name(&self, member: &str) -> Result<&str, Error> {
         let name = self.text(member)?;

@@ -39,7 +39,7 @@ impl Lifecycle {
         match (days(COLD)?, days(DELETE)?) {
             (Some(cold), Some(delete)) if delete < cold + COLD_DAYS_MIN => {
                 Err(Error::invalid_value(format!(
-                    "{DELETE} must be at least {COLD_DAYS_MIN} days greater than {COLD}"
+                    "Invalid lifecycle. {DELETE} cannot be less than {COLD_DAYS_MIN} days apart from {COLD}"
                 )))
             }
             (cold_after_days, delete_after_days) => Ok(Some(Self {

@@ -69,7 +69,10 @@ impl Version {
             descriptions.push(description);
         }
         if rules.is_empty() {
-            return Err(Error::missing("Rules"));
+            return Err(Error::new(
+                "MissingParameterValueException",
+                "No rules are set",
+            ));
         }
         let description = joined(document.to_value(), json!({ "Rules": descriptions }));
         Ok(Self {
@@ -103,15 +106,14 @@ pub(super) fn not_found() -> Error {
     )
 }
 
-pub(super) fn existing<'s>(
+/// The plan that a request names. Each operation has its own response to a missing one (rule 69).
+pub(super) fn find<'s>(
     service: &'s mut Service,
     call: &Call<'_>,
     input: &Input,
-) -> Result<&'s mut Plan, Error> {
+) -> Result<Option<&'s mut Plan>, Error> {
     let plans = &mut service.aws_backup.of(call.caller).plans;
-    plans
-        .get_mut(input.text("BackupPlanId")?)
-        .ok_or_else(not_found)
+    Ok(plans.get_mut(input.id("BackupPlanId", "plan")?))
 }
 
 pub(super) fn create(
@@ -165,9 +167,11 @@ pub(super) fn update(
     call: &Call<'_>,
     input: &Input,
 ) -> Result<Value, Error> {
-    let id = existing(service, call, input)?.id.clone();
+    let message = "Cannot update the Backup plan. Backup plan does not exist or has been deleted";
+    let missing = || Error::new("ResourceNotFoundException", message);
+    let id = find(service, call, input)?.ok_or_else(missing)?.id.clone();
     let version = Version::parse(service, call, input, &id)?;
-    let plan = existing(service, call, input)?;
+    let plan = find(service, call, input)?.ok_or_else(missing)?;
     plan.earlier
         .push(std::mem::replace(&mut plan.current, version));
     let output = plan.identify(call, &plan.current);
@@ -176,7 +180,7 @@ pub(super) fn update(
 }
 
 pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
-    let plan = &*existing(service, call, input)?;
+    let plan = &*find(service, call, input)?.ok_or_else(not_found)?;
     let id = input
         .optional_text("VersionId")?
         .unwrap_or(&plan.current.id);
@@ -197,7 +201,13 @@ pub(super) fn delete(
     call: &Call<'_>,
     input: &Input,
 ) -> Result<Value, Error> {
-    let plan = existing(service, call, input)?;
+    let Some(plan) = find(service, call, input)? else {
+        let arn = arn(call.caller, "backup-plan", input.text("BackupPlanId")?);
+        let message = format!(
+            "Failed reading latest version of backup plan {arn} - backup plan does not exist!"
+        );
+        return Err(Error::new("ResourceNotFoundException", message));
+    };
     if !plan.selections.is_empty() {
         return Err(Error::invalid_request(
             "Related backup plan selections must be deleted prior to backup plan deletion",

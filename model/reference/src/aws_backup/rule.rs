@@ -8,8 +8,8 @@ use super::backup_job::{Terms, WINDOW_MINUTES_MAX};
 use super::copy_job::CopyAction;
 use super::error::Error;
 use super::input::Input;
+use super::joined;
 use super::schedule::{EXPRESSION_DEFAULT, Schedule, ZONE_DEFAULT};
-use super::{joined, vault};
 use crate::ids::uuid;
 use crate::service::{Call, Service};
 
@@ -58,29 +58,38 @@ impl Rule {
         let zone = input
             .optional_text("ScheduleExpressionTimezone")?
             .unwrap_or(ZONE_DEFAULT);
-        let schedule = Schedule::parse(expression, zone, service.choices.fires_in_gap(serial))?;
+        let schedule = Schedule::parse(expression, zone, service.choices.fires_in_gap(serial))
+            .map_err(Error::in_rule)?;
         if input
             .optional_text("TargetLogicallyAirGappedBackupVaultArn")?
             .is_some()
         {
             return Err(Error::invalid_value("Lookback has no air-gapped vaults"));
         }
-        let completion_minutes = completion_minutes(input)?;
+        let completion_minutes = completion_minutes(input).map_err(Error::in_rule)?;
         let created_by = json!({
             "BackupRuleId": id, "BackupRuleName": name, "BackupRuleCron": expression, "BackupRuleTimezone": zone,
         });
         let copies = input.objects("CopyActions")?;
-        let vault = vault::existing(service, call, input, "TargetBackupVaultName")?;
+        let vault = input.text("TargetBackupVaultName")?;
+        if !service
+            .aws_backup
+            .of(call.caller)
+            .vaults
+            .contains_key(vault)
+        {
+            return Err(Error::invalid_value("A Backup vault does not exist"));
+        }
         let terms = Terms {
             copies: copies
                 .iter()
                 .map(CopyAction::parse)
                 .collect::<Result<_, _>>()?,
             created_by: Some(Arc::new(joined(plan.clone(), created_by))),
-            ..Terms::parse(input, vault, Some(completion_minutes))?
+            ..Terms::parse(input, vault, Some(completion_minutes)).map_err(Error::in_rule)?
         };
         if input.flag("EnableContinuousBackup")? {
-            terms.lifecycle.check_continuous()?;
+            terms.lifecycle.check_continuous().map_err(Error::in_rule)?;
             service.aws_backup.remark(format!(
                 "the rule {name} is continuous, but AWS Backup takes only snapshots of tables: enable their point-in-time recovery"
             ));

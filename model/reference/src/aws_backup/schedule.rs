@@ -103,7 +103,7 @@ fn parse_cron(expression: &str) -> Result<Cron, String> {
         .and_then(|it| it.strip_suffix(')'));
     let fields = Vec::from_iter(inner.unwrap_or_default().split_ascii_whitespace());
     let Ok(fields @ [_, _, day, _, weekday, _]) = <[&str; 6]>::try_from(fields) else {
-        return Err(format!("give six fields, as in {EXPRESSION_DEFAULT}"));
+        return Err("Invalid cron expression".to_owned());
     };
     if (day == "?") == (weekday == "?") {
         return Err("either the day of the month or the day of the week must be ?".to_owned());
@@ -132,9 +132,7 @@ fn parse_cron(expression: &str) -> Result<Cron, String> {
 impl Schedule {
     pub fn parse(expression: &str, zone: &str, fires_in_gap: bool) -> Result<Self, Error> {
         let cron = parse_cron(expression).map_err(|why| {
-            Error::invalid_value(format!(
-                "ScheduleExpression {expression:.200} is not valid: {why:.200}"
-            ))
+            Error::invalid_value(format!("Cron expression is not valid: {why:.200}"))
         })?;
         let minutes = (0..60).filter(|it| cron.pattern.minute_match(*it).unwrap_or(false));
         if minutes.count() > 1 {

@@ -171,7 +171,10 @@ pub(super) fn create(
     call: &Call<'_>,
     input: &Input,
 ) -> Result<Value, Error> {
-    let plan_id = plan::existing(service, call, input)?.id.clone();
+    let plan_id = plan::find(service, call, input)?
+        .ok_or_else(plan::not_found)?
+        .id
+        .clone();
     let document = input.object("BackupSelection")?;
     let document = document.ok_or_else(|| Error::missing("BackupSelection"))?;
     let conditions = document.object("Conditions")?.unwrap_or_default();
@@ -210,47 +213,62 @@ pub(super) fn create(
     if service.throttling() == Throttling::Documented {
         selection.check_quota()?;
     }
-    let selections = &mut plan::existing(service, call, input)?.selections;
+    let selections = &mut plan::find(service, call, input)?
+        .ok_or_else(plan::not_found)?
+        .selections;
     let is_repeated = |it: &&Selection| {
         request_id.is_some() && it.summary.get("CreatorRequestId") == Some(&json!(request_id))
     };
     if let Some(first) = selections.values().find(is_repeated) {
         return Ok(first.summary.clone());
     }
+    if selections
+        .values()
+        .any(|it| it.document == selection.document)
+    {
+        return Err(Error::new(
+            "AlreadyExistsException",
+            "Backup selection with the same selection document already exists",
+        ));
+    }
     Ok(selections.entry(id).or_insert(selection).summary.clone())
 }
 
-fn not_found() -> Error {
-    Error::not_found("Backup selection")
+fn plan_of<'s>(
+    service: &'s mut Service,
+    call: &Call<'_>,
+    input: &Input,
+) -> Result<&'s mut plan::Plan, Error> {
+    plan::find(service, call, input)?
+        .ok_or_else(|| Error::invalid_value("Cannot find Backup plan with ID"))
 }
 
 pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
-    let plan = plan::existing(service, call, input).map_err(|_| not_found())?;
-    let it = plan
-        .selections
-        .get(input.text("SelectionId")?)
-        .ok_or_else(not_found)?;
+    let selections = &plan_of(service, call, input)?.selections;
+    let it = selections
+        .get(input.id("SelectionId", "selection")?)
+        .ok_or_else(|| Error::not_found("Backup selection"))?;
     Ok(joined(
         it.summary.clone(),
         json!({ "BackupSelection": it.document }),
     ))
 }
 
+/// An absent selection is no error, so the call can be repeated (rule 69).
 pub(super) fn delete(
     service: &mut Service,
     call: &Call<'_>,
     input: &Input,
 ) -> Result<Value, Error> {
-    let plan = plan::existing(service, call, input).map_err(|_| not_found())?;
-    plan.selections
-        .remove(input.text("SelectionId")?)
-        .ok_or_else(not_found)?;
+    let selections = &mut plan_of(service, call, input)?.selections;
+    selections.remove(input.id("SelectionId", "selection")?);
     Ok(json!({}))
 }
 
 pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
     let page = Page::new(service, input, "BackupSelectionsList")?;
-    let selections = plan::existing(service, call, input)?.selections.values();
+    let plan = plan::find(service, call, input)?;
+    let selections = plan.iter().flat_map(|it| it.selections.values());
     Ok(
         page.of(selections.map(|it| (it.created_us, it.serial, it)), |it| {
             it.summary.clone()

@@ -74,3 +74,48 @@ fn rule_56_a_backup_job_has_no_vault_type() {
         Value::Null
     );
 }
+
+#[test]
+fn rule_69_plans_and_selections_get_the_recorded_responses() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    let plan = aws.plan(&[rule("daily", json!({}))]);
+    let (own, absent) = (
+        &*text(&plan["BackupPlanId"]),
+        "00000000-0000-4000-8000-000000000000",
+    );
+    let ids = |plan: &str, selection: &str| json!({"BackupPlanId": plan, "SelectionId": selection});
+    let with = |more| plan_input(&[rule("r", more)]);
+    let selecting = |arn| selection_input(&plan, json!({"Resources": [arn]}));
+    let (unknown, no_plan) = (
+        "ResourceNotFoundException",
+        "Cannot find Backup plan with ID",
+    );
+    #[rustfmt::skip]
+    let rows = [
+        ("CreateBackupSelection", selecting(MUSIC), "AlreadyExistsException", "Backup selection with the same selection document already exists"),
+        ("CreateBackupSelection", selecting("*"), "", ""),
+        ("DeleteBackupSelection", ids(own, absent), "", ""),
+        ("ListBackupSelections", ids(absent, ""), "", ""),
+        ("GetBackupSelection", ids(own, "tables"), INVALID_VALUE, "Invalid Backup selection ID"),
+        ("GetBackupSelection", ids(absent, absent), INVALID_VALUE, no_plan),
+        ("DeleteBackupSelection", ids(absent, absent), INVALID_VALUE, no_plan),
+        ("GetBackupPlan", ids(&text(&plan["BackupPlanArn"]), ""), INVALID_VALUE, "Invalid Backup plan ID"),
+        ("DeleteBackupPlan", ids(absent, ""), unknown,
+            &format!("Failed reading latest version of backup plan arn:aws:backup:us-east-1:111122223333:backup-plan:{absent} - backup plan does not exist!")),
+        ("UpdateBackupPlan", merged(with(json!({})), ids(absent, "")), unknown, "Cannot update the Backup plan. Backup plan does not exist or has been deleted"),
+        ("UpdateBackupPlan", merged(plan_input(&[]), ids(own, "")), "MissingParameterValueException", "No rules are set"),
+        ("CreateBackupPlan", with(json!({"ScheduleExpression": "daily"})), INVALID_VALUE,
+            "Error in some rules due to : Cron expression is not valid: Invalid cron expression"),
+        ("CreateBackupPlan", with(json!({"Lifecycle": {"MoveToColdStorageAfterDays": 30, "DeleteAfterDays": 60}})), INVALID_VALUE,
+            "Error in some rules due to : Invalid lifecycle. DeleteAfterDays cannot be less than 90 days apart from MoveToColdStorageAfterDays"),
+        ("CreateBackupPlan", with(json!({"CopyActions": [{"DestinationBackupVaultArn": "safe"}]})), INVALID_VALUE, "Invalid backup vault ARN"),
+    ];
+    for (operation, input, code, message) in rows {
+        let expected = (!code.is_empty()).then(|| error_response(code, message));
+        assert_eq!(
+            aws.call_backup(operation, input).err(),
+            expected,
+            "{operation}"
+        );
+    }
+}

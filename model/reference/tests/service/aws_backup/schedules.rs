@@ -122,7 +122,7 @@ fn rule_61_a_bad_rule_is_rejected() {
     let elsewhere = rule("r", json!({"TargetBackupVaultName": "missing"}));
     assert_eq!(
         aws.backup_error("CreateBackupPlan", plan_input(&[elsewhere])),
-        forbidden()
+        error_response(INVALID_VALUE, "A Backup vault does not exist")
     );
     assert_eq!(
         aws.pages("ListBackupPlans", json!({}), "BackupPlanId"),
