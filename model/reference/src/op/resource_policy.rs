@@ -94,6 +94,12 @@ impl Resource<'_> {
         };
         let name = self.table_name;
         let found = match current {
+            // AWS record 18.15 in `corpus/records`.
+            Some(id) if expected == "NO_POLICY" => {
+                return Err(policy_not_found(format_args!(
+                    "Requested policy update expecting none to be present for table {name}, but a policy exists with revision id {id}."
+                )));
+            }
             Some(id) => {
                 format!("the policy associated to target table {name} has revision id {id}")
             }

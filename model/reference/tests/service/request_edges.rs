@@ -68,3 +68,20 @@ fn an_upper_case_import_id_passes_validation() {
         "ImportNotFoundException"
     );
 }
+
+/// Record 18.15.
+#[test]
+fn no_policy_is_not_taken_for_a_revision() {
+    let mut aws = TestService::with_fixed_delays();
+    aws.create_table("Music");
+    let arn = aws.describe("Music")["TableArn"].take();
+    let policy = json!({"Statement": {"Effect": "Deny", "Principal": "*", "Action": "dynamodb:Scan", "Resource": arn}});
+    let input = json!({"ResourceArn": arn, "Policy": policy.to_string(), "ExpectedRevisionId": "NO_POLICY"});
+    let first = aws.ok("PutResourcePolicy", input.clone());
+    let end = format!(
+        ": Requested policy update expecting none to be present for table Music, but a policy exists with revision id {}.",
+        first["RevisionId"].as_str().unwrap()
+    );
+    let message = aws.call("PutResourcePolicy", input).unwrap_err().message;
+    assert!(message.ends_with(&end), "{message}");
+}
