@@ -24,6 +24,7 @@ mod page;
 mod plan;
 mod point;
 mod policy;
+mod remarks;
 mod restore_job;
 mod rule;
 mod schedule;
@@ -54,8 +55,6 @@ pub(crate) const TARGET_PREFIX: &str = "AWSBackup.";
 
 /// The only `ResourceType` that is served.
 const RESOURCE_TYPE: &str = "DynamoDB";
-/// How many remarks are kept.
-const REMARKS_MAX: usize = 5;
 
 type Handler = fn(&mut Service, &Call<'_>, &Input) -> Result<Value, Error>;
 
@@ -114,8 +113,7 @@ pub(crate) struct AwsBackup {
     holdings: BTreeMap<Caller, Holdings>,
     events: BTreeSet<event::Event>,
     job_faults: Option<std::sync::Arc<dyn JobFaults>>,
-    /// See [`Service::aws_backup_remarks`].
-    remarks: Vec<String>,
+    remarks: remarks::Remarks,
 }
 
 /// What one account has in one region. Vaults go by their names, points by their ARNs, and jobs and plans by their ids.
@@ -140,14 +138,6 @@ impl AwsBackup {
     /// The holdings of an account in a region. The entry is created on first use.
     fn of(&mut self, owner: &Caller) -> &mut Holdings {
         self.holdings.entry(owner.clone()).or_default()
-    }
-
-    fn remark(&mut self, text: String) {
-        self.remarks.retain(|it| *it != text);
-        if self.remarks.len() == REMARKS_MAX {
-            self.remarks.remove(0);
-        }
-        self.remarks.push(text);
     }
 
     /// Adds the pins of points and unfinished jobs to `references`, and checks that nothing is kept that has ended.
@@ -211,13 +201,6 @@ impl Service {
             status: 200,
             body: output.to_string().into_bytes(),
         })
-    }
-
-    /// The latest things that AWS Backup has done without an error response, and that a caller may have overlooked: a
-    /// failed job, settings that a restore has dropped, a result that is final.
-    #[doc(hidden)]
-    pub fn aws_backup_remarks(&self) -> &[String] {
-        &self.aws_backup.remarks
     }
 }
 

@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
+use super::backup_job;
 use super::event::{self, Step};
 use super::plan::Plan;
-use super::{Holdings, backup_job};
 use crate::caller::Caller;
 use crate::service::{Call, Service};
 
@@ -33,7 +33,7 @@ struct Selected<'a> {
 fn selected<'a>(
     service: &'a Service,
     owner: &Caller,
-    holdings: &Holdings,
+    has_opted_in: bool,
     plan: &'a Plan,
 ) -> Vec<Selected<'a>> {
     let now_us = service.commit_position().instant_us;
@@ -42,7 +42,6 @@ fn selected<'a>(
         .get(owner)
         .into_iter()
         .flat_map(|it| it.tables.values());
-    let has_opted_in = holdings.settings.has_opted_in();
     let taken = tables
         .filter(|it| it.deletion.is_none())
         .filter_map(|table| {
@@ -72,11 +71,15 @@ pub(super) fn fire(service: &mut Service, call: &Call<'_>, id: &str) {
             ));
             continue;
         }
-        let holdings = service.aws_backup.holdings.get(call.caller);
-        let tables = holdings
-            .into_iter()
-            .flat_map(|it| selected(service, call.caller, it, &plan));
+        let has_opted_in = service.aws_backup.of(call.caller).settings.has_opted_in();
+        let tables = selected(service, call.caller, has_opted_in, &plan).into_iter();
         let tables = Vec::from_iter(tables.map(|it| (it.role.to_owned(), it.table_arn.to_owned())));
+        if !has_opted_in && selected(service, call.caller, true, &plan).len() > tables.len() {
+            service.aws_backup.remark(format!(
+                "the plan {name} left tables out, because {} has not opted in to DynamoDB",
+                call.caller.region
+            ));
+        }
         if tables.is_empty() {
             service.aws_backup.remark(format!(
                 "the plan {name} fired, but its selections took no table"
@@ -112,7 +115,8 @@ impl Service {
         let mut job_count = 0;
         for (owner, holdings) in &self.aws_backup.holdings {
             for plan in holdings.plans.values() {
-                let table_count = selected(self, owner, holdings, plan).len();
+                let table_count =
+                    selected(self, owner, holdings.settings.has_opted_in(), plan).len();
                 for rule in &plan.current.rules {
                     let firings =
                         std::iter::successors(rule.next_us, |it| rule.schedule.next_us(*it));

@@ -65,6 +65,12 @@ impl Version {
                     rule.name
                 )));
             }
+            if rule.next_us.is_none() {
+                service.aws_backup.remark(format!(
+                    "the rule {} of the plan {name} never fires: its schedule has no future date",
+                    rule.name
+                ));
+            }
             rules.push(rule);
             descriptions.push(description);
         }

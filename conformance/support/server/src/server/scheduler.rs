@@ -46,6 +46,18 @@ impl Model {
         if let Some(service) = self.backend.files() {
             service.run_due_jobs(self.clock.now_us());
         }
+        self.log_remarks();
+    }
+
+    pub fn log_remarks(&mut self) {
+        for remark in self
+            .backend
+            .files()
+            .into_iter()
+            .flat_map(Service::take_new_remarks)
+        {
+            tracing::info!("{remark}");
+        }
     }
 }
 
@@ -191,6 +203,8 @@ impl Scheduler {
     /// Starts due transfers and does one batch of the model's background work. Returns whether more remains.
     async fn background_step(self: &Arc<Self>) -> bool {
         let (mut model, _) = self.lock_after_waiting_while(|_, _| false).await;
+        // A request to DynamoDB may have run the jobs that were due.
+        model.log_remarks();
         model.backend.files().is_some_and(Service::work_ahead)
     }
 }

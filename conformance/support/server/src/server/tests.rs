@@ -14,6 +14,7 @@ mod lifecycle;
 mod limits;
 mod model;
 mod not_served;
+mod notes;
 mod origin;
 mod partial_work;
 mod polls;

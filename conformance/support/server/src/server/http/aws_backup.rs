@@ -46,6 +46,7 @@ pub(super) async fn respond(
         }
         Err(error) => ("", state.error_reply(StatusCode::BAD_REQUEST, &error).await),
     };
+    state.scheduler.lock().await.log_remarks();
     state.deliver(operation, &reply).await?;
     let error = (!reply.status.is_success()).then(|| take_error_name(&mut reply));
     if error.is_none() && operation == WITHOUT_CONTENT {

@@ -7,6 +7,7 @@ use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
 
 use super::client::{Client, RawResponse, authorization, operation, request, round_trip};
+use super::notes;
 use crate::scenario::{Mark, Scenario, Session};
 use crate::server::clock::ClockKind;
 use crate::server::{Accounts, Config, Running, Server, new_service};
@@ -388,5 +389,37 @@ async fn rule_68_the_notifications_of_a_vault_are_stored() {
     assert_eq!(
         gone.header("x-amzn-errortype"),
         Some("ResourceNotFoundException")
+    );
+}
+
+#[tokio::test]
+async fn the_server_says_once_why_each_plan_has_left_no_point() {
+    notes::collect();
+    let shop = Shop::open(Choices::exact(), ClockKind::Manual).await;
+    for number in 0..7 {
+        shop.plan(&format!("{number}-idle"), "*").await;
+    }
+    let settings = json!({"ResourceTypeOptInPreference": {"DynamoDB": false}});
+    shop.ok("PUT /account-settings", settings).await;
+    for _ in 0..2 {
+        shop.advance(2 * DAY_S).await;
+        assert_eq!(
+            notes::count("-idle fired, but its selections took no table"),
+            7
+        );
+        assert_eq!(
+            notes::count("-idle left tables out, because us-east-1 has not opted in"),
+            7
+        );
+    }
+    let rule = json!({"RuleName": "leap", "TargetBackupVaultName": "main", "ScheduleExpression": "cron(0 5 30 2 ? 2030)"});
+    shop.ok(
+        "PUT /backup/plans",
+        json!({"BackupPlan": {"BackupPlanName": "late", "Rules": [rule]}}),
+    )
+    .await;
+    assert_eq!(
+        notes::count("the rule leap of the plan late never fires"),
+        1
     );
 }
