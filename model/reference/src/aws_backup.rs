@@ -14,6 +14,7 @@ mod copy_job;
 mod error;
 mod event;
 mod firing;
+mod global_settings;
 mod input;
 mod job;
 mod job_faults;
@@ -22,8 +23,10 @@ mod lock;
 mod notifications;
 mod page;
 mod plan;
+mod plan_versions;
 mod point;
 mod policy;
+mod protected;
 mod remarks;
 mod restore_job;
 mod rule;
@@ -58,7 +61,7 @@ const RESOURCE_TYPE: &str = "DynamoDB";
 
 type Handler = fn(&mut Service, &Call<'_>, &Input) -> Result<Value, Error>;
 
-const OPERATIONS: [(&str, Handler); 42] = [
+const OPERATIONS: [(&str, Handler); 48] = [
     ("CreateBackupVault", vault::create),
     ("DescribeBackupVault", vault::describe),
     ("DeleteBackupVault", vault::delete),
@@ -86,7 +89,7 @@ const OPERATIONS: [(&str, Handler); 42] = [
     ("GetRestoreJobMetadata", restore_job::metadata),
     ("CreateBackupPlan", plan::create),
     ("UpdateBackupPlan", plan::update),
-    ("GetBackupPlan", plan::get),
+    ("GetBackupPlan", plan_versions::get),
     ("DeleteBackupPlan", plan::delete),
     ("ListBackupPlans", plan::list),
     ("CreateBackupSelection", selection::create),
@@ -101,6 +104,15 @@ const OPERATIONS: [(&str, Handler); 42] = [
     ("PutBackupVaultNotifications", notifications::put),
     ("GetBackupVaultNotifications", notifications::get),
     ("DeleteBackupVaultNotifications", notifications::delete),
+    ("ListBackupPlanVersions", plan_versions::list),
+    ("DescribeProtectedResource", protected::describe),
+    ("ListProtectedResources", protected::list),
+    (
+        "ListProtectedResourcesByBackupVault",
+        protected::list_by_vault,
+    ),
+    ("DescribeGlobalSettings", global_settings::describe),
+    ("UpdateGlobalSettings", global_settings::update),
 ];
 
 /// Years of a plan leave hundreds of thousands of points, which are looked up by random ids. The order of the entries depends on
@@ -111,6 +123,8 @@ type ById<T> = IndexMap<String, T, FxBuildHasher>;
 #[derive(Debug, Default)]
 pub(crate) struct AwsBackup {
     holdings: BTreeMap<Caller, Holdings>,
+    /// By account.
+    global_settings: BTreeMap<String, global_settings::GlobalSettings>,
     events: BTreeSet<event::Event>,
     job_faults: Option<std::sync::Arc<dyn JobFaults>>,
     remarks: remarks::Remarks,
@@ -125,6 +139,7 @@ struct Holdings {
     copy_jobs: ById<copy_job::CopyJob>,
     restore_jobs: BTreeMap<String, restore_job::RestoreJob>,
     plans: BTreeMap<String, plan::Plan>,
+    deleted_plans: BTreeMap<String, plan::Plan>,
     settings: settings::Settings,
     /// The ids of the backup jobs whose end is still to come, by the ARN of their table.
     unfinished_backups: BTreeMap<String, Vec<String>>,

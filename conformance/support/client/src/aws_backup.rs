@@ -27,7 +27,7 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
 
 /// The operation, its method and its path. A segment that begins with a capital stands for that member.
 #[rustfmt::skip]
-const ROUTES: [(&str, &str, &str); 42] = [
+const ROUTES: [(&str, &str, &str); 48] = [
     ("CreateBackupVault", "PUT", "/backup-vaults/BackupVaultName"),
     ("DescribeBackupVault", "GET", "/backup-vaults/BackupVaultName"),
     ("DeleteBackupVault", "DELETE", "/backup-vaults/BackupVaultName"),
@@ -70,10 +70,18 @@ const ROUTES: [(&str, &str, &str); 42] = [
     ("PutBackupVaultNotifications", "PUT", "/backup-vaults/BackupVaultName/notification-configuration"),
     ("GetBackupVaultNotifications", "GET", "/backup-vaults/BackupVaultName/notification-configuration"),
     ("DeleteBackupVaultNotifications", "DELETE", "/backup-vaults/BackupVaultName/notification-configuration"),
+    ("ListBackupPlanVersions", "GET", "/backup/plans/BackupPlanId/versions/"),
+    ("DescribeProtectedResource", "GET", "/resources/ResourceArn"),
+    ("ListProtectedResources", "GET", "/resources/"),
+    ("ListProtectedResourcesByBackupVault", "GET", "/backup-vaults/BackupVaultName/resources/"),
+    ("DescribeGlobalSettings", "GET", "/global-settings"),
+    ("UpdateGlobalSettings", "PUT", "/global-settings"),
 ];
 
 /// The members of a query that are no filter. The name of a filter has `By` before that of its parameter.
-const PLAIN_MEMBERS: [&str; 5] = [
+const PLAIN_MEMBERS: [&str; 7] = [
+    "IncludeDeleted",
+    "MaxScheduledRunsPreview",
     "VersionId",
     "NextToken",
     "MaxResults",

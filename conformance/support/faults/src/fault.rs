@@ -38,7 +38,7 @@ pub enum Fault {
 const READS: [&str; 4] = ["GetItem", "BatchGetItem", "Query", "Scan"];
 
 /// The operations of DynamoDB, S3 and AWS Backup whose results come in pages.
-const PAGED: [&str; 15] = [
+const PAGED: [&str; 18] = [
     "Scan",
     "Query",
     "ListTables",
@@ -54,6 +54,9 @@ const PAGED: [&str; 15] = [
     "ListRestoreJobs",
     "ListRecoveryPointsByBackupVault",
     "ListRecoveryPointsByResource",
+    "ListBackupPlanVersions",
+    "ListProtectedResources",
+    "ListProtectedResourcesByBackupVault",
 ];
 
 /// Whether this name stands for the jobs that backup plans start. They are counted apart from calls, and can only fail.

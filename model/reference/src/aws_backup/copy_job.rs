@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::error::Error;
 use super::event::Step;
+use super::global_settings::CROSS_ACCOUNT;
 use super::input::Input;
 use super::job::{Ending, LISTED_US, Run};
 use super::lifecycle::Lifecycle;
@@ -180,6 +181,15 @@ impl CopyJob {
             ..out
         };
         let is_own = owner.account == *account;
+        if !is_own
+            && [account, &owner.account]
+                .iter()
+                .any(|it| state.forbids_other_accounts(it))
+        {
+            return Some(format!(
+                "a copy into {arn} needs the global setting {CROSS_ACCOUNT}"
+            ));
+        }
         let is_taken = state.of(owner).vaults.get(name).is_some_and(|vault| {
             vault.policy.as_ref().map_or(is_own, |it| {
                 (is_own || it.allows(&into)) && !it.denies(&into)

@@ -21,7 +21,7 @@ pub(super) struct Plan {
     created_us: i64,
     creator_request_id: Option<String>,
     pub current: Version,
-    earlier: Vec<Version>,
+    pub earlier: Vec<Version>,
     pub selections: BTreeMap<String, Selection>,
     pub tags: Tags,
     pub last_fired_us: Option<i64>,
@@ -30,12 +30,15 @@ pub(super) struct Plan {
 /// A plan as one request has declared it.
 #[derive(Debug)]
 pub(super) struct Version {
-    id: String,
+    pub id: String,
+    pub serial: u64,
+    /// When it was replaced, or its plan deleted.
+    deleted_us: Option<i64>,
     pub name: String,
     pub rules: Vec<Rule>,
     document: Input,
     /// The document with the ids and defaults of its rules.
-    description: Value,
+    pub description: Value,
 }
 
 impl Version {
@@ -83,6 +86,8 @@ impl Version {
         let description = joined(document.to_value(), json!({ "Rules": descriptions }));
         Ok(Self {
             id,
+            serial,
+            deleted_us: None,
             name,
             rules,
             document,
@@ -92,12 +97,21 @@ impl Version {
 }
 
 impl Plan {
-    fn identify(&self, call: &Call<'_>, version: &Version) -> Value {
+    /// The entry of a listing.
+    pub fn summarize(&self, call: &Call<'_>, version: &Version) -> Value {
+        joined(
+            self.identify(call, version),
+            json!({ "BackupPlanName": version.name }),
+        )
+    }
+
+    pub fn identify(&self, call: &Call<'_>, version: &Version) -> Value {
         json!({
             "BackupPlanId": self.id,
             "BackupPlanArn": arn(call.caller, "backup-plan", &self.id),
             "VersionId": version.id,
             "CreationDate": time(self.created_us),
+            "DeletionDate": version.deleted_us.map(time),
             "CreatorRequestId": self.creator_request_id,
             "LastExecutionDate": self.last_fired_us.map(time),
             "AdvancedBackupSettings": version.description.get("AdvancedBackupSettings"),
@@ -178,28 +192,12 @@ pub(super) fn update(
     let id = find(service, call, input)?.ok_or_else(missing)?.id.clone();
     let version = Version::parse(service, call, input, &id)?;
     let plan = find(service, call, input)?.ok_or_else(missing)?;
+    plan.current.deleted_us = Some(call.now_us);
     plan.earlier
         .push(std::mem::replace(&mut plan.current, version));
     let output = plan.identify(call, &plan.current);
     firing::schedule_next(service, call, &id);
     Ok(output)
-}
-
-pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
-    let plan = &*find(service, call, input)?.ok_or_else(not_found)?;
-    let id = input
-        .optional_text("VersionId")?
-        .unwrap_or(&plan.current.id);
-    let version = plan
-        .earlier
-        .iter()
-        .chain([&plan.current])
-        .find(|it| it.id == id);
-    let version = version.ok_or_else(not_found)?;
-    Ok(joined(
-        plan.identify(call, version),
-        json!({ "BackupPlan": version.description }),
-    ))
 }
 
 pub(super) fn delete(
@@ -219,20 +217,26 @@ pub(super) fn delete(
             "Related backup plan selections must be deleted prior to backup plan deletion",
         ));
     }
+    plan.current.deleted_us = Some(call.now_us);
     let (output, id) = (plan.identify(call, &plan.current), plan.id.clone());
-    service.aws_backup.of(call.caller).plans.remove(&id);
-    Ok(joined(output, json!({ "DeletionDate": time(call.now_us) })))
+    let holdings = service.aws_backup.of(call.caller);
+    holdings
+        .deleted_plans
+        .extend(holdings.plans.remove_entry(&id));
+    Ok(output)
 }
 
 pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
     let page = Page::new(service, input, "BackupPlansList")?;
-    let plans = service.aws_backup.of(call.caller).plans.values();
-    Ok(
-        page.of(plans.map(|it| (it.created_us, it.serial, it)), |it| {
-            joined(
-                it.identify(call, &it.current),
-                json!({ "BackupPlanName": it.current.name }),
-            )
-        }),
-    )
+    let (holdings, includes_deleted) = (
+        service.aws_backup.of(call.caller),
+        input.flag("IncludeDeleted")?,
+    );
+    let deleted = holdings.deleted_plans.values().filter(|_| includes_deleted);
+    let entries = holdings
+        .plans
+        .values()
+        .chain(deleted)
+        .map(|it| (it.created_us, it.serial, it));
+    Ok(page.of(entries, |it| it.summarize(call, &it.current)))
 }

@@ -225,7 +225,7 @@ pub(super) fn delete(
 }
 
 /// The entries of a listing for [`Page::of`].
-fn listed<'s>(
+pub(super) fn listed<'s>(
     service: &'s mut Service,
     call: &Call<'_>,
 ) -> impl Iterator<Item = (i64, u64, &'s Point)> + use<'s> {

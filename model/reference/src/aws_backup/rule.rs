@@ -34,6 +34,7 @@ fn completion_minutes(input: &Input) -> Result<i64, Error> {
 
 #[derive(Debug)]
 pub(super) struct Rule {
+    pub id: String,
     pub name: String,
     pub schedule: Schedule,
     pub terms: Arc<Terms>,
@@ -102,6 +103,7 @@ impl Rule {
             "CompletionWindowMinutes": completion_minutes,
         });
         let rule = Self {
+            id,
             name: name.to_owned(),
             next_us: schedule.next_us(call.now_us),
             last_us: None,

@@ -205,3 +205,27 @@ fn rule_59_a_restore_needs_a_key_that_it_can_use() {
         assert_eq!(is_completed, is_usable, "{key}");
     }
 }
+
+#[test]
+fn rule_72_a_global_setting_stops_copies_between_accounts() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    as_caller(&mut aws, &Caller::new(OTHER_ACCOUNT, "us-east-1"), |aws| {
+        let policy = json!({"Statement": {"Effect": "Allow", "Principal": "*", "Action": "*"}});
+        let vault = json!({"BackupVaultName": "safe", "Policy": policy.to_string()});
+        aws.backup_ok("CreateBackupVault", vault.clone());
+        aws.backup_ok("PutBackupVaultAccessPolicy", vault);
+    });
+    let input = copy_input(&aws.point(json!({})), &format!("us-east-1:{OTHER_ACCOUNT}"));
+    let name = "isCrossAccountBackupEnabled";
+    for (value, state) in [("false", "FAILED"), ("true", "COMPLETED")] {
+        aws.backup_ok(
+            "UpdateGlobalSettings",
+            json!({"GlobalSettings": {name: value}}),
+        );
+        assert_eq!(
+            aws.backup_ok("DescribeGlobalSettings", json!({}))["GlobalSettings"][name],
+            value
+        );
+        assert_eq!(aws.run_job("Copy", input.clone())["State"], state);
+    }
+}

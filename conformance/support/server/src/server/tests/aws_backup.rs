@@ -423,3 +423,58 @@ async fn the_server_says_once_why_each_plan_has_left_no_point() {
         1
     );
 }
+
+#[tokio::test]
+async fn rule_70_a_plan_previews_its_runs_and_its_versions_outlive_it() {
+    let shop = Shop::open(Choices::exact(), ClockKind::Manual).await;
+    let get = async |path: &str| shop.ok(&format!("GET {path}"), Value::Null).await;
+    let rule = |hour| json!({"RuleName": format!("r{hour}"), "TargetBackupVaultName": "main", "ScheduleExpression": format!("cron(0 {hour} * * ? *)")});
+    let plan = |name| json!({"BackupPlan": {"BackupPlanName": name, "Rules": [rule(0), rule(12)]}});
+    let first = shop.ok("PUT /backup/plans", plan("first")).await;
+    let path = format!("/backup/plans/{}", first["BackupPlanId"].as_str().unwrap());
+    let runs =
+        get(&format!("{path}?MaxScheduledRunsPreview=3")).await["ScheduledRunsPreview"].take();
+    let time = |run: &Value| run["ExecutionTime"].as_f64().unwrap();
+    let offsets = runs
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| time(it) - time(&runs[0]));
+    assert_eq!(Vec::from_iter(offsets), [0.0, 43_200.0, 86_400.0]);
+
+    shop.ok(&format!("POST {path}"), plan("second")).await;
+    let versions = get(&format!("{path}/versions/")).await["BackupPlanVersionsList"].take();
+    assert_eq!(
+        [0, 1].map(|it| versions[it]["DeletionDate"].is_null()),
+        [true, false]
+    );
+    shop.ok(&format!("DELETE {path}"), Value::Null).await;
+    let old = get(&format!(
+        "{path}?versionId={}",
+        first["VersionId"].as_str().unwrap()
+    ))
+    .await;
+    assert_eq!(old["BackupPlan"]["BackupPlanName"], "first");
+    assert_eq!(get("/backup/plans").await["BackupPlansList"], json!([]));
+    let all = get("/backup/plans?includeDeleted=true").await;
+    assert!(all["BackupPlansList"][0]["DeletionDate"].is_number());
+}
+
+#[tokio::test]
+async fn rule_71_a_protected_table_is_listed_once_with_its_latest_point() {
+    let shop = Shop::open(Choices::exact(), ClockKind::Manual).await;
+    let one = format!("GET /resources/{}", encoded(ORDERS));
+    assert_eq!(shop.send(&one, Value::Null).await.status, 400);
+    for _ in 0..2 {
+        let (_, point) = shop.back_up().await;
+        shop.advance(60).await;
+        let described = shop.ok(&one, Value::Null).await;
+        assert_eq!(described["LastRecoveryPointArn"], point);
+        for line in ["GET /resources/", "GET /backup-vaults/main/resources/"] {
+            assert_eq!(
+                shop.ok(line, Value::Null).await["Results"],
+                json!([described])
+            );
+        }
+    }
+}
