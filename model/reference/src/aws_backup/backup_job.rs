@@ -35,6 +35,8 @@ pub(super) struct Terms {
     pub start_window_minutes: i64,
     pub completion_minutes: Option<i64>,
     pub tags: Tags,
+    /// `BackupOptions`, none of which is for tables.
+    pub options: Option<Value>,
     pub copies: Vec<CopyAction>,
     pub created_by: Option<Arc<Value>>,
 }
@@ -58,6 +60,7 @@ impl Terms {
             start_window_minutes: window.unwrap_or(START_WINDOW_MINUTES_DEFAULT),
             completion_minutes,
             tags: tags::parse(input, "RecoveryPointTags")?,
+            options: input.object("BackupOptions")?.map(|it| it.to_value()),
             copies: Vec::new(),
             created_by: None,
         })
@@ -105,6 +108,7 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
     }
     let completion_minutes = input.integer("CompleteWindowMinutes", 1, WINDOW_MINUTES_MAX)?;
     let terms = Terms::parse(input, vault, completion_minutes)?;
+    service.aws_backup.remark_on_role(role, call.caller);
     let job = accept(service, call, (role, resource), Arc::new(terms));
     Ok(json!({
         "BackupJobId": job.run.id,
@@ -243,6 +247,7 @@ pub(super) fn end(service: &mut Service, call: &Call<'_>, id: &str) {
             table_arn: run.table_arn.clone(),
             created_us: run.created_us,
             initiated_us: run.start_us,
+            is_advanced: service.aws_backup.of(call.caller).settings.is_advanced(),
             source_vault_arn: None,
             created_by: run.created_by.clone(),
             tags: Arc::new(std::mem::take(&mut job.tags)),
@@ -302,6 +307,7 @@ impl BackupJob {
             "StartBy": time(run.created_us + self.terms.start_window_us()),
             "InitiationDate": has_started.then(|| time(run.start_us)),
             "ExpectedCompletionDate": null,
+            "BackupOptions": self.terms.options,
         });
         joined(run.members(call), more)
     }

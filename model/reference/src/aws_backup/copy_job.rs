@@ -87,6 +87,7 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
             false => job.run.fail(job.run.start_us, Ending::invalid(message)),
         }
     }
+    service.aws_backup.remark_on_role(role, call.caller);
     let output =
         json!({ "CopyJobId": job.run.id, "CreationDate": time(call.now_us), "IsParent": false });
     job.accept(service, call);
@@ -205,6 +206,11 @@ impl CopyJob {
 
     /// Why the copy is not stored. Nothing has checked that before the job's end (rules 46 and 52).
     fn rejection(&self, service: &mut Service, caller: &Caller) -> Option<Ending> {
+        if !self.origin.is_advanced {
+            return Some(Ending::invalid(
+                "A recovery point without advanced DynamoDB backup cannot be copied",
+            ));
+        }
         let Some(denial) = self.denial(&mut service.aws_backup, caller) else {
             let (owner, name) = &self.destination;
             let lock = service.aws_backup.of(owner).vaults.get(name)?.lock?;

@@ -5,10 +5,11 @@ use serde_json::{Value, json};
 
 use super::error::Error;
 use super::input::Input;
-use super::time;
+use super::{joined, time};
 
 const COLD: &str = "MoveToColdStorageAfterDays";
 const DELETE: &str = "DeleteAfterDays";
+const ARCHIVE: &str = "OptInToArchiveForSupportedResources";
 /// Stands for "never".
 const NEVER: i64 = -1;
 /// A hundred years.
@@ -24,6 +25,8 @@ pub(super) struct Lifecycle {
     delete_after_days: Option<i64>,
     /// Whether the request has said [`NEVER`], and not only left the number out.
     is_endless: bool,
+    /// It is only returned, because tables have no archive tier (rule 73).
+    is_archived: bool,
 }
 
 impl Lifecycle {
@@ -32,6 +35,11 @@ impl Lifecycle {
         let Some(given) = input.object("Lifecycle")? else {
             return Ok(None);
         };
+        if given.optional_text("DeleteAfterEvent")?.is_some() {
+            return Err(Error::invalid_value(
+                "A request cannot have DeleteAfterEvent",
+            ));
+        }
         let days = |member| match given.integer(member, NEVER, DAYS_MAX)? {
             Some(0) => Err(Error::invalid_value(format!("{member} cannot be 0"))),
             days => Ok(days.filter(|it| *it != NEVER)),
@@ -46,6 +54,7 @@ impl Lifecycle {
                 cold_after_days,
                 delete_after_days,
                 is_endless: given.integer(DELETE, NEVER, DAYS_MAX)? == Some(NEVER),
+                is_archived: given.flag(ARCHIVE)?,
             })),
         }
     }
@@ -91,7 +100,11 @@ impl Lifecycle {
     }
 
     pub fn describe(self) -> Value {
-        json!({ COLD: self.cold_after_days, DELETE: self.delete_after_days })
+        let days = json!({ COLD: self.cold_after_days, DELETE: self.delete_after_days });
+        match self.is_archived {
+            true => joined(days, json!({ ARCHIVE: true })),
+            false => days,
+        }
     }
 
     /// `CalculatedLifecycle`.

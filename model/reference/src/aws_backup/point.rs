@@ -29,6 +29,8 @@ pub(super) struct Origin {
     pub table_arn: String,
     pub created_us: i64,
     pub initiated_us: i64,
+    /// Whether advanced backup was on, without which there are no copies (rule 21).
+    pub is_advanced: bool,
     /// For a copy, the ARN of the vault that it was copied from.
     pub source_vault_arn: Option<String>,
     pub created_by: Option<Arc<Value>>,

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::AwsBackup;
+use crate::caller::Caller;
 use crate::service::Service;
 
 /// How many of the latest remarks are kept for a report.
@@ -32,6 +33,16 @@ impl AwsBackup {
             latest.remove(0);
         }
         latest.push(text);
+    }
+
+    /// A wrong role is no error here, because any access key is an account, whose number a test need not know.
+    pub(super) fn remark_on_role(&mut self, role: &str, caller: &Caller) {
+        let account = &caller.account;
+        if !role.contains(&format!(":iam::{account}:role/")) {
+            self.remark(format!(
+                "{role:.200} is no role of {account}: AWS needs one, but roles are not enforced"
+            ));
+        }
     }
 }
 

@@ -123,6 +123,11 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
         ));
     }
     let requested = requested_encryption(&metadata)?;
+    if input.flag("CopySourceTagsToRestoredResource")? {
+        let remark = "CopySourceTagsToRestoredResource is not enforced, because AWS is not known to apply it to tables";
+        service.aws_backup.remark(remark.to_owned());
+    }
+    service.aws_backup.remark_on_role(role, call.caller);
 
     let serial = service.next_serial();
     let source = owner_of(&origin.table_arn);

@@ -213,6 +213,7 @@ pub(super) fn create(
     if service.throttling() == Throttling::Documented {
         selection.check_quota()?;
     }
+    service.aws_backup.remark_on_role(role, call.caller);
     let selections = &mut plan::find(service, call, input)?
         .ok_or_else(plan::not_found)?
         .selections;

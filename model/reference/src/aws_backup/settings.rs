@@ -1,4 +1,4 @@
-//! The settings of an account in a region (rules 21, 28 and 48). Only the opt-in of DynamoDB has an effect.
+//! The settings of an account in a region (rules 21, 28 and 48). Only those of DynamoDB have an effect.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +10,11 @@ use super::input::Input;
 use crate::service::{Call, Service};
 
 const OPT_IN: &str = "ResourceTypeOptInPreference";
+const MANAGEMENT: &str = "ResourceTypeManagementPreference";
 /// Each member is a map from resource types to flags. This is DynamoDB's at first.
 const MEMBERS: [(&str, bool); 3] = [
     (OPT_IN, true),
-    ("ResourceTypeManagementPreference", true),
+    (MANAGEMENT, true),
     ("ResourceTypeOptInIncremental", false),
 ];
 
@@ -28,8 +29,16 @@ impl Default for Settings {
 }
 
 impl Settings {
+    fn is_on(&self, member: &str) -> bool {
+        self.0.get(member).and_then(|it| it.get(RESOURCE_TYPE)) == Some(&true)
+    }
+
     pub fn has_opted_in(&self) -> bool {
-        self.0.get(OPT_IN).and_then(|it| it.get(RESOURCE_TYPE)) == Some(&true)
+        self.is_on(OPT_IN)
+    }
+
+    pub fn is_advanced(&self) -> bool {
+        self.is_on(OPT_IN) && self.is_on(MANAGEMENT)
     }
 }
 
@@ -48,5 +57,11 @@ pub(super) fn update(
         flags.extend(input.map(member, "a map of booleans", Value::as_bool)?);
     }
     *settings = updated;
+    if !service.aws_backup.of(call.caller).settings.is_advanced() {
+        service.aws_backup.remark(format!(
+            "advanced backup is off in {}, so new points cannot be copied; its effect on their ARNs, tags and cold storage is not enforced",
+            call.caller.region
+        ));
+    }
     Ok(json!({}))
 }

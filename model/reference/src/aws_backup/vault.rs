@@ -117,6 +117,14 @@ pub(super) fn create(
         format!("arn:{partition}:kms:{region}:{account}:key/aws-managed-backup")
     };
     let key_arn = input.optional_text("EncryptionKeyArn")?;
+    if key_arn
+        .and_then(|it| it.split(':').nth(3))
+        .is_some_and(|it| it != region)
+    {
+        return Err(Error::invalid_value(format!(
+            "EncryptionKeyArn must name a key in {region}"
+        )));
+    }
     let has_quota = service.throttling() == Throttling::Documented;
     let serial = service.next_serial();
     let vaults = &mut service.aws_backup.of(call.caller).vaults;
@@ -147,6 +155,11 @@ pub(super) fn create(
     };
     let output = vault.identify(call.caller);
     vaults.insert(name.to_owned(), vault);
+    if key_arn.is_some() {
+        service.aws_backup.remark(format!(
+            "the state and the policy of the key of the vault {name} are not enforced"
+        ));
+    }
     Ok(output)
 }
 

@@ -11,6 +11,7 @@ mod recorded;
 mod restores;
 mod schedules;
 mod selections;
+mod settings;
 mod tags;
 
 use serde_json::{Value, json};
