@@ -26,6 +26,7 @@ mod objects;
 mod operations;
 mod parts;
 pub mod request;
+mod route;
 mod routing;
 mod s3_control;
 mod settings;

@@ -29,7 +29,7 @@ pub(super) async fn respond(
         Ok(body) => from_http(method, path, parts.uri.query().unwrap_or_default(), &body).ok_or_else(|| {
             let text = format!(
                 "Lookback does not serve {method} {path:.200} of AWS Backup. It has vaults, plans, recovery points, and backup, \
-                 copy and restore jobs (`AWS Backup` in docs/server.md). Skip or stub this call in tests, or send all of AWS Backup \
+                 copy and restore jobs (`What is not served` in docs/server.md). Skip or stub this call in tests, or send all of AWS Backup \
                  to another emulator by AWS_ENDPOINT_URL_BACKUP"
             );
             ServiceError::new(ErrorCode::UnknownOperationException, text)

@@ -179,6 +179,15 @@ impl S3 for Operations {
         )))
     }
 
+    async fn put_bucket_acl(
+        &self,
+        request: S3Request<PutBucketAclInput>,
+    ) -> S3Result<S3Response<PutBucketAclOutput>> {
+        let input = request.input;
+        self.store.bucket(&input.bucket).map_err(to_s3_error)?;
+        Ok(S3Response::new(PutBucketAclOutput::default()))
+    }
+
     async fn delete_bucket(
         &self,
         request: S3Request<DeleteBucketInput>,

@@ -4,10 +4,11 @@ use axum::body::{Body, Bytes};
 use axum::http::{Method, StatusCode};
 use axum::response::Response;
 use s3s::service::S3Service;
-use s3s::{HttpRequest, HttpResponse, S3Result, s3_error};
+use s3s::{HttpRequest, HttpResponse, S3Error, S3Result, s3_error};
 
 use super::objects::check_version;
 use super::request::query;
+use super::route::Route;
 use super::s3_control;
 use super::settings::{BucketSettings, Settings, Subresource};
 use crate::server::{body, xml};
@@ -43,6 +44,7 @@ async fn route(
     }
     let path = parts.uri.path().strip_prefix('/').unwrap_or_default();
     let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
+    let route = Route::of(&parts, bucket, key);
     if bucket.is_empty() || !key.is_empty() {
         let version = query(&parts.uri).find_map(|(name, id)| (name == "versionId").then_some(id));
         check_version(version.as_deref())?;
@@ -59,14 +61,12 @@ async fn route(
             .insert(Settings::from_create_bucket_body(&document)?);
         body = document.into();
     }
+    if let Some(route) = route.filter(|it| !it.is_for_library()) {
+        return Err(not_served(&route.operation));
+    }
     match service.call(HttpRequest::from_parts(parts, body)).await {
         Ok(response) => match unimplemented_operation(&response) {
-            Some(name) => Err(s3_error!(
-                NotImplemented,
-                "Lookback does not serve {} of S3. Skip this call in tests, or keep the buckets in another S3 emulator: \
-                 lookback serve --s3 URL",
-                name
-            )),
+            Some(name) => Err(not_served(&name)),
             None => Ok(response.map(Body::new)),
         },
         Err(error) => {
@@ -77,6 +77,15 @@ async fn route(
             ))
         }
     }
+}
+
+fn not_served(operation: &str) -> S3Error {
+    s3_error!(
+        NotImplemented,
+        "Lookback does not serve {} of S3. Skip this call in tests, or keep the buckets in another S3 emulator: \
+         lookback serve --s3 URL",
+        operation
+    )
 }
 
 async fn read_document(content: s3s::Body) -> S3Result<Bytes> {

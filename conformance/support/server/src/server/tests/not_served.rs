@@ -5,7 +5,7 @@ use lookback_protocol::wire::OPERATION_NAMES;
 use super::client::{authorization, operation, request, round_trip};
 use crate::server::{Config, Server};
 
-/// Set `LOOKBACK_UPDATE_DOCS=1` to regenerate the list in docs/server.md.
+/// Set `LOOKBACK_UPDATE_DOCS=1` to regenerate the lists in docs/server.md.
 #[tokio::test]
 async fn the_manual_lists_the_operations_that_are_not_served() {
     let server = Server::start(Config::default()).await.unwrap();
@@ -19,11 +19,43 @@ async fn the_manual_lists_the_operations_that_are_not_served() {
             names.push(format!("`{name}`"));
         }
     }
+    check_manual("not-served", &names);
+
+    let routes: serde_json::Value =
+        serde_json::from_str(include_str!("../../../../../../corpus/api/routes.json")).unwrap();
+    for service in ["backup", "s3"] {
+        let signed = authorization("key", "us-east-1").replace("dynamodb", service);
+        let mut names = Vec::new();
+        for (name, route) in routes[service].as_object().unwrap() {
+            // This client expects a body, and the server answers HEAD wherever it answers GET.
+            let line = route
+                .as_str()
+                .unwrap()
+                .replace('*', "name")
+                .replace("HEAD", "GET");
+            let raw = round_trip(
+                server.addr(),
+                &request(&line, &[("authorization", &signed)], b""),
+            )
+            .await;
+            if raw.text().contains("Lookback does not serve") {
+                names.push(format!("`{name}`"));
+            }
+        }
+        check_manual(&format!("not-served-{service}"), &names);
+    }
+}
+
+/// Compares the list between two comments of the manual with `names`, or writes it.
+fn check_manual(marker: &str, names: &[String]) {
     let lines: Vec<_> = names.chunks(4).map(|names| names.join(", ")).collect();
     let list = format!("\n{}\n", lines.join(",\n"));
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/server.md");
     let page = std::fs::read_to_string(path).unwrap();
-    let (begin, end) = ("<!-- not-served -->", "<!-- /not-served -->");
+    let (begin, end) = (
+        &*format!("<!-- {marker} -->"),
+        &*format!("<!-- /{marker} -->"),
+    );
     let (before, rest) = page.split_once(begin).unwrap();
     let (listed, after) = rest.split_once(end).unwrap();
     if std::env::var_os("LOOKBACK_UPDATE_DOCS").is_some() {

@@ -329,3 +329,18 @@ async fn bucket_settings_are_validated_and_deleted_with_their_bucket() {
         );
     }
 }
+
+#[tokio::test]
+async fn an_operation_that_is_not_served_is_not_taken_for_another() {
+    let server = start_with_bucket().await;
+    let mut statuses = Vec::new();
+    for line in [
+        "PUT /files/a?renameObject",
+        "PUT /files/a?encryption",
+        "GET /files?abac",
+        "DELETE /files?metadataConfiguration",
+    ] {
+        statuses.push(send(&server, line, &[], b"").await.status);
+    }
+    assert_eq!(statuses, [501; 4]);
+}
