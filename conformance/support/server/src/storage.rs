@@ -10,6 +10,7 @@ pub(crate) mod folder;
 pub mod import;
 pub(crate) mod keys;
 mod location;
+pub(crate) mod protection;
 pub mod store;
 mod transfers;
 pub(crate) mod upload;

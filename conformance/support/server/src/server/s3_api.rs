@@ -5,22 +5,22 @@
 //! access key (see [`lookback_reference::Caller::account_of`]), or to the shared account that [`Accounts`](super::Accounts)
 //! assigns to that key.
 //!
-//! Conditions and checksums are checked as S3 does, and other operations return `NotImplemented`. Some settings are accepted
-//! and have no effect:
+//! Conditions and checksums are checked as S3 does, and other operations return `NotImplemented`. A policy's denials, expiry
+//! by prefix and days, archived objects and customers' keys are enforced. Other settings have no effect:
 //!
-//! - An object's storage class and ACL are ignored. Its encryption is reported, but the bytes stay unencrypted, and an export
-//!   to another S3 asks for none.
-//! - A bucket's location, policy, lifecycle, encryption, public access block, ownership controls, CORS, website, logging,
-//!   acceleration and request payment are only stored, up to 1 MiB each.
-//! - A bucket's ACL always reads as private, and versioning, replication and Object Lock as off. ListObjectVersions shows one
-//!   version of each object.
+//! - An object's ACL is ignored, and listings show its storage class as STANDARD. Its encryption is reported, but the bytes stay
+//!   unencrypted, and an export to another S3 asks for none.
+//! - A bucket's other settings are only stored, up to 1 MiB each. `effects` logs those that could decide a recovery.
+//! - A bucket's ACL always reads as private, and Object Lock as off. ListObjectVersions shows one version of each object.
 
+mod access;
 mod attributes;
 mod chunked;
 mod conditions;
 mod convert;
 mod copy;
 mod digests;
+mod effects;
 mod listing;
 mod objects;
 mod operations;

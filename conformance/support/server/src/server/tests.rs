@@ -20,6 +20,7 @@ mod partial_work;
 mod polls;
 mod routes;
 mod s3;
+mod s3_settings;
 
 use super::{Config, Running, Server};
 use crate::server::clock::ClockKind;

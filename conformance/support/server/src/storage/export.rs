@@ -27,6 +27,7 @@ pub fn begin(store: &Store, new_export: &BegunExport, runtime: &Handle) -> Resul
     let writer = ExportWriter {
         store,
         modified_us: started_ms.map(|ms| ms.saturating_mul(1_000)),
+        account: account_of_arn(&new_export.arn),
         bucket: &new_export.bucket,
         encryption: None,
         runtime,
@@ -62,6 +63,7 @@ pub fn write(store: &Store, due_export: &DueExport, runtime: &Handle) -> Result<
     let encryption = (algorithm.to_owned(), description.s3_sse_kms_key_id.clone());
     let writer = ExportWriter {
         store,
+        account: account_of_arn(arn),
         encryption: Some(&encryption),
         modified_us: description.end_time.map(|time| time.0),
         bucket,
@@ -107,6 +109,7 @@ struct ExportWriter<'a> {
     store: &'a Store,
     /// When the objects were due. The clock may have been moved far beyond that before they are written.
     modified_us: Option<i64>,
+    account: &'a str,
     bucket: &'a str,
     encryption: Option<&'a Encryption>,
     runtime: &'a Handle,
@@ -134,6 +137,8 @@ impl ExportWriter<'_> {
         key: &str,
         write: impl FnOnce(&mut dyn Write) -> std::io::Result<T>,
     ) -> Result<(T, Md5), StoreError> {
+        self.store
+            .authorize(self.account, "PutObject", self.bucket, key)?;
         let mut upload = self
             .store
             .upload(self.bucket, key)?

@@ -29,6 +29,7 @@ use tokio::runtime::Handle;
 
 use super::error::StoreError;
 use super::export::{account_of_arn, check_bucket_owner};
+use super::protection::Protection;
 use super::store::{Bytestream, Store};
 use super::transfers::ModelHandle;
 
@@ -76,6 +77,8 @@ fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Sourc
     let prefix = source.and_then(|source| source.s3_key_prefix.as_deref());
     let arn = description.import_arn.as_deref().unwrap_or_default();
     check_bucket_owner(store, &bucket, account_of_arn(arn), owner)?;
+    store.authorize(account_of_arn(arn), "ListBucket", &bucket, "")?;
+    runtime.block_on(store.expire(&bucket, description.start_time.map(|it| it.0)))?;
     let objects = runtime.block_on(store.list(&bucket, prefix.unwrap_or_default()))?;
     // An empty object, such as a console's folder marker, contributes nothing even if it should be compressed (IMPORT-021). It
     // counts only where it lacks a header line (IMPORT-059).
@@ -83,7 +86,18 @@ fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Sourc
     let header_list = options.and_then(|it| it.csv.as_ref()?.header_list.as_ref());
     let needs_header = description.input_format.as_deref() == Some("CSV") && header_list.is_none();
     let objects = objects.into_iter().filter(|it| it.size > 0 || needs_header);
-    let keys = objects.map(|object| object.key).collect();
+    let keys = Vec::from_iter(objects.map(|object| object.key));
+    // Another S3 applies its own rules.
+    for key in keys.iter().filter(|_| store.is_local()) {
+        store.authorize(account_of_arn(arn), "GetObject", &bucket, key)?;
+        // An import has no customer's key (IMPORT-050), and restores nothing from an archive.
+        let protection = runtime.block_on(Protection::load(store, &bucket, key));
+        if protection.is_ok_and(|it| it.is_archived() || it.customer_key_md5.is_some()) {
+            return Err(StoreError::Broken(format!(
+                "{key} is archived, or encrypted with a customer's key"
+            )));
+        }
+    }
     Ok(Source {
         bucket,
         keys,

@@ -1,6 +1,7 @@
 //! Bucket and object operations, independent of the storage location.
 
 mod buckets;
+pub(crate) mod rules;
 #[cfg(test)]
 mod tests;
 
@@ -41,6 +42,7 @@ pub struct Store {
     times: Annotations,
     /// The latest reading of the service's clock, or -1 if there is none.
     clock_us: AtomicI64,
+    rules: rules::RulesByBucket,
 }
 
 /// Object metadata.
@@ -84,6 +86,7 @@ impl Store {
             encryptions: annotations(".lookback-encryption"),
             times: annotations(".lookback-times"),
             clock_us: AtomicI64::new(-1),
+            rules: rules::RulesByBucket::default(),
             buckets,
         })
     }
@@ -103,6 +106,7 @@ impl Store {
             encryptions: Annotations::default(),
             times: Annotations::default(),
             clock_us: AtomicI64::new(-1),
+            rules: rules::RulesByBucket::default(),
         }
     }
 
@@ -170,6 +174,7 @@ impl Store {
         self.attributes.forget_bucket(name);
         self.encryptions.forget_bucket(name);
         self.times.forget_bucket(name);
+        self.rules().remove(name);
         self.buckets.remove(name)
     }
 

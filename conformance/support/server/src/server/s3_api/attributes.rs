@@ -10,11 +10,14 @@ use super::convert::to_s3_error;
 use super::request::query;
 use super::tags::{self, OBJECT_TAGS_MAX, Tags};
 use crate::storage::Store;
+use crate::storage::protection::Protection;
 use crate::storage::upload::Encryption;
 
 const METADATA_PREFIX: &str = "x-amz-meta-";
 const ENCRYPTION: &str = "x-amz-server-side-encryption";
 const KMS_KEY: &str = "x-amz-server-side-encryption-aws-kms-key-id";
+const STORAGE_CLASS: &str = "x-amz-storage-class";
+const CUSTOMER_KEY: &str = "x-amz-server-side-encryption-customer-key-md5";
 const METADATA_BYTES_MAX: usize = 2 * 1024;
 const STORED_HEADERS: [&str; 6] = [
     "cache-control",
@@ -29,6 +32,8 @@ const STORED_HEADERS: [&str; 6] = [
 pub struct Attributes {
     pub headers: BTreeMap<String, String>,
     pub tags: Tags,
+    #[serde(flatten)]
+    pub protection: Protection,
     /// The store keeps it apart from the rest, because exports set it too.
     #[serde(skip)]
     pub encryption: Option<Encryption>,
@@ -47,10 +52,21 @@ impl Attributes {
         let mut metadata_bytes = 0;
         // A presigned URL may carry headers as parameters.
         let headers_and_parameters: BTreeMap<_, _> = query(&request.uri).chain(headers).collect();
-        let [algorithm, kms_key] = [ENCRYPTION, KMS_KEY]
-            .map(|name| headers_and_parameters.get(name).map(|it| it.to_string()));
+        let [algorithm, kms_key, class, customer_key_md5] =
+            [ENCRYPTION, KMS_KEY, STORAGE_CLASS, CUSTOMER_KEY]
+                .map(|name| headers_and_parameters.get(name).map(|it| it.to_string()));
         attributes.encryption = algorithm.map(|algorithm| (algorithm, kms_key));
+        attributes.protection = Protection {
+            storage_class: class.filter(|it| it != "STANDARD"),
+            customer_key_md5,
+        };
         for (name, value) in headers_and_parameters {
+            if name.starts_with("x-amz-object-lock-") {
+                return Err(s3_error!(
+                    InvalidRequest,
+                    "The bucket has no Object Lock configuration"
+                ));
+            }
             if name == "x-amz-tagging" {
                 let set = tags::tag_set(url::form_urlencoded::parse(value.as_bytes()).into_owned());
                 attributes.tags = tags::validate(set, OBJECT_TAGS_MAX)?;
@@ -95,12 +111,32 @@ impl Attributes {
     }
 
     pub async fn save(&self, store: &Store, bucket: &str, key: &str) -> S3Result<()> {
-        let text = (!self.headers.is_empty() || !self.tags.is_empty())
-            .then(|| serde_json::json!(self).to_string());
+        let text = (!self.headers.is_empty()
+            || !self.tags.is_empty()
+            || self.protection != Protection::default())
+        .then(|| serde_json::json!(self).to_string());
         store
             .set_attributes(bucket, key, text)
             .await
             .map_err(to_s3_error)
+    }
+
+    /// Fails unless the content can be read by a request with this digest of a customer's key.
+    pub fn check_readable(&self, key_md5: Option<&str>) -> S3Result<()> {
+        if self.protection.is_archived() {
+            return Err(s3_error!(InvalidObjectState, "The object is archived"));
+        }
+        match (self.protection.customer_key_md5.as_deref(), key_md5) {
+            (Some(_), None) => Err(s3_error!(
+                InvalidRequest,
+                "Give the key that the object was written with"
+            )),
+            (Some(own), Some(given)) if own != given => Err(s3_error!(
+                AccessDenied,
+                "The object was written with another key"
+            )),
+            _ => Ok(()),
+        }
     }
 
     /// The headers of GetObject and HeadObject. Parameters such as `response-content-type` override them.
@@ -118,6 +154,11 @@ impl Attributes {
             self.headers
                 .extend(kms_key.map(|it| (KMS_KEY.to_owned(), it)));
         }
+        self.headers.extend(
+            self.protection
+                .storage_class
+                .map(|it| (STORAGE_CLASS.to_owned(), it)),
+        );
         let parse_header = |(name, value): (String, String)| {
             Some((
                 HeaderName::try_from(name).ok()?,

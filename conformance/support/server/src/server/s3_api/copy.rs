@@ -51,6 +51,8 @@ pub async fn copy_object(
     );
     let (content, mut attributes) =
         open_source(objects, source, source_preconditions!(input), None).await?;
+    attributes.check_readable(input.copy_source_sse_customer_key_md5.as_deref())?;
+    attributes.protection = requested.protection;
     attributes.encryption = requested.encryption;
     if is_replace_directive(
         input
@@ -111,13 +113,14 @@ pub async fn copy_part(
     input: UploadPartCopyInput,
 ) -> S3Result<UploadPartCopyOutput> {
     let source = source_bucket_and_key(&input.copy_source)?;
-    let (content, _) = open_source(
+    let (content, attributes) = open_source(
         objects,
         source,
         source_preconditions!(input),
         input.copy_source_range,
     )
     .await?;
+    attributes.check_readable(input.copy_source_sse_customer_key_md5.as_deref())?;
     let upload = (&*input.bucket, &*input.key, &*input.upload_id);
     // A copy has no checksums to verify.
     let digests = Digests::new(None, None, Checksum::default(), None)?;

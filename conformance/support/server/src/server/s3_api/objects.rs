@@ -11,6 +11,7 @@ use s3s::{S3Request, S3Response, S3Result, s3_error};
 use super::attributes::Attributes;
 use super::conditions::{ReadPreconditions, check_write};
 use super::convert::{NULL_VERSION_ID, etag, signed_size, to_s3_error};
+use super::request::Signer;
 use super::tags::Tags;
 use crate::storage::store::Bytestream;
 use crate::storage::{ObjectInfo, Store, StoreError, Upload};
@@ -141,6 +142,7 @@ impl Objects {
         let info = self.store.head(&bucket, &key).await.map_err(to_s3_error)?;
         preconditions!(input).check_read(&info)?;
         let attributes = self.attributes(&bucket, &key).await?;
+        attributes.check_readable(input.sse_customer_key_md5.as_deref())?;
         let byte_range = range.map(|range| range.check(info.size)).transpose()?;
         let range = byte_range.clone().map(GetRange::Bounded);
         let (_, bytes) = self
@@ -202,12 +204,25 @@ impl Objects {
         &self,
         request: S3Request<DeleteObjectsInput>,
     ) -> S3Result<S3Response<DeleteObjectsOutput>> {
+        let account = request.extensions.get().map_or("", |Signer(it)| it);
         let DeleteObjectsInput { bucket, delete, .. } = request.input;
         for object in &delete.objects {
             check_version(object.version_id.as_deref())?;
         }
-        let mut deleted = Vec::new();
+        let (mut deleted, mut errors) = (Vec::new(), Vec::new());
         for object in delete.objects {
+            if let Err(denial) = self
+                .store
+                .authorize(account, "DeleteObject", &bucket, &object.key)
+            {
+                errors.push(Error {
+                    code: Some("AccessDenied".to_owned()),
+                    message: Some(denial.to_string()),
+                    key: Some(object.key),
+                    version_id: object.version_id,
+                });
+                continue;
+            }
             let _guard = self.write_lock.lock().await;
             self.store
                 .delete(&bucket, &object.key)
@@ -222,6 +237,7 @@ impl Objects {
         let deleted = Some(deleted).filter(|_| delete.quiet != Some(true));
         Ok(S3Response::new(DeleteObjectsOutput {
             deleted,
+            errors: Some(errors),
             ..Default::default()
         }))
     }

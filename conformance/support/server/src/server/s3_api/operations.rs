@@ -185,6 +185,13 @@ impl S3 for Operations {
     ) -> S3Result<S3Response<PutBucketAclOutput>> {
         let input = request.input;
         self.store.bucket(&input.bucket).map_err(to_s3_error)?;
+        if input
+            .acl
+            .is_none_or(|it| it.as_str() != BucketCannedACL::PRIVATE)
+        {
+            self.store
+                .note_unenforced(&input.bucket, "acl", "it always reads as private");
+        }
         Ok(S3Response::new(PutBucketAclOutput::default()))
     }
 

@@ -6,6 +6,8 @@ use axum::response::Response;
 use s3s::service::S3Service;
 use s3s::{HttpRequest, HttpResponse, S3Error, S3Result, s3_error};
 
+use super::access::admit;
+use super::convert::to_s3_error;
 use super::objects::check_version;
 use super::request::query;
 use super::route::Route;
@@ -45,14 +47,17 @@ async fn route(
     let path = parts.uri.path().strip_prefix('/').unwrap_or_default();
     let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
     let route = Route::of(&parts, bucket, key);
+    if let Some(route) = route {
+        admit(&buckets.store, &parts, &route.operation, bucket, key)
+            .await
+            .map_err(to_s3_error)?;
+    }
     if bucket.is_empty() || !key.is_empty() {
         let version = query(&parts.uri).find_map(|(name, id)| (name == "versionId").then_some(id));
         check_version(version.as_deref())?;
     } else if let Some(subresource) = Subresource::for_request(&parts) {
         let document = read_document(body).await?;
-        return buckets.with(bucket, |settings| {
-            subresource.answer(settings, &parts, &document)
-        })?;
+        return buckets.answer(bucket, subresource, &parts, &document);
     } else if parts.method == Method::PUT && query(&parts.uri).all(|(name, _)| name == "x-id") {
         // This is CreateBucket. `x-id` is only the operation name, which some SDKs add.
         let document = read_document(body).await?;

@@ -1,4 +1,4 @@
-//! Bucket settings such as policy and CORS. They are validated, kept in memory and returned, but have no effect.
+//! Bucket settings such as policy and CORS. They are validated, kept in memory and returned.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,6 +11,7 @@ use s3s::dto::*;
 use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
 
 use super::convert::to_s3_error;
+use super::effects;
 use super::request::query;
 use super::tags::{self, BUCKET_TAGS_MAX, Tags};
 use crate::server::tagging::Resources;
@@ -63,7 +64,7 @@ impl Settings {
 /// The settings of all buckets.
 #[derive(Debug)]
 pub struct BucketSettings {
-    store: Arc<Store>,
+    pub store: Arc<Store>,
     buckets: Mutex<BTreeMap<String, Settings>>,
 }
 
@@ -102,6 +103,25 @@ impl BucketSettings {
         tagged
             .map(|(name, it)| (format!("arn:{partition}:s3:::{name}"), it.tags.clone()))
             .collect()
+    }
+
+    /// Reads, replaces or deletes a setting.
+    pub fn answer(
+        &self,
+        bucket: &str,
+        setting: &Subresource,
+        parts: &Parts,
+        body: &[u8],
+    ) -> S3Result<Response> {
+        self.with(bucket, |settings| {
+            let response = setting.answer(settings, parts, body)?;
+            if parts.method != Method::GET {
+                let region = settings.region.as_deref().unwrap_or("us-east-1");
+                let document = settings.documents.get(setting.name).map_or("", |it| it);
+                effects::apply(&self.store, (bucket, region), setting.name, document);
+            }
+            Ok(response)
+        })?
     }
 
     pub fn remove(&self, bucket: &str) {
@@ -177,12 +197,7 @@ impl Subresource {
         (parts.method == Method::GET || is_write && found.validator.is_some()).then_some(found)
     }
 
-    pub fn answer(
-        &self,
-        settings: &mut Settings,
-        parts: &Parts,
-        body: &[u8],
-    ) -> S3Result<Response> {
+    fn answer(&self, settings: &mut Settings, parts: &Parts, body: &[u8]) -> S3Result<Response> {
         match (&parts.method, self.validator) {
             (&Method::PUT, Some(validate)) => {
                 validate(body)?;
