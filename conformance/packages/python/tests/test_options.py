@@ -4,6 +4,7 @@ import asyncio
 import json
 import time
 from datetime import datetime, timedelta, timezone
+from typing import Any
 from urllib.error import HTTPError
 
 import pytest
@@ -36,6 +37,22 @@ def test_an_export_of_now_right_after_the_enabling(lookback):
     shop.s3.create_bucket(Bucket="nightly")
     request = {"TableArn": shop.deploy(), "S3Bucket": "nightly", "ExportTime": lookback.advance(seconds=3)}
     assert shop.db.export_table_to_point_in_time(**request)["ExportDescription"]["ExportTime"] == request["ExportTime"]
+
+
+@pytest.mark.parametrize(
+    ("delta", "units", "advice"),
+    [
+        (60, {}, "advance(seconds=60)"),
+        (START, {}, "advance(instant - lookback.now())"),
+        ("1 day", {}, "advance(days=30)"),
+        (None, {"months": 1}, "advance(days=30)"),
+        (None, {"days": "1"}, "advance(days=30)"),
+    ],
+)
+def test_a_wrong_advance_shows_the_right_call(lookback: Server, delta: Any, units: dict[str, Any], advice: str) -> None:
+    with pytest.raises(TypeError) as raised:
+        lookback.advance(delta, **units)
+    assert advice in str(raised.value)
 
 
 def test_invalid_options_are_explained():

@@ -213,7 +213,7 @@ class Server:
 
     def advance(self, delta: timedelta | None = None, **time: float) -> datetime:
         """Let time pass, as in `advance(days=34)`. Return `now()`, or the exact time after less than a second."""
-        seconds = ((delta or timedelta()) + timedelta(**time)).total_seconds()
+        seconds = _seconds(delta, time)
         instant = self._move_clock({"advance_s": seconds})
         if seconds >= 1:
             return self.now()
@@ -286,6 +286,24 @@ class Server:
             # "Bad Request" alone does not say what is wrong.
             error.msg = json.load(error)["error"]
             raise
+
+
+def _seconds(delta: Any, units: dict[str, float]) -> float:
+    """The length of the step that the arguments of `advance` ask for."""
+    try:
+        step = (delta or timedelta()) + timedelta(**units)
+    except TypeError:
+        step = None
+    if isinstance(step, timedelta):
+        return step.total_seconds()
+    if isinstance(delta, datetime):
+        advice = "to reach an instant, call advance(instant - lookback.now())"
+    elif isinstance(delta, (int, float)):
+        advice = f"name the unit, as in advance(seconds={delta})"
+    else:
+        advice = "give a timedelta, or numbers of weeks, days, hours, minutes or seconds, as in advance(days=30)"
+    given = ([] if delta is None else [repr(delta)]) + [f"{unit}={count!r}" for unit, count in units.items()]
+    raise TypeError(f"cannot advance by {', '.join(given)}: {advice}")
 
 
 def _set_variable(name: str, value: str | None) -> None:
