@@ -1,7 +1,8 @@
 //! Skips the sleeps of a command under `lookback rehearse`, and moves its clocks by them.
 //!
 //! A sleep is skipped only if it probably waits for the service: it lasts a second or more, the main thread makes it, and the
-//! server has had a call since the last skipped one. So a loop in the background cannot race the clock forward.
+//! server has had a call since the last skipped one. Without a call, only long sleeps follow it, and only 254 of them. So a loop in
+//! the background, or one that waits for a child, does not race the clock forward.
 //!
 //! The wall clock of every process of the command moves, because they share the file. Monotonic clocks move only in the process
 //! that has slept, so that the time-out of a parent does not end a child that takes a few real seconds.
@@ -18,6 +19,10 @@ pub(crate) const MONOTONIC_CLOCKS: [c_int; 4] = [1, 4, 6, 7];
 const MILLISECOND_NS: i64 = 1_000_000;
 /// Some of a second's sleep has passed when its deadline arrives here.
 const SKIPPED_NS_MIN: i64 = 990 * MILLISECOND_NS;
+/// A process that has skipped a sleep is the client, and may skip more of about ten seconds or longer without a call.
+const REPEATED_NS_MIN: i64 = 9 * SECOND_NS + SKIPPED_NS_MIN;
+/// A shell starts a process for each sleep, which only a length of about five minutes tells from a heartbeat.
+const REPEATED_ELSEWHERE_NS_MIN: i64 = 299 * SECOND_NS + SKIPPED_NS_MIN;
 /// A sleep of more than a year means "for ever".
 const SKIPPED_NS_MAX: i64 = 366 * 86_400 * SECOND_NS;
 
@@ -26,7 +31,7 @@ const SKIPPED_NS_MAX: i64 = 366 * 86_400 * SECOND_NS;
 pub(crate) struct SleepsFile {
     /// The sum of all skipped sleeps, which the server adds to its clock.
     pub skipped_ns: AtomicI64,
-    /// The server sets this to 1 at each call.
+    /// The server sets this to 1 at each call. Each skipped sleep adds 1, and at 0 none is skipped.
     may_skip: AtomicU8,
     pub timer: Watched,
 }
@@ -57,9 +62,19 @@ pub(crate) fn nanoseconds(time: Time) -> i64 {
 /// Returns whether the sleep is over.
 fn skip(length_ns: i64) -> bool {
     let Some(file) = file() else { return false };
+    let repeated_ns_min = match monotonic_offset_ns() {
+        0 => REPEATED_ELSEWHERE_NS_MIN,
+        _ => REPEATED_NS_MIN,
+    };
+    let count = |nth: u8| {
+        (nth == 1 || (nth > 1 && length_ns >= repeated_ns_min)).then_some(nth.wrapping_add(1))
+    };
     let is_skipped = (SKIPPED_NS_MIN..=SKIPPED_NS_MAX).contains(&length_ns)
         && syscall::is_main_thread()
-        && file.may_skip.swap(0, Ordering::Relaxed) == 1;
+        && file
+            .may_skip
+            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, count)
+            .is_ok();
     if is_skipped {
         // Whole milliseconds, so that the server sees the same times in every run.
         let length_ns = (length_ns + MILLISECOND_NS - 1) / MILLISECOND_NS * MILLISECOND_NS;

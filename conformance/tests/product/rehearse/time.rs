@@ -43,6 +43,21 @@ sys.exit(1)";
 }
 
 #[test]
+fn long_sleeps_in_a_row_are_skipped() {
+    let code = "import os
+db.call('ListTables')
+before = advance_clock(0)
+time.sleep(86400); time.sleep(60); os.system('sleep 900')
+assert advance_clock(0) >= before + 87359";
+    let output = run_to_end(&mut rehearse_python(
+        &tempdir().unwrap(),
+        "--seeds 1 --timeout 30",
+        code,
+    ));
+    assert_output(&output, 0, "PASS");
+}
+
+#[test]
 fn a_restore_time_from_the_commands_clock_is_right() {
     // A second on either side is all that AWS asks for.
     let code = recovering_table()

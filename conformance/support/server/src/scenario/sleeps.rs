@@ -1,7 +1,7 @@
 //! The server's side of skipped sleeps. The clock library skips them inside the user's command (`sleeps.rs` of
 //! `lookback-clock-preload`), and the two share a file.
 //!
-//! Only the first sleep after each call is skipped, if the main thread makes it and it lasts a second or more.
+//! The first sleep after each call is skipped, if the main thread makes it and it lasts a second or more. Long ones may follow.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use tempfile::{NamedTempFile, TempPath};
 
-/// The file has the sum of the skipped sleeps in 8 bytes of nanoseconds, and then a byte that permits one more.
+/// The file has the sum of the skipped sleeps in 8 bytes of nanoseconds, and then a byte that permits more.
 const FILE_BYTES: usize = 40;
 /// The library sets this byte when the sleeps have outlasted a timer of the command.
 const IS_TIMER_OUTLASTED_AT: u64 = 32;
