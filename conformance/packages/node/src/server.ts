@@ -144,7 +144,7 @@ export class Server {
   /** Lets time pass: `advance({ days: 34 })`. Returns `now()`, or the exact time after less than a second. */
   async advance(span: Span): Promise<Date> {
     const { days = 0, hours = 0, minutes = 0, seconds = 0, ...unknown } = span;
-    if (typeof span !== "object" || Object.keys(unknown).length > 0) {
+    if (typeof span !== "object" || "getTime" in span || Object.keys(unknown).length > 0) {
       throw new TypeError(`cannot advance by ${JSON.stringify(span)}: pass { days, hours, minutes, seconds }`);
     }
     const advance_s = ((days * 24 + hours) * 60 + minutes) * 60 + seconds;

@@ -108,4 +108,5 @@ test("a saved failure is replayed", async () => {
 test("invalid options are explained", async () => {
   await assert.rejects(Server.start({ restorMs: 1 }), /--restore-ms/);
   await assert.rejects(server.advance({ weeks: 1 }), /days, hours/);
+  await assert.rejects(server.advance(new Date()), /days, hours/);
 });
