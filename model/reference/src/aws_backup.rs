@@ -14,14 +14,20 @@ mod copy_job;
 mod error;
 mod event;
 mod firing;
+mod global_settings;
 mod input;
 mod job;
+mod job_faults;
 mod lifecycle;
 mod lock;
+mod notifications;
 mod page;
 mod plan;
+mod plan_versions;
 mod point;
 mod policy;
+mod protected;
+mod remarks;
 mod restore_job;
 mod rule;
 mod schedule;
@@ -44,6 +50,7 @@ use crate::service::{Call, Service};
 use crate::storage::{Pin, StoreId, StoreReferences};
 use error::Error;
 use input::Input;
+pub use job_faults::{JobFaults, SCHEDULED_BACKUP, SCHEDULED_COPY};
 
 /// The prefix of a target that names an operation of AWS Backup. The real service has routes instead, whose parameters
 /// are members of the body here.
@@ -51,17 +58,15 @@ pub(crate) const TARGET_PREFIX: &str = "AWSBackup.";
 
 /// The only `ResourceType` that is served.
 const RESOURCE_TYPE: &str = "DynamoDB";
-/// How many remarks are kept.
-const REMARKS_MAX: usize = 5;
 
 type Handler = fn(&mut Service, &Call<'_>, &Input) -> Result<Value, Error>;
 
-const OPERATIONS: [(&str, Handler); 39] = [
+const OPERATIONS: [(&str, Handler); 48] = [
     ("CreateBackupVault", vault::create),
     ("DescribeBackupVault", vault::describe),
     ("DeleteBackupVault", vault::delete),
     ("ListBackupVaults", vault::list),
-    ("PutBackupVaultAccessPolicy", vault::put_policy),
+    ("PutBackupVaultAccessPolicy", policy::put),
     ("StartBackupJob", backup_job::start),
     ("DescribeBackupJob", backup_job::describe),
     ("ListBackupJobs", backup_job::list),
@@ -76,15 +81,15 @@ const OPERATIONS: [(&str, Handler); 39] = [
     ("DescribeRestoreJob", restore_job::describe),
     ("ListRestoreJobs", restore_job::list),
     ("PutRestoreValidationResult", restore_job::put_validation),
-    ("GetBackupVaultAccessPolicy", vault::get_policy),
-    ("DeleteBackupVaultAccessPolicy", vault::delete_policy),
+    ("GetBackupVaultAccessPolicy", policy::get),
+    ("DeleteBackupVaultAccessPolicy", policy::delete),
     ("PutBackupVaultLockConfiguration", lock::put),
     ("DeleteBackupVaultLockConfiguration", lock::delete),
     ("ListCopyJobs", copy_job::list),
     ("GetRestoreJobMetadata", restore_job::metadata),
     ("CreateBackupPlan", plan::create),
     ("UpdateBackupPlan", plan::update),
-    ("GetBackupPlan", plan::get),
+    ("GetBackupPlan", plan_versions::get),
     ("DeleteBackupPlan", plan::delete),
     ("ListBackupPlans", plan::list),
     ("CreateBackupSelection", selection::create),
@@ -96,6 +101,18 @@ const OPERATIONS: [(&str, Handler); 39] = [
     ("ListTags", tags::list),
     ("DescribeRegionSettings", settings::describe),
     ("UpdateRegionSettings", settings::update),
+    ("PutBackupVaultNotifications", notifications::put),
+    ("GetBackupVaultNotifications", notifications::get),
+    ("DeleteBackupVaultNotifications", notifications::delete),
+    ("ListBackupPlanVersions", plan_versions::list),
+    ("DescribeProtectedResource", protected::describe),
+    ("ListProtectedResources", protected::list),
+    (
+        "ListProtectedResourcesByBackupVault",
+        protected::list_by_vault,
+    ),
+    ("DescribeGlobalSettings", global_settings::describe),
+    ("UpdateGlobalSettings", global_settings::update),
 ];
 
 /// Years of a plan leave hundreds of thousands of points, which are looked up by random ids. The order of the entries depends on
@@ -106,9 +123,11 @@ type ById<T> = IndexMap<String, T, FxBuildHasher>;
 #[derive(Debug, Default)]
 pub(crate) struct AwsBackup {
     holdings: BTreeMap<Caller, Holdings>,
+    /// By account.
+    global_settings: BTreeMap<String, global_settings::GlobalSettings>,
     events: BTreeSet<event::Event>,
-    /// See [`Service::aws_backup_remarks`].
-    remarks: Vec<String>,
+    job_faults: Option<std::sync::Arc<dyn JobFaults>>,
+    remarks: remarks::Remarks,
 }
 
 /// What one account has in one region. Vaults go by their names, points by their ARNs, and jobs and plans by their ids.
@@ -120,6 +139,7 @@ struct Holdings {
     copy_jobs: ById<copy_job::CopyJob>,
     restore_jobs: BTreeMap<String, restore_job::RestoreJob>,
     plans: BTreeMap<String, plan::Plan>,
+    deleted_plans: BTreeMap<String, plan::Plan>,
     settings: settings::Settings,
     /// The ids of the backup jobs whose end is still to come, by the ARN of their table.
     unfinished_backups: BTreeMap<String, Vec<String>>,
@@ -133,14 +153,6 @@ impl AwsBackup {
     /// The holdings of an account in a region. The entry is created on first use.
     fn of(&mut self, owner: &Caller) -> &mut Holdings {
         self.holdings.entry(owner.clone()).or_default()
-    }
-
-    fn remark(&mut self, text: String) {
-        self.remarks.retain(|it| *it != text);
-        if self.remarks.len() == REMARKS_MAX {
-            self.remarks.remove(0);
-        }
-        self.remarks.push(text);
     }
 
     /// Adds the pins of points and unfinished jobs to `references`, and checks that nothing is kept that has ended.
@@ -194,6 +206,7 @@ impl Service {
             let input = Input::parse(body)?;
             // Under its own name, TagResource would share the rate limit of DynamoDB's.
             let call = self.begin_call(now_us, caller, TARGET_PREFIX)?;
+            policy::authorize(self, &call, name, &input)?;
             match name.starts_with("Start") {
                 true => job::start_once(self, &call, name, input, handler),
                 false => handler(self, &call, &input),
@@ -203,13 +216,6 @@ impl Service {
             status: 200,
             body: output.to_string().into_bytes(),
         })
-    }
-
-    /// The latest things that AWS Backup has done without an error response, and that a caller may have overlooked: a
-    /// failed job, settings that a restore has dropped, a result that is final.
-    #[doc(hidden)]
-    pub fn aws_backup_remarks(&self) -> &[String] {
-        &self.aws_backup.remarks
     }
 }
 

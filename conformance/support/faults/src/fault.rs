@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
-use lookback_reference::Answer;
+use lookback_reference::{Answer, SCHEDULED_BACKUP, SCHEDULED_COPY};
 
 /// What happens to one call. The SDK sees each as it would on a real network, and retries where it would there.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,7 +38,7 @@ pub enum Fault {
 const READS: [&str; 4] = ["GetItem", "BatchGetItem", "Query", "Scan"];
 
 /// The operations of DynamoDB, S3 and AWS Backup whose results come in pages.
-const PAGED: [&str; 15] = [
+const PAGED: [&str; 18] = [
     "Scan",
     "Query",
     "ListTables",
@@ -54,7 +54,16 @@ const PAGED: [&str; 15] = [
     "ListRestoreJobs",
     "ListRecoveryPointsByBackupVault",
     "ListRecoveryPointsByResource",
+    "ListBackupPlanVersions",
+    "ListProtectedResources",
+    "ListProtectedResourcesByBackupVault",
 ];
+
+/// Whether this name stands for the jobs that backup plans start. They are counted apart from calls, and can only fail.
+#[doc(hidden)]
+pub fn is_scheduled_job(operation: &str) -> bool {
+    [SCHEDULED_BACKUP, SCHEDULED_COPY].contains(&operation)
+}
 
 /// How much of a request the service executes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,6 +104,7 @@ impl Fault {
     #[doc(hidden)]
     pub fn affects(&self, operation: &str) -> bool {
         match self {
+            _ if is_scheduled_job(operation) => *self == Self::FailJob,
             Self::Unprocessed | Self::ShortPage | Self::AccessDenied | Self::FailJob => {
                 Self::partial(operation).as_ref() == Some(self)
             }

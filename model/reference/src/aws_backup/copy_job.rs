@@ -4,13 +4,15 @@ use serde_json::{Value, json};
 
 use super::error::Error;
 use super::event::Step;
+use super::global_settings::CROSS_ACCOUNT;
 use super::input::Input;
 use super::job::{Ending, LISTED_US, Run};
 use super::lifecycle::Lifecycle;
 use super::page::Page;
 use super::point::{self, Origin, point_arn};
 use super::vault::{checked_name, vault_arn};
-use super::{joined, time};
+use super::{AwsBackup, SCHEDULED_COPY, joined, time};
+use crate::access_policy::Access;
 use crate::caller::Caller;
 use crate::promises::rate_limits::Throttling;
 use crate::service::{Call, Service};
@@ -60,9 +62,7 @@ fn parse_vault_arn(arn: &str) -> Result<Destination, Error> {
     {
         return Ok((Caller::new(account, region), checked_name(name)?.to_owned()));
     }
-    Err(Error::invalid_value(
-        "DestinationBackupVaultArn must have the form arn:aws:backup:REGION:ACCOUNT:backup-vault:NAME",
-    ))
+    Err(Error::invalid_value("Invalid backup vault ARN"))
 }
 
 pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
@@ -87,6 +87,7 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
             false => job.run.fail(job.run.start_us, Ending::invalid(message)),
         }
     }
+    service.aws_backup.remark_on_role(role, call.caller);
     let output =
         json!({ "CopyJobId": job.run.id, "CreationDate": time(call.now_us), "IsParent": false });
     job.accept(service, call);
@@ -104,6 +105,9 @@ pub(super) fn follow(
     if let Some(mut job) = CopyJob::new(service, call, &backup.role, point_arn, action) {
         job.backup_job_id = Some(backup.id.clone());
         job.run.created_by.clone_from(&backup.created_by);
+        let (owner, vault) = &action.destination;
+        job.run
+            .expose_to_faults(service, SCHEDULED_COPY, &vault_arn(owner, vault));
         job.accept(service, call);
     }
 }
@@ -148,23 +152,71 @@ impl CopyJob {
         holdings.copy_jobs.insert(self.run.id.clone(), self);
     }
 
-    /// Why the destination vault does not take the copy. Nothing has checked that before the job's end (rules 46 and 52).
-    fn rejection(&self, service: &mut Service, account: &str) -> Option<Ending> {
-        let (owner, name) = &self.destination;
-        let vault = service.aws_backup.of(owner).vaults.get(name).filter(|it| {
-            owner.account == account
-                || it
-                    .policy
-                    .as_ref()
-                    .is_some_and(|it| it.allows_copies_from(account))
-        });
-        if let Some(vault) = vault {
-            return vault.lock?.rejection("Copy", self.lifecycle, name);
+    /// Why the copy is not permitted, for a remark (rules 46 and 65).
+    fn denial(&self, state: &mut AwsBackup, caller: &Caller) -> Option<String> {
+        let ((owner, name), account) = (&self.destination, &caller.account);
+        let source_arn = self.origin.source_vault_arn.as_deref().unwrap_or_default();
+        let out = Access {
+            account,
+            role: Some(&self.run.role),
+            action: "backup:CopyFromBackupVault",
+            resources: &[source_arn, &self.source_arn],
+        };
+        let source = state
+            .of(caller)
+            .vaults
+            .get(source_arn.rsplit(':').next().unwrap_or_default());
+        if source
+            .and_then(|it| it.policy.as_ref())
+            .is_some_and(|it| it.denies(&out))
+        {
+            return Some(format!(
+                "the policy of the vault {source_arn} denies {}",
+                out.action
+            ));
         }
-        service.aws_backup.remark(format!(
-            "the vault {} does not exist, or its policy does not allow backup:CopyIntoBackupVault to {account}",
-            vault_arn(owner, name)
-        ));
+        let arn = vault_arn(owner, name);
+        let into = Access {
+            action: "backup:CopyIntoBackupVault",
+            resources: &[&arn],
+            ..out
+        };
+        let is_own = owner.account == *account;
+        if !is_own
+            && [account, &owner.account]
+                .iter()
+                .any(|it| state.forbids_other_accounts(it))
+        {
+            return Some(format!(
+                "a copy into {arn} needs the global setting {CROSS_ACCOUNT}"
+            ));
+        }
+        let is_taken = state.of(owner).vaults.get(name).is_some_and(|vault| {
+            vault.policy.as_ref().map_or(is_own, |it| {
+                (is_own || it.allows(&into)) && !it.denies(&into)
+            })
+        });
+        (!is_taken).then(|| {
+            format!(
+                "the vault {arn} does not exist, or its policy does not allow {} to {}",
+                into.action, self.run.role
+            )
+        })
+    }
+
+    /// Why the copy is not stored. Nothing has checked that before the job's end (rules 46 and 52).
+    fn rejection(&self, service: &mut Service, caller: &Caller) -> Option<Ending> {
+        if !self.origin.is_advanced {
+            return Some(Ending::invalid(
+                "A recovery point without advanced DynamoDB backup cannot be copied",
+            ));
+        }
+        let Some(denial) = self.denial(&mut service.aws_backup, caller) else {
+            let (owner, name) = &self.destination;
+            let lock = service.aws_backup.of(owner).vaults.get(name)?.lock?;
+            return lock.rejection("Copy", self.lifecycle, name);
+        };
+        service.aws_backup.remark(denial);
         Some(Ending::denied(
             "Access Denied trying to call AWS Backup service",
         ))
@@ -195,7 +247,7 @@ pub(super) fn end(service: &mut Service, call: &Call<'_>, id: &str) {
         return;
     };
     if job.run.ending == Ending::Completed {
-        if let Some(ending) = job.rejection(service, &call.caller.account) {
+        if let Some(ending) = job.rejection(service, call.caller) {
             job.run.fail(call.now_us, ending);
         } else {
             let (owner, name) = &job.destination;

@@ -3,6 +3,8 @@
 use lookback_protocol::error::ServiceError;
 use serde_json::json;
 
+use crate::arn::partition;
+use crate::caller::Caller;
 use crate::http::Answer;
 
 const ACCESS_DENIED: &str = "AccessDeniedException";
@@ -47,6 +49,27 @@ impl Error {
     pub fn access_denied() -> Self {
         let message = "Insufficient privileges to perform this action.";
         Self::new(ACCESS_DENIED, message)
+    }
+
+    /// Rule 65.
+    pub fn denied_by_policy(caller: &Caller, action: &str, resource: &str) -> Self {
+        let user = format!(
+            "arn:{}:iam::{}:root",
+            partition(&caller.region),
+            caller.account
+        );
+        let message = format!(
+            "User: {user} is not authorized to perform: {action} on resource: {resource} with an explicit deny in a resource-based policy"
+        );
+        Self::new(ACCESS_DENIED, message)
+    }
+
+    /// The same error about a rule of a plan (rule 69).
+    pub fn in_rule(self) -> Self {
+        Self::new(
+            self.name,
+            format!("Error in some rules due to : {}", self.message),
+        )
     }
 
     pub fn limit_exceeded(message: String) -> Self {

@@ -6,9 +6,9 @@ use super::error::Error;
 use super::input::Input;
 use super::lock::Lock;
 use super::page::Page;
-use super::policy::Policy;
 use super::tags::{self, Tags};
 use super::{Holdings, arn, joined, time};
+use crate::access_policy::AccessPolicy;
 use crate::arn::partition;
 use crate::caller::Caller;
 use crate::promises::rate_limits::Throttling;
@@ -20,13 +20,14 @@ pub(super) const VAULT_TYPE: &str = "BACKUP_VAULT";
 
 #[derive(Debug)]
 pub(super) struct Vault {
-    name: String,
+    pub name: String,
     serial: u64,
     created_us: i64,
     creator_request_id: Option<String>,
     pub key_arn: String,
-    pub policy: Option<Policy>,
+    pub policy: Option<AccessPolicy>,
     pub lock: Option<Lock>,
+    pub notifications: Option<Value>,
     pub tags: Tags,
 }
 
@@ -116,6 +117,14 @@ pub(super) fn create(
         format!("arn:{partition}:kms:{region}:{account}:key/aws-managed-backup")
     };
     let key_arn = input.optional_text("EncryptionKeyArn")?;
+    if key_arn
+        .and_then(|it| it.split(':').nth(3))
+        .is_some_and(|it| it != region)
+    {
+        return Err(Error::invalid_value(format!(
+            "EncryptionKeyArn must name a key in {region}"
+        )));
+    }
     let has_quota = service.throttling() == Throttling::Documented;
     let serial = service.next_serial();
     let vaults = &mut service.aws_backup.of(call.caller).vaults;
@@ -141,10 +150,16 @@ pub(super) fn create(
         key_arn: key_arn.map_or_else(managed_key, str::to_owned),
         policy: None,
         lock: None,
+        notifications: None,
         tags: tags::parse(input, "BackupVaultTags")?,
     };
     let output = vault.identify(call.caller);
     vaults.insert(name.to_owned(), vault);
+    if key_arn.is_some() {
+        service.aws_backup.remark(format!(
+            "the state and the policy of the key of the vault {name} are not enforced"
+        ));
+    }
     Ok(output)
 }
 
@@ -184,38 +199,4 @@ pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Res
     let vaults = holdings.vaults.values().filter(|_| !wants_shared);
     let entries = vaults.map(|it| (it.created_us, it.serial, it));
     Ok(page.of(entries, |it| it.describe(call.caller, holdings)))
-}
-
-pub(super) fn put_policy(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
-    let vault = named(service, call, input)?;
-    vault.policy = Some(Policy::parse(input.text("Policy")?)?);
-    Ok(json!({}))
-}
-
-pub(super) fn get_policy(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
-    let vault = named(service, call, input)?;
-    let policy = vault
-        .policy
-        .as_ref()
-        .ok_or_else(|| Error::not_found("an access policy of this vault"))?;
-    Ok(
-        json!({ "BackupVaultName": vault.name, "BackupVaultArn": vault_arn(call.caller, &vault.name), "Policy": policy.text }),
-    )
-}
-
-pub(super) fn delete_policy(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
-    named(service, call, input)?.policy = None;
-    Ok(json!({}))
 }

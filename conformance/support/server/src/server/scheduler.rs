@@ -41,6 +41,26 @@ pub(crate) struct Model {
     is_worker_running: bool,
 }
 
+impl Model {
+    pub fn run_due_jobs(&mut self) {
+        if let Some(service) = self.backend.files() {
+            service.run_due_jobs(self.clock.now_us());
+        }
+        self.log_remarks();
+    }
+
+    pub fn log_remarks(&mut self) {
+        for remark in self
+            .backend
+            .files()
+            .into_iter()
+            .flat_map(Service::take_new_remarks)
+        {
+            tracing::info!("{remark}");
+        }
+    }
+}
+
 /// Owns the model's lock and the transfer worker.
 pub(crate) struct Scheduler {
     model: Arc<Mutex<Model>>,
@@ -183,6 +203,8 @@ impl Scheduler {
     /// Starts due transfers and does one batch of the model's background work. Returns whether more remains.
     async fn background_step(self: &Arc<Self>) -> bool {
         let (mut model, _) = self.lock_after_waiting_while(|_, _| false).await;
+        // A request to DynamoDB may have run the jobs that were due.
+        model.log_remarks();
         model.backend.files().is_some_and(Service::work_ahead)
     }
 }

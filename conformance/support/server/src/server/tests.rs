@@ -14,11 +14,13 @@ mod lifecycle;
 mod limits;
 mod model;
 mod not_served;
+mod notes;
 mod origin;
 mod partial_work;
 mod polls;
 mod routes;
 mod s3;
+mod s3_settings;
 
 use super::{Config, Running, Server};
 use crate::server::clock::ClockKind;

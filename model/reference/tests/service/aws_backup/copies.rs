@@ -85,6 +85,18 @@ fn rule_46_another_account_takes_a_copy_only_if_its_policy_allows_it() {
     for (statements, state) in [
         (Value::Null, "FAILED"),
         (allow.clone(), "COMPLETED"),
+        (statement("Allow", json!({"AWS": ROLE}), copy), "COMPLETED"),
+        (
+            statement("Allow", json!({"AWS": format!("{ROLE}-other")}), copy),
+            "FAILED",
+        ),
+        (
+            merged(
+                allow.clone(),
+                json!({"Resource": "arn:*:backup-vault:other"}),
+            ),
+            "FAILED",
+        ),
         (
             json!([statement("Allow", json!("*"), "backup:Copy*")]),
             "COMPLETED",
@@ -191,5 +203,29 @@ fn rule_59_a_restore_needs_a_key_that_it_can_use() {
         let is_completed =
             started.is_ok_and(|it| aws.end_of_job("Restore", &it)["Status"] == "COMPLETED");
         assert_eq!(is_completed, is_usable, "{key}");
+    }
+}
+
+#[test]
+fn rule_72_a_global_setting_stops_copies_between_accounts() {
+    let mut aws = TestService::with_fixed_delays().with_vault();
+    as_caller(&mut aws, &Caller::new(OTHER_ACCOUNT, "us-east-1"), |aws| {
+        let policy = json!({"Statement": {"Effect": "Allow", "Principal": "*", "Action": "*"}});
+        let vault = json!({"BackupVaultName": "safe", "Policy": policy.to_string()});
+        aws.backup_ok("CreateBackupVault", vault.clone());
+        aws.backup_ok("PutBackupVaultAccessPolicy", vault);
+    });
+    let input = copy_input(&aws.point(json!({})), &format!("us-east-1:{OTHER_ACCOUNT}"));
+    let name = "isCrossAccountBackupEnabled";
+    for (value, state) in [("false", "FAILED"), ("true", "COMPLETED")] {
+        aws.backup_ok(
+            "UpdateGlobalSettings",
+            json!({"GlobalSettings": {name: value}}),
+        );
+        assert_eq!(
+            aws.backup_ok("DescribeGlobalSettings", json!({}))["GlobalSettings"][name],
+            value
+        );
+        assert_eq!(aws.run_job("Copy", input.clone())["State"], state);
     }
 }

@@ -307,11 +307,13 @@ async fn bucket_settings_are_validated_and_deleted_with_their_bucket() {
         ("PUT /files?policy", "{", 400, "MalformedPolicy"),
         ("PUT /files?policy", r#"{"Statement":[]}"#, 200, ""),
         ("GET /files/?policy=", "", 200, "Statement"),
+        ("PUT /files?versioning", versioning, 200, ""),
+        ("GET /files?versioning", "", 200, "Enabled"),
         (
-            "PUT /files?versioning",
-            versioning,
-            501,
-            "does not serve PutBucketVersioning",
+            "PUT /files?notification",
+            "<NotificationConfiguration/>",
+            200,
+            "",
         ),
         ("DELETE /files", "", 204, ""),
         ("GET /files?versioning", "", 404, "NoSuchBucket<"),
@@ -326,4 +328,19 @@ async fn bucket_settings_are_validated_and_deleted_with_their_bucket() {
             raw.text()
         );
     }
+}
+
+#[tokio::test]
+async fn an_operation_that_is_not_served_is_not_taken_for_another() {
+    let server = start_with_bucket().await;
+    let mut statuses = Vec::new();
+    for line in [
+        "PUT /files/a?renameObject",
+        "PUT /files/a?encryption",
+        "GET /files?abac",
+        "DELETE /files?metadataConfiguration",
+    ] {
+        statuses.push(send(&server, line, &[], b"").await.status);
+    }
+    assert_eq!(statuses, [501; 4]);
 }
