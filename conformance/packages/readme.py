@@ -1,4 +1,4 @@
-"""Runs the README's commands and Python examples in an empty folder, with the wheel that this Python has installed.
+"""Runs the README's commands in an empty folder, with the wheel that this Python has installed.
 
 A reference server stands in for the reader's service and bucket. Without --unabridged, long runs are shortened.
 """
@@ -60,14 +60,12 @@ def main() -> int:
     options = parser.parse_args()
     if options.first_result:
         return 0 if shows(options.first_result.read_text(encoding="utf-8"), readers.readme_first_result().text) else 1
-    commands = [shlex.split(it.text) for it in readers.readme_commands()]
+    lines = [it.text.replace(readers.FROM_SOURCE, "lookback ") for it in readers.readme_commands()]
+    commands = [shlex.split(it) for it in [*lines, *readers.readme_inline_commands()]]
     with tempfile.TemporaryDirectory() as folder:
         results = [run(words if options.unabridged else abridged(words), folder) for words in commands]
         if not results:
             sys.exit("the README has no commands")
-        for example in readers.readme_tests():
-            Path(folder, "test_readme.py").write_text(example.text, encoding="utf-8")
-            results.append(run([sys.executable, "-m", "pytest", "test_readme.py"], folder))
     return 0 if all(results) else 1
 
 

@@ -9,27 +9,29 @@ from .pages import PAGES, Block, Part, block, blocks, require, source
 UNDO = "Take your line out again"
 # The example of docs/recovery.md that needs OpenTofu.
 PLAN_TEST = "# test_plan.py"
+# How the README starts `lookback` on a fresh machine.
+FROM_SOURCE = "cargo run --locked -- "
 
 
 def readme_commands() -> Iterator[Part]:
     """Yield the commands of `lookback`. Any other one needs a checkout, and its line or paragraph must say so."""
     for it in blocks("README"):
         for part in it.parts if it.language == "sh" else ():
-            if part.text.startswith("lookback ") and "checkout" not in part.comment:
+            if part.text.startswith(("lookback ", FROM_SOURCE)) and "checkout" not in part.comment:
                 yield part
             else:
                 said = it.introduction + part.comment
                 require("checkout" in said, f"{part}\nthe README does not say that this needs a checkout")
 
 
-def readme_tests() -> list[Block]:
-    """Return the README's examples in Python."""
-    return [it for it in blocks("README") if it.language == "python"]
+def readme_inline_commands() -> list[str]:
+    """Return the commands with arguments that the README has in its sentences and tables."""
+    return re.findall(r"`(lookback [\w-]+ [^`]+)`", source(PAGES["README"]))
 
 
 def readme_first_result() -> Block:
-    """Return the output that the README shows for its first command."""
-    return block("README", "what comes back")
+    """Return the output that the README shows for its first check of moto."""
+    return block("README", "FAIL  data-pitr/")
 
 
 def recovery_guide() -> Iterator[Block]:
@@ -60,7 +62,6 @@ def claims() -> Iterator[tuple[Part, str]]:
     applied = [it for it in _parts(blocks("server")) if re.match("HTTP_PROXY=.* tofu apply", it.text)]
     for test, reading, parts in [
         ("conformance/packages/readme.py", "readers.readme_commands()", list(readme_commands())),
-        ("conformance/packages/readme.py", "readers.readme_tests()", _parts(readme_tests())),
         ("conformance/packages/readme.py", "readers.readme_first_result()", _parts([readme_first_result()])),
         ("conformance/packages/test", """grep -m 1 '^cargo run -- check' "$ROOT/README.md\"""", first_check),
         ("conformance/packages/guide.py", "readers.recovery_guide()", _parts(recovery_guide())),

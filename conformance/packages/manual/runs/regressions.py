@@ -38,7 +38,7 @@ def track_record(shell: Shell, command: Part) -> None:
             require(reds - left, f"{name} {fixed} has not fixed: {reds}")
 
 
-@example("README", "got worse: UpdateItem")
-def released_regression(shell: Shell, output: Part) -> None:
+@example("README", "peer gate", "got worse: UpdateItem")
+def released_regression(shell: Shell, command: Part, output: Part) -> None:
     """The README shows one row of that table."""
-    shell.compare(gate(shell, "moto 5.1.1 5.1.2 item/valid-updates-update", 1), output)
+    shell.compare(gate(shell, shell.text(command).removeprefix(f"{PEER} gate "), 1), output)

@@ -1,7 +1,9 @@
 """Examples of `explore`, `soak` and `history`."""
 
+import json
+
 from ..claims import example
-from ..pages import Part
+from ..pages import Part, require
 from ..shell import FIGURES, Shell
 from .check import ONE_PASSED, PASSED, start_moto
 
@@ -11,6 +13,18 @@ NOT_WORSE = "passed: 0 worse"
 SHORT_EXPLORE = "--seed 7 --steps 100 --focus items --jobs 1"
 # With one client, the search for an order of the calls is never given up.
 SHORT_SOAK = "--seed 7 --seconds 200 --clients 1"
+
+
+@example("README", "lookback explore", "shrunk to", '"expect"')
+def saved_test(shell: Shell, explore: Part, sample: Part, step: Part) -> None:
+    """The saved case has the README's step, fails on moto, and passes on the model."""
+    shell.peer("moto", "moto_server")
+    shell.compare(shell.run(explore, 1), sample)
+    (saved,) = shell.folder.glob("found/*.json")
+    steps = json.loads(saved.read_bytes())["steps"]
+    require(steps == [json.loads(shell.text(step))], f"{step}\nthe saved steps are {steps}")
+    shell.run(f"lookback check --endpoint {start_moto(shell)} --case-file found", 1, "FAIL")
+    shell.run("lookback check --in-process --case-file found", 0, ONE_PASSED, PASSED)
 
 
 @example("exploration", "--focus recovery", "what comes back")

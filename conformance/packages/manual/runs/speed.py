@@ -21,6 +21,15 @@ def slow_restore(shell: Shell, gate: Part, sample: Part) -> None:
     shell.compare(shell.run(gate, 1, options=RESTORES), sample, rf"(?!1 defect| 1 defect| 10 %){FIGURES}")
 
 
+@example("README", "lookback bench", " operation ")
+def beside_the_reference(shell: Shell, bench: Part, sample: Part) -> None:
+    """The sample's figures are those of the published measurement."""
+    shell.peer("moto", "moto_server")
+    shell.run(bench, 0, "operation…connections…moto…GetItem", options="--minutes 0.01")
+    shell.link("docs")
+    shell.compare(shell.run("lookback bench --report docs/benchmarks.json", 0), sample)
+
+
 @example("benchmarks", "--peers")
 def side_by_side(shell: Shell, endpoints: Part, peers: Part) -> None:
     """One emulator stands for all, of which one would have to be compiled."""
