@@ -76,6 +76,15 @@ def own_case(shell: Shell, case: Part, in_process: Part, on_service: Part, expla
     shell.run(script, 0, "$ aws dynamodb restore-table-from-backup", '"TableStatus": "CREATING"')
 
 
+@example("cases", "undoes a deletion")
+def case_with_data(shell: Shell, case: Part) -> None:
+    """The case passes on the model, and finds that moto ignores the time of a restore."""
+    shell.write("own.json", case)
+    shell.run("lookback check --in-process --strict --case-file own.json", 0, ONE_PASSED, PASSED)
+    shell.peer("moto", "moto_server")
+    shell.run("lookback check --start-cmd 'moto_server -H 127.0.0.1 -p {port}' --case-file own.json", 1, "1 missing")
+
+
 @example("generated-data", "--filter 'data-*'", '"datasets"')
 def generated_data(shell: Shell, check: Part, cases: Part, case: Part) -> None:
     """The page's file stands for two cases."""

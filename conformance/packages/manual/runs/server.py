@@ -86,6 +86,14 @@ def beside_moto(shell: Shell, moto: Part, serve: Part, export: Part, loop: Part,
     shell.run("python restore_orders.py", 0, "each service is in its place")
 
 
+@example("recovery", "# test_schedule.py", "-q test_schedule.py")
+def backup_plan(shell: Shell, code: Part, test: Part) -> None:
+    """Its clients are the fixture's."""
+    guard.check_python(code.text)
+    shell.pytest("test_schedule.py", shell.text(code))
+    shell.run(test, 0, "1 passed")
+
+
 @example("server", "file:buckets")
 def buckets_in_a_folder(shell: Shell, copy: Part, serve: Part) -> None:
     """The file is the object that the comment names."""
