@@ -127,7 +127,11 @@ pub(super) fn left_out_by_smoke(
     let mut whole = selection.clone();
     whole.smoke = None;
     let is_left_out = |case: &&Case| whole.includes(case) && !selection.includes(case);
-    let outside_count = corpus.cases.iter().filter(is_left_out).count();
+    let unloaded = corpus
+        .unloaded
+        .iter()
+        .filter(|it| whole.passes_filters(&it.id));
+    let outside_count = corpus.cases.iter().filter(is_left_out).count() + unloaded.count();
     let parts = [
         (outside_count, "(errors, settings, real timers, more data)"),
         (

@@ -33,8 +33,8 @@ pub async fn run(
     if selection.ids.is_empty() && selection.level.is_none() {
         cases.retain(|case| recording.case_ids().contains(&case.id));
     }
-    let is_unknown =
-        |id: &&String| !selection.is_by_name() && !corpus.cases.iter().any(|case| case.id == **id);
+    let ids = corpus.ids();
+    let is_unknown = |id: &&String| !selection.is_by_name() && !ids.contains(id.as_str());
     let unknown_case = recording.case_ids().iter().find(is_unknown);
     let unknown_case = unknown_case.map(|id| {
         format!(
@@ -64,7 +64,7 @@ pub async fn run(
             &args.target_version,
             &replay.results,
             &corpus.cases,
-            &corpus.ids(),
+            &ids,
             &replay.prefix,
         )?);
     }

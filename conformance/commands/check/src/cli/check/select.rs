@@ -12,6 +12,7 @@ use crate::corpus::{Corpus, CorpusError, Source};
 use crate::expectations::{OWN, Standing};
 use crate::report::file::ReportFile;
 use crate::run::Verdict;
+use crate::tier::Tier;
 
 impl CheckArgs {
     /// The ids of the cases that fail in the report of `--failed`.
@@ -41,9 +42,15 @@ impl CheckArgs {
         let ids = self.cases.iter().chain(failed_ids).chain(&self.explain);
         let ids = BTreeSet::from_iter(ids.map(String::as_str));
         let names_none = ids.is_empty() && self.filters.is_empty() && self.case_files.is_empty();
+        // With a level or a tier, only its steps tell whether a case counts among those that smoke has left out.
+        let is_plain_smoke = self.is_smoke() && self.level.is_none() && self.tier() != Tier::Data;
         // A resumed run also goes on with the cases in its file.
-        if names_none || self.resume.is_some() {
+        if (names_none && !is_plain_smoke) || self.resume.is_some() {
             return Corpus::load(source);
+        }
+        if names_none {
+            let smoke = SmokeProfile::read(source)?;
+            return Corpus::load_selected(source, &|id| smoke.cases.contains_key(id));
         }
         let corpus = Corpus::load_selected(source, &|id| {
             ids.contains(id) || self.filters.iter().any(|it| filter_matches(it, id))
