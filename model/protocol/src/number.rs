@@ -184,9 +184,11 @@ impl Number {
 
     /// Significant digits: 0 for zero.
     fn digit_count(&self) -> u32 {
-        self.coefficient()
-            .checked_ilog10()
-            .map_or(0, |power| power + 1)
+        let coefficient = self.coefficient();
+        // The logarithm of 128 bits takes long divisions, and most numbers are small.
+        let power = u64::try_from(coefficient)
+            .map_or_else(|_| coefficient.checked_ilog10(), u64::checked_ilog10);
+        power.map_or(0, |power| power + 1)
     }
 
     /// The power of ten of the first digit.

@@ -23,7 +23,15 @@ static VOLATILE: LazyLock<Option<Regex>> = LazyLock::new(|| {
 
 /// A text with `#` for everything that changes from run to run.
 pub fn mask_volatile(text: &str) -> String {
-    let volatile = VOLATILE.as_ref();
+    // Each pattern has a hyphen or ten digits in a row, and the search is slow.
+    let has_long_number = || {
+        text.as_bytes()
+            .split(|it| !it.is_ascii_digit())
+            .any(|it| it.len() >= 10)
+    };
+    let volatile = VOLATILE
+        .as_ref()
+        .filter(|_| text.contains('-') || has_long_number());
     volatile.map_or_else(
         || text.to_owned(),
         |it| it.replace_all(text, "#").into_owned(),

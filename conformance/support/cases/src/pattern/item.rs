@@ -110,7 +110,7 @@ pub(crate) fn unmatched(
 
 /// Whether two attribute values are equal.
 pub fn equal(left: &Value, right: &Value) -> bool {
-    canonical(left) == canonical(right)
+    left == right || canonical(left) == canonical(right)
 }
 
 /// Whether `item` has at least the attributes of `expected`.
@@ -133,6 +133,17 @@ pub(crate) fn canonical_item(item: &Value) -> Canonical {
         ),
         None => Canonical::Other(item.to_string()),
     }
+}
+
+/// [`canonical_item`] of these attributes alone. `None` if there are none, or the item lacks one.
+pub(crate) fn canonical_key(names: &[String], item: &Value) -> Option<Canonical> {
+    let mut key = Vec::with_capacity(names.len());
+    for name in names {
+        key.push((name.clone(), canonical(item.as_object()?.get(name)?)));
+    }
+    key.sort();
+    key.dedup();
+    (!key.is_empty()).then_some(Canonical::Map(key))
 }
 
 fn canonical(value: &Value) -> Canonical {

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::key_of;
 use crate::finding::Got;
-use crate::pattern::item::{Canonical, canonical_item, has};
+use crate::pattern::item::{Canonical, canonical_item, canonical_key, has};
 
 /// The items of a table: those that a Scan has returned, and those that it lacked and a lookup by key has found.
 #[derive(Debug, Default, PartialEq)]
@@ -43,12 +43,16 @@ impl Control {
 
     /// An item without its key attributes is known by all that it has.
     fn identity(&self, item: &Value) -> Canonical {
-        canonical_item(key_of(&self.key_names, item).as_ref().unwrap_or(item))
+        canonical_key(&self.key_names, item).unwrap_or_else(|| canonical_item(item))
     }
 
     /// The entry with the key of this item.
     pub fn entry(&self, item: &Value) -> Option<&Vec<Value>> {
         self.entries.get(&self.identity(item))
+    }
+
+    pub(crate) fn has_key(&self, key: &Canonical) -> bool {
+        self.entries.contains_key(key)
     }
 
     /// Like [`Self::entry`], also for what a case expects by other attributes than the key.

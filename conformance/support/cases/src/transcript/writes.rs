@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::{Items, State, Table, Transcript, elements, key_of, plain_name};
 use crate::finding::RecoveryPath;
-use crate::pattern::item::{Canonical, canonical_item};
+use crate::pattern::item::{Canonical, canonical_item, canonical_key};
 
 pub fn writes_items(operation: &str) -> bool {
     let starts = ["PutItem", "UpdateItem", "DeleteItem", "Execute"];
@@ -44,7 +44,7 @@ pub(super) struct Writes {
     /// For an imported table, what the case expects it to hold before its first write.
     pub imported: Option<Items>,
     pub list: Vec<Write>,
-    /// Parsed on demand, since bulk data rarely needs it.
+    /// Parsed when it is first needed, and kept up to date from then on.
     by_key: OnceLock<ByKey>,
 }
 
@@ -57,12 +57,22 @@ struct ByKey {
 
 impl Table {
     pub(super) fn note_write(&mut self, request: &Request, is_accepted: bool) {
-        self.revise();
-        self.writes.list.push(Write {
+        let write = Write {
             request: request.clone(),
             is_accepted,
             is_misanswered: false,
-        });
+        };
+        if let Some(mut all) = self.writes.by_key.take() {
+            all.add_write(
+                &self.name,
+                &self.key_names(),
+                self.writes.list.len() + 1,
+                &write,
+            );
+            self.writes.by_key = all.into();
+        }
+        self.revision += 1;
+        self.writes.list.push(write);
         if let Some(span) = self.spans.last_mut() {
             (span.write_count, span.readings) = (self.writes.list.len(), Vec::new());
         }
@@ -79,26 +89,8 @@ impl Table {
             for item in self.writes.imported.iter().flat_map(Items::to_vec) {
                 all.add(key_of(&names, &item), 0, Effect::Item(item));
             }
-            let writes = (1..).zip(&self.writes.list);
-            for (number, write) in writes.filter(|(_, it)| it.is_accepted || it.is_misanswered) {
-                let input = serde_json::from_slice(&write.request.body).unwrap_or_default();
-                let input = without_statements(&input).unwrap_or(input);
-                let actions = actions(&write.request.operation, &input);
-                let unless_misanswered = |effect| match write.is_misanswered {
-                    true => Effect::Misanswered,
-                    false => effect,
-                };
-                if actions.is_empty() {
-                    all.add(None, number, unless_misanswered(Effect::Unknown));
-                }
-                for it in actions
-                    .iter()
-                    .filter(|it| plain_name(it.table) == self.name)
-                {
-                    if let Some((key, effect)) = key_of(&names, it.item).zip(it.effect()) {
-                        all.add(Some(key), number, unless_misanswered(effect));
-                    }
-                }
+            for (number, write) in (1..).zip(&self.writes.list) {
+                all.add_write(&self.name, &names, number, write);
             }
             all
         })
@@ -106,6 +98,27 @@ impl Table {
 }
 
 impl ByKey {
+    fn add_write(&mut self, table: &str, names: &[String], number: usize, write: &Write) {
+        if !write.is_accepted && !write.is_misanswered {
+            return;
+        }
+        let input = serde_json::from_slice(&write.request.body).unwrap_or_default();
+        let input = without_statements(&input).unwrap_or(input);
+        let actions = actions(&write.request.operation, &input);
+        let unless_misanswered = |effect| match write.is_misanswered {
+            true => Effect::Misanswered,
+            false => effect,
+        };
+        if actions.is_empty() {
+            self.add(None, number, unless_misanswered(Effect::Unknown));
+        }
+        for it in actions.iter().filter(|it| plain_name(it.table) == table) {
+            if let Some((key, effect)) = key_of(names, it.item).zip(it.effect()) {
+                self.add(Some(key), number, unless_misanswered(effect));
+            }
+        }
+    }
+
     fn add(&mut self, key: Option<Value>, number: usize, effect: Effect) {
         let Some(key) = key else {
             return self.of_any_key.push((number, effect));
@@ -147,8 +160,8 @@ impl Transcript {
     /// The last effect on a key in its own table, and the number of that write.
     fn last_write(&self, state: State, key: &Value) -> Option<&(usize, Effect)> {
         let table = self.table(state)?;
-        let (all, key) = (table.by_key(), key_of(&table.key_names(), key));
-        let own = key.and_then(|it| all.known.get(&canonical_item(&it)));
+        let (all, key) = (table.by_key(), canonical_key(&table.key_names(), key));
+        let own = key.and_then(|it| all.known.get(&it));
         let effects = own
             .into_iter()
             .flat_map(|(_, it)| it)
@@ -198,6 +211,15 @@ impl Transcript {
             return BTreeMap::new();
         };
         let (all, names) = (table.by_key(), table.key_names());
+        // Most tables are no copies, so that the writes to each key say it all.
+        if table.source.is_none() && all.of_any_key.is_empty() {
+            let write_count = self.write_count(state);
+            let present = all.known.iter().filter(|(_, (_, effects))| {
+                let last = effects.iter().rfind(|(number, _)| *number <= write_count);
+                last.is_some_and(|(_, effect)| *effect != Effect::Absent)
+            });
+            return present.map(|(id, it)| (id.clone(), it.0.clone())).collect();
+        }
         let originals = table.source.iter().flat_map(|it| &it.states);
         let mut keys = BTreeMap::from_iter(originals.flat_map(|it| self.keys(*it, listed)));
         keys.extend(all.known.iter().map(|(id, it)| (id.clone(), it.0.clone())));

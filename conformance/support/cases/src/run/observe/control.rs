@@ -347,7 +347,7 @@ impl Session<'_> {
         let transcript = self.controls.transcript.as_ref();
         let transcript = transcript.filter(|_| self.controls.can_read)?;
         let key_names = transcript.table(state)?.key_names();
-        let keys = transcript.keys(state, &|| self.listed_items());
+        let keys = looks_up.then(|| transcript.keys(state, &|| self.listed_items()));
         let was = self.step_aside(caller);
         let scan = match self.scan(table, None).await {
             Ok(items) => Some(Ok(items)),
@@ -355,8 +355,12 @@ impl Session<'_> {
             Err(_) => None,
         };
         let mut control = scan.map(|it| Control::of_scan(key_names, it));
-        if let Some(control) = control.as_mut().filter(|_| looks_up) {
-            let keys = Vec::from_iter(keys.into_values().filter(|it| control.entry(it).is_none()));
+        if let Some((control, keys)) = control.as_mut().zip(keys) {
+            // A key of the source of an import may have other attributes.
+            let lacked = keys
+                .into_iter()
+                .filter(|(id, key)| !control.has_key(id) && control.entry(key).is_none());
+            let keys = Vec::from_iter(lacked.map(|(_, key)| key));
             control.has_gaps = !self.look_up(table, &keys, control).await;
         }
         self.step_back(was);

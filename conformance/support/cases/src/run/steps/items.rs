@@ -139,11 +139,13 @@ impl Session<'_> {
         let mut items = Vec::new();
         let mut cursors = Cursors::default();
         loop {
-            let answer = self.send_read("Scan", &Value::Object(body.clone())).await?;
+            let mut answer = self.send_read("Scan", &Value::Object(body.clone())).await?;
+            let is_ok = answer.is_ok();
             let page = answer
-                .at("/Items")
-                .and_then(Value::as_array)
-                .filter(|_| answer.is_ok());
+                .json
+                .as_mut()
+                .filter(|_| is_ok)
+                .and_then(|it| it.get_mut("Items")?.as_array_mut());
             let Some(page) = page else {
                 return Err(self.fail(vec![Finding::at(
                     "",
@@ -151,7 +153,7 @@ impl Session<'_> {
                     (&answer).into(),
                 )]));
             };
-            items.extend(page.iter().cloned());
+            items.append(page);
             let next = cursors.follow(answer.at("/LastEvaluatedKey"), items.len());
             match next.map_err(|got| self.fail_with("a Scan that ends", &got.to_string()))? {
                 Some(key) => body.insert("ExclusiveStartKey".to_owned(), key),
