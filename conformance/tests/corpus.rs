@@ -35,9 +35,9 @@ fn page(name: &str) -> String {
     std::fs::read_to_string(root().join(name)).unwrap()
 }
 
-fn corpus() -> Corpus {
+fn corpus() -> &'static Corpus {
     static CORPUS: LazyLock<Corpus> = LazyLock::new(|| Corpus::load(&source()).unwrap());
-    CORPUS.clone()
+    &CORPUS
 }
 
 fn format_findings(findings: &[Finding]) -> String {
@@ -55,19 +55,19 @@ fn every_case_can_be_read() {
 
 #[test]
 fn cases_pass_the_lints() {
-    let findings = lint::cases(&corpus());
+    let findings = lint::cases(corpus());
     assert!(findings.is_empty(), "{}", format_findings(&findings));
 }
 
 #[test]
 fn every_testable_requirement_in_a_complete_group_is_covered_or_exempted() {
-    let findings = lint::open_clauses(&corpus());
+    let findings = lint::open_clauses(corpus());
     assert!(findings.is_empty(), "{}", format_findings(&findings));
 }
 
 #[test]
 fn every_recorded_aws_observation_is_cited_by_a_case_or_exempted() {
-    let findings = lint::uncited_records(&corpus());
+    let findings = lint::uncited_records(corpus());
     println!("records without a case:{}", format_findings(&findings));
     assert!(
         findings.is_empty(),
@@ -187,7 +187,7 @@ fn every_check_of_the_aws_evaluation_suite_is_listed_once_with_cases_or_a_reason
 /// AWS. Of moto's recovery tests, only those of exports and imports ran there.
 #[test]
 fn only_tests_of_exports_and_imports_are_cited_from_moto() {
-    for (id, clause) in corpus().clauses {
+    for (id, clause) in corpus().clauses.clone() {
         for source in clause
             .sources
             .iter()
@@ -242,8 +242,7 @@ fn the_strength_of_every_clause_follows_from_its_sources() {
                 .clone()
                 .any(|it| DOCUMENTS.contains(&it.split(' ').next().unwrap()));
             let measured = sources.filter(|_| is("observed-by-others"));
-            let observers: BTreeSet<&str> =
-                measured.flat_map(|it| observers(&corpus, it)).collect();
+            let observers: BTreeSet<&str> = measured.flat_map(|it| observers(corpus, it)).collect();
             let strength = match (is("documented") && has_document, observers.len()) {
                 (true, 0) => Strength::Documented,
                 (true, _) => Strength::DocumentedAndObserved,
@@ -279,7 +278,7 @@ fn a_case_that_needs_a_single_measurement_is_graded_by_it() {
 #[test]
 fn every_cited_document_names_its_page() {
     let api: serde_json::Value = serde_json::from_str(&page("corpus/api/shapes.json")).unwrap();
-    for (id, clause) in corpus().clauses {
+    for (id, clause) in corpus().clauses.clone() {
         for source in &clause.sources {
             let mut words = source.split([' ', ',']);
             let (tag, name) = (words.next().unwrap(), words.next().unwrap_or_default());
@@ -316,7 +315,7 @@ fn corpus_with_case(text: &str) -> Corpus {
     let case = load::parse("group/name", "name.json", text).unwrap();
     Corpus {
         cases: vec![case],
-        ..corpus()
+        ..corpus().part(|_| false)
     }
 }
 
@@ -371,7 +370,7 @@ fn a_case_without_a_clause_is_rejected() {
 /// With a case that no emulator has run, too: its author needs none.
 #[test]
 fn the_documented_emulator_tables_match_the_expectation_files() {
-    let (source, mut corpus) = (source(), corpus());
+    let (source, mut corpus) = (source(), corpus().clone());
     let new = r#"{"title": "t", "clauses": ["WIRE-001"], "steps": [{"call": "ListTables"}]}"#;
     corpus.cases.extend(corpus_with_case(new).cases);
     let names = Expectations::names(&source).unwrap();

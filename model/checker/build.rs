@@ -12,7 +12,7 @@ use serde_json::Value;
 
 const CLAUSES: &str = "../../corpus/clauses";
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed={CLAUSES}");
     let mut strengths = BTreeMap::new();
     for entry in fs::read_dir(CLAUSES)? {

@@ -17,7 +17,7 @@ use file::{ApiFile, ShapeRow};
 
 const MODEL: &str = "../../corpus/api/shapes.json";
 
-fn main() -> Result<(), Box<dyn Error>> {
+pub fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed={MODEL}");
     let model: ApiFile = serde_json::from_str(&fs::read_to_string(MODEL)?)?;
     let mut shapes = model.shapes;

@@ -1,19 +1,16 @@
 //! A finding names the step that went wrong, and its clause.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, LazyLock};
 
 use libtest_mimic::Trial;
 use lookback_conformance::case::Case;
-use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::expectations::standing::Rules;
 use lookback_conformance::report::{Report, RunInfo, TargetReport, causes, terminal};
 
 use crate::mutant::Layer;
 use crate::prelude::*;
 use crate::{runner, trial};
-
-static CORPUS: LazyLock<Corpus> = LazyLock::new(|| Corpus::load(&Source::BuiltIn).unwrap());
 
 /// A model whose Scans lack their first `count` items, in the tables whose names end in `suffix`.
 fn loses_items(count: usize, suffix: &'static str) -> Layer {
@@ -56,7 +53,7 @@ fn loses_index_entries(suffix: &'static str) -> Layer {
 
 /// The clause, the cause and the text of the failure of one case.
 fn finding(layer: &Layer, id: &str) -> (String, String, String) {
-    let corpus = &*CORPUS;
+    let corpus = lookback_conformance::corpus::shared().unwrap();
     let cases: Vec<&Case> = corpus.cases.iter().filter(|it| it.id == id).collect();
     let target = TargetReport {
         name: String::new(),
@@ -197,7 +194,7 @@ fn the_timer_decides_nothing() {
         }
         reply
     }));
-    let corpus = &*CORPUS;
+    let corpus = lookback_conformance::corpus::shared().unwrap();
     for (name, fails) in [
         ("a-minute-after-re-creation", false),
         ("after-expiry", true),

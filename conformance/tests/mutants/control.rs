@@ -433,8 +433,7 @@ fn a_rejection_stands_in_the_live_row_alone(corpus: &Corpus) {
         "data-chain/overlapping-restores",
         "data-chain/story-imported",
     ];
-    let mut part = corpus.clone();
-    part.cases.retain(|it| ids.contains(&it.id.as_str()));
+    let part = corpus.part(|it| ids.contains(&it.id.as_str()));
     for operation in ["UpdateTable", "DeleteItem"] {
         let rejects = mutant("", "").on(operation).rejects("ValidationException");
         let runs = runner::run(&rejects.layer, &Vec::from_iter(&part.cases));

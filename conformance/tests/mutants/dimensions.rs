@@ -175,8 +175,7 @@ pub fn screen(corpus: &Corpus, mutant: &Mutant, ids: &[&str]) -> String {
 
 fn a_cell_names_what_was_not_judged(corpus: &Corpus) {
     let ids = ["data-backup/story-short", "data-backup/story-changes"];
-    let mut part = corpus.clone();
-    part.cases.retain(|it| ids.contains(&it.id.as_str()));
+    let part = corpus.part(|it| ids.contains(&it.id.as_str()));
     let row = |operation| {
         let rejects = mutant("", "").on(operation).rejects("ValidationException");
         let text = screen(&part, &rejects, &ids);
@@ -189,8 +188,7 @@ fn a_cell_names_what_was_not_judged(corpus: &Corpus) {
 
 fn a_later_path_of_a_shared_table_does_not_unsettle_an_earlier_one(corpus: &Corpus) {
     let ids = ["data-backup/story-short", "data-pitr/shared-table-bytes"];
-    let mut part = corpus.clone();
-    part.cases.retain(|it| ids.contains(&it.id.as_str()));
+    let part = corpus.part(|it| ids.contains(&it.id.as_str()));
     let rejects = mutant("", "")
         .on("ListBackups")
         .rejects("TableNotFoundException");

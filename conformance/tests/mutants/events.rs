@@ -401,8 +401,7 @@ fn expired_items_stay_away(corpus: &Corpus) {
 
 fn a_service_without_expiry_is_not_judged(corpus: &Corpus) {
     let ids = ["data-backup/story-short", "data-backup/story-time-to-live"];
-    let mut part = corpus.clone();
-    part.cases.retain(|it| ids.contains(&it.id.as_str()));
+    let part = corpus.part(|it| ids.contains(&it.id.as_str()));
     let text = crate::dimensions::screen(&part, &ignores_time_to_live(), &ids);
     assert!(
         text.contains("right data; not judged: time to live"),

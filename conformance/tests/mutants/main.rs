@@ -66,6 +66,7 @@ mod quick_profile;
 mod recovery;
 mod recovery_content;
 mod recovery_window;
+mod rejections;
 mod report;
 mod restore;
 mod restore_overrides;
@@ -140,14 +141,11 @@ fn main() {
     let arguments = Arguments::from_args();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");
     let source = Source::Folder(folder.clone());
-    let mut corpus = Corpus::load(&source).unwrap();
-    let whole_corpus: &'static Corpus = Box::leak(Box::new(corpus.clone()));
+    let whole_corpus = lookback_conformance::corpus::shared().unwrap();
     let smoke: &'static SmokeProfile = Box::leak(Box::new(SmokeProfile::read(&source).unwrap()));
     // Cases with generated data are slow, and have mutants of their own.
-    let generated_data_cases: Vec<Case> = corpus
-        .cases
-        .extract_if(.., |case| case.has_generated_data())
-        .collect();
+    let generated_data_cases = whole_corpus.part(Case::has_generated_data).cases;
+    let corpus = whole_corpus.part(|case| !case.has_generated_data());
     // Leaked, because the tests need `'static` references.
     let corpus: &'static Corpus = Box::leak(Box::new(corpus));
     let mutants: &'static [Mutant] = mutants().leak();
@@ -160,10 +158,9 @@ fn main() {
     }
     let mut trials = vec![
         trial("the-unmodified-model-fails-no-case", || {
-            assert_no_case_fails(
-                &Layer::Model(model::unmodified()),
-                corpus.cases.iter().collect(),
-            )
+            rejections::assert_messages_stay(|model| {
+                assert_no_case_fails(model, corpus.cases.iter().collect())
+            })
         }),
         // Only the clauses of HTTP mutants need the server; the test above covers the others.
         trial("the-unmodified-server-fails-no-case", || {

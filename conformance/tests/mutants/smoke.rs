@@ -333,8 +333,7 @@ pub fn trials(
                 let cells = text.lines().last().unwrap().split(" | ").skip(2);
                 Vec::from_iter(cells.map(str::to_owned))
             };
-            let mut part = corpus.clone();
-            part.cases.retain(|case| profile.includes(case));
+            let part = corpus.part(|case| profile.includes(case));
             assert_eq!(table(&part), table(corpus));
         })
     });

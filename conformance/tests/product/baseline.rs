@@ -202,7 +202,8 @@ async fn options_that_a_comparison_cannot_honour_are_rejected() {
             "cannot be used with",
         ),
     ] {
-        let CommandOutput { status, err, .. } = check(folder.path(), options).await;
+        let CommandOutput { status, err, .. } =
+            check(folder.path(), options + " --filter consistency/").await;
         assert!(status == Some(2) && err.contains(advice), "{err}");
     }
 }

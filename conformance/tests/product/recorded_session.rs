@@ -37,7 +37,7 @@ fn cases_citing_session(corpus: &Corpus) -> Vec<&Case> {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_record_has_a_case_that_passes_with_the_recorded_durations() {
     let corpus = corpus();
-    let cases = cases_citing_session(&corpus);
+    let cases = cases_citing_session(corpus);
     let mut passes: BTreeMap<String, usize> = (1..=20).map(|n| (format!("S{n}"), 0)).collect();
     for (case, run) in cases.iter().zip(run(Choices::typical(), &cases).await) {
         assert_eq!(case.id, run.id);

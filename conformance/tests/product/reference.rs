@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_conformance::case::Case;
-use lookback_conformance::corpus::{Corpus, Source};
+use lookback_conformance::corpus::Corpus;
 use lookback_conformance::run::{CaseRun, Options, Verdict, run_many};
 use lookback_conformance::target::http::HttpClient;
 use lookback_conformance::target::{Identities, Request, Target, reference};
@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use crate::program::lookback;
 
 /// Loads the test cases and clauses.
-pub fn corpus() -> Corpus {
-    Corpus::load(&Source::BuiltIn).unwrap()
+pub fn corpus() -> &'static Corpus {
+    lookback_conformance::corpus::shared().unwrap()
 }
 
 /// Runs cases on a new reference server, and asserts that they leave no resources behind.

@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex};
 use async_trait::async_trait;
 use lookback_checker::{Contract, history, judge};
 use lookback_conformance::case::Case;
-use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::run::{Options, Verdict, run_case};
 use lookback_conformance::target::model::Model;
 use lookback_conformance::target::{Caller, RawAnswer, Request, Target, Unreachable};
@@ -177,10 +176,10 @@ fn accusations(exchanges: &[Exchange], mutation: Option<&Mutation>) -> Vec<Strin
 
 /// Tries one in `step` of the mutations that the responses of the `is_recorded` cases allow.
 async fn assert_noticed(is_recorded: fn(&Case) -> bool, step: u32) {
-    let mut cases = Corpus::load(&Source::BuiltIn).unwrap().cases;
-    cases.retain(|case| {
-        GROUPS.iter().any(|it| case.id.starts_with(it)) && !case.has_generated_data()
-    });
+    let mut cases = lookback_conformance::corpus::shared()
+        .unwrap()
+        .part(|case| GROUPS.iter().any(|it| case.id.starts_with(it)) && !case.has_generated_data())
+        .cases;
     // The broadest cases notice most, so they are tried first.
     cases.sort_by_key(|case| std::cmp::Reverse((is_recorded(case), case.clauses.len())));
     let (mut recordings, mut faults) = (Vec::new(), Vec::new());
@@ -264,7 +263,7 @@ async fn every_wrong_member_is_noticed() {
 /// A wrong echo must not hide whether the rest of the service works.
 #[tokio::test]
 async fn a_wrong_member_fails_only_the_cases_that_cite_its_clause() {
-    let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+    let corpus = lookback_conformance::corpus::shared().unwrap();
     let mutation = Mutation {
         operation: "RestoreTableFromBackup".to_owned(),
         path: "/TableDescription/KeySchema/KeyType".to_owned(),

@@ -6,7 +6,6 @@ use std::sync::{Arc, OnceLock};
 use async_trait::async_trait;
 use lookback_conformance::case::Case;
 use lookback_conformance::cli::args::CheckArgs;
-use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::explore::recovery::{self, Explorer, Summary};
 use lookback_conformance::run::{CaseRun, Options, Verdict, run_case};
 use lookback_conformance::server::clock::ClockKind;
@@ -75,7 +74,7 @@ impl Hooks for Pending {
 
 #[tokio::test]
 async fn slow_work_passes_and_endless_work_never_does() {
-    let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+    let corpus = lookback_conformance::corpus::shared().unwrap();
     for (id, pointer, status) in [
         (
             "data-export/story-short",
@@ -128,7 +127,7 @@ async fn slow_work_passes_and_endless_work_never_does() {
 }
 
 async fn assert_none_fails(is_chosen: impl Fn(&Case) -> bool) {
-    let (corpus, mut problems) = (Corpus::load(&Source::BuiltIn).unwrap(), Vec::new());
+    let (corpus, mut problems) = (lookback_conformance::corpus::shared().unwrap(), Vec::new());
     let cases = Vec::from_iter(corpus.cases.iter().filter(|it| is_chosen(it)));
     assert!(!cases.is_empty());
     for case in cases {

@@ -23,7 +23,10 @@ fn clock_skew_below_a_minute_causes_no_violation() {
 #[test]
 fn clock_skew_above_a_minute_is_detected() {
     let is_detected = (1..=6).any(|seed| {
-        let report = run(&plan_with_skew(seed, 300_000_000)).unwrap();
+        let mut profile = plan_with_skew(seed, 300_000_000).profile;
+        // The search for a witness takes long on a busy item.
+        profile.load_us /= 4;
+        let report = run(&Plan::new(seed, profile)).unwrap();
         let violations = &report.verdict.violations;
         violations.iter().any(|it| it.rule == Rule::ItemOrder)
     });

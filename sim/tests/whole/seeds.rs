@@ -34,10 +34,11 @@ fn count_faults(reports: &[Report]) -> usize {
     reports.iter().map(|report| report.plan.faults.len()).sum()
 }
 
+/// `.ci/run` runs 200 of them.
 #[test]
-fn twenty_quick_seeds_with_crashes_pass() {
-    let reports = assert_pass(1..=20, Profile::quick);
-    assert!(count_backups_restores_and_exports(&reports) >= 100 && count_faults(&reports) >= 50);
+fn quick_seeds_with_crashes_pass() {
+    let reports = assert_pass(1..=6, Profile::quick);
+    assert!(count_backups_restores_and_exports(&reports) >= 30 && count_faults(&reports) >= 15);
 }
 
 /// Swarm testing: each seed enables a different subset of the kinds of fault.

@@ -132,9 +132,9 @@ mod tests {
     #[test]
     fn each_path_begins_with_its_items_and_has_readable_samples() {
         let (source, mut sample_count) = (Source::BuiltIn, 0);
-        let corpus = Corpus::load(&source).unwrap();
+        let corpus = crate::corpus::shared().unwrap();
         for path in RecoveryPath::ALL {
-            let text = of_path(&source, &corpus, path).unwrap();
+            let text = of_path(&source, corpus, path).unwrap();
             let first_part = text.split(", part 2: ").next().unwrap();
             let guarantee = format!("\n{}: ", path.guarantee_clause());
             assert!(first_part.contains(&guarantee), "{path:?}");
@@ -159,8 +159,8 @@ mod tests {
 
     #[test]
     fn a_clause_is_shown_with_its_cases_and_sources() {
-        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
-        insta::assert_snapshot!(of_clause(&corpus, "export-format-004").unwrap());
-        assert_eq!(of_clause(&corpus, "export-format/ion-lines"), None);
+        let corpus = crate::corpus::shared().unwrap();
+        insta::assert_snapshot!(of_clause(corpus, "export-format-004").unwrap());
+        assert_eq!(of_clause(corpus, "export-format/ion-lines"), None);
     }
 }

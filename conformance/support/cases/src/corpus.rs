@@ -12,6 +12,7 @@ pub mod record;
 pub mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use lookback_command::counted;
 use serde::Deserialize;
@@ -133,6 +134,24 @@ impl Corpus {
         Ok(corpus)
     }
 
+    /// A corpus with the same evidence, and only some of the cases.
+    #[doc(hidden)]
+    pub fn part(&self, is_kept: impl Fn(&Case) -> bool) -> Self {
+        Self {
+            cases: self
+                .cases
+                .iter()
+                .filter(|it| is_kept(it))
+                .cloned()
+                .collect(),
+            clauses: self.clauses.clone(),
+            records: self.records.clone(),
+            conflicts: self.conflicts.clone(),
+            complete: self.complete.clone(),
+            unloaded: Vec::new(),
+        }
+    }
+
     /// The ids of all cases, loaded or not.
     #[doc(hidden)]
     pub fn ids(&self) -> BTreeSet<&str> {
@@ -206,4 +225,12 @@ fn parse_json<T: DeserializeOwned>(path: &str, text: &str) -> Result<T, CorpusEr
         path: format!("corpus/{path}"),
         reason: error.to_string(),
     })
+}
+
+/// The built-in corpus, loaded once for all tests of a program.
+#[doc(hidden)]
+pub fn shared() -> Result<&'static Corpus, &'static CorpusError> {
+    static CORPUS: LazyLock<Result<Corpus, CorpusError>> =
+        LazyLock::new(|| Corpus::load(&Source::BuiltIn));
+    CORPUS.as_ref()
 }

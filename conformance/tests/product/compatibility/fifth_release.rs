@@ -3,7 +3,6 @@
 
 use std::path::PathBuf;
 
-use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::expectations::standing::Rules;
 use lookback_conformance::expectations::{Expectations, Policy, Standing};
 use lookback_conformance::run::CaseResult;
@@ -54,7 +53,7 @@ async fn a_drill_is_resumed() {
 #[ignore = "needs the emulators' reports of .ci/run, in the folder LOOKBACK_REPORTS"]
 fn unchanged_emulators_are_green_with_their_released_expectations() {
     let reports = PathBuf::from(std::env::var("LOOKBACK_REPORTS").unwrap());
-    let (corpus, mut red) = (Corpus::load(&Source::BuiltIn).unwrap(), Vec::new());
+    let (corpus, mut red) = (lookback_conformance::corpus::shared().unwrap(), Vec::new());
     let files =
         ["0be33f6e", "e48774f5"].map(|it| ["moto", "ministack", "roto"].map(|name| (it, name)));
     for (release, name) in files.concat() {
@@ -66,7 +65,7 @@ fn unchanged_emulators_are_green_with_their_released_expectations() {
             wants_everything: true,
             strict: false,
         };
-        let policy = Policy::new(&corpus, &rules, Tier::Wording);
+        let policy = Policy::new(corpus, &rules, Tier::Wording);
         let report = ReportFile::read(&reports.join(format!("{name}.json")))
             .unwrap()
             .judged();

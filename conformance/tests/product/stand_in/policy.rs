@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use lookback_conformance::case::Step;
-use lookback_conformance::corpus::{Corpus, Source};
 use serde_json::Value;
 
 use crate::stand_in::gateway::ACCOUNT;
@@ -189,7 +188,7 @@ fn the_policy_allows_exactly_the_dynamodb_actions_that_the_test_cases_use() {
             _ => Vec::new(),
         }
     }
-    let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+    let corpus = lookback_conformance::corpus::shared().unwrap();
     let used: BTreeSet<String> = corpus
         .cases
         .iter()

@@ -10,7 +10,6 @@ use futures::StreamExt;
 use lookback_client::clock::{self, MovableClock};
 use lookback_client::{Need, RateLimitedTarget, Target, Unreachable};
 use lookback_conformance::cli::args::CheckArgs;
-use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::run::{Options, Shared, Verdict, run_many};
 use lookback_reference::{Choices, Settings, Throttling};
 use lookback_runner::recording::{Recorder, Recording};
@@ -239,7 +238,7 @@ impl Hooks for FastForward {
 #[ignore = "takes minutes; .ci/run full runs it"]
 async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
     let (corpus, mut args) = (
-        Corpus::load(&Source::BuiltIn).unwrap(),
+        lookback_conformance::corpus::shared().unwrap(),
         CheckArgs::default(),
     );
     args.aws.aws = true;

@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 use async_trait::async_trait;
 use lookback_conformance::case::Case;
 use lookback_conformance::case::paths::is_data_case_id;
-use lookback_conformance::corpus::{Corpus, Source};
+use lookback_conformance::corpus::Corpus;
 use lookback_conformance::expectations::standing::Rules;
 use lookback_conformance::expectations::{Expectations, Policy};
 use lookback_conformance::report::{Report, RunInfo, TargetReport};
@@ -22,11 +22,9 @@ pub const GENERATED_DATA_CASE: &str = "data-backup/restores-numbers";
 
 /// The built-in test suite, with only one of the slow `data-*` cases.
 pub static CORPUS: LazyLock<Corpus> = LazyLock::new(|| {
-    let mut corpus = Corpus::load(&Source::BuiltIn).unwrap();
-    corpus
-        .cases
-        .retain(|case| !is_data_case_id(&case.id) || case.id == GENERATED_DATA_CASE);
-    corpus
+    lookback_conformance::corpus::shared()
+        .unwrap()
+        .part(|case| !is_data_case_id(&case.id) || case.id == GENERATED_DATA_CASE)
 });
 
 /// Takes an operation's name and changes the JSON body of its response. A body that gets a `__type` member becomes an error.

@@ -27,7 +27,8 @@ pub fn assert_model_passes(file: &Path) {
         ))
         .unwrap();
     assert_eq!(run.verdict, Verdict::Pass, "{run:?}");
-    let mut corpus = Corpus::load(&Source::Folder(root.join("corpus"))).unwrap();
+    let mut corpus =
+        Corpus::load_selected(&Source::Folder(root.join("corpus")), &|_| false).unwrap();
     corpus.cases = vec![case];
     let problems = Vec::from_iter(lint::cases(&corpus).into_iter().map(|it| it.text));
     assert!(problems.is_empty(), "{problems:?}");

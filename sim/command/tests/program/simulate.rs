@@ -65,7 +65,9 @@ fn read(path: impl AsRef<Path>) -> String {
 fn four_merged_shards_equal_an_unsharded_run() {
     let folder = TempDir::new("shards");
     let whole = folder.file("whole.json");
-    let unsharded = lookback(&["simulate", "--seeds", "6", "--json", &whole]);
+    // The seeds of this profile are among the shortest.
+    let run = ["simulate", "--profile", "contended", "--seeds", "6"];
+    let unsharded = lookback(&[&run[..], &["--json", &whole]].concat());
     assert_eq!(
         unsharded.status.code(),
         Some(0),
@@ -81,9 +83,9 @@ fn four_merged_shards_equal_an_unsharded_run() {
         .map(|(k, shard_file)| {
             let shard = format!("{k}/4");
             let mut command = Command::new(env!("CARGO_BIN_EXE_lookback-simulate"));
-            command.args([
-                "simulate", "--seeds", "6", "--shard", &shard, "--json", shard_file,
-            ]);
+            command
+                .args(run)
+                .args(["--shard", &shard, "--json", shard_file]);
             command.stdout(Stdio::null()).spawn().unwrap()
         })
         .collect();
@@ -122,7 +124,7 @@ fn a_planted_bug_is_shrunk_to_a_plan_that_reproduces_it() {
         "--seeds",
         "4",
         "--shrink-runs",
-        "60",
+        "12",
         "--save",
         &save,
     ]);

@@ -129,11 +129,10 @@ fn run_on_fresh_servers(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::corpus::{Corpus, Source};
 
     #[test]
     fn bulk_cases_share_one_thread_and_the_others_balance_the_load() {
-        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let corpus = crate::corpus::shared().unwrap();
         let mut cases: Vec<&Case> = corpus.cases.iter().collect();
         let [first, second] = divide(&cases);
         assert_eq!(first.len() + second.len(), cases.len());

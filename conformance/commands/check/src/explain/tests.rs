@@ -255,7 +255,9 @@ fn a_printed_script_has_the_bytes_of_its_case() {
 
 #[test]
 fn a_verbose_script_saves_the_generated_objects_of_an_import() {
-    let mut corpus = crate::corpus::Corpus::load(&crate::corpus::Source::BuiltIn).unwrap();
+    let mut corpus = crate::corpus::shared()
+        .unwrap()
+        .part(|it| it.id == "data-import/ion-numbers");
     let script =
         super::script_by_name(&mut corpus, "data-import/ion-numbers", &[], None, true).unwrap();
     let script =

@@ -92,7 +92,7 @@ fn reported(corpus: &Corpus, part: &str) -> String {
 
 #[test]
 fn a_selection_is_reported_as_if_every_case_were_loaded() {
-    let whole = Corpus::load(&Source::BuiltIn).unwrap();
+    let whole = crate::corpus::shared().unwrap();
     for part in [
         CASE,
         "survival/",
@@ -103,7 +103,7 @@ fn a_selection_is_reported_as_if_every_case_were_loaded() {
         let partial = Corpus::load_selected(&Source::BuiltIn, &|id| id.contains(part)).unwrap();
         assert!(partial.cases.len() < partial.unloaded.len(), "{part}");
         assert_eq!(partial.ids(), whole.ids(), "{part}");
-        assert_eq!(reported(&partial, part), reported(&whole, part), "{part}");
+        assert_eq!(reported(&partial, part), reported(whole, part), "{part}");
     }
 }
 

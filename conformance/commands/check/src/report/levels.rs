@@ -366,8 +366,7 @@ mod tests {
 
     #[test]
     fn no_level_needs_a_key_management_service() {
-        let source = crate::corpus::Source::find(None).unwrap();
-        let corpus = Corpus::load(&source).unwrap();
+        let corpus = crate::corpus::shared().unwrap();
         for id in [
             "export-full/kms-key-that-is-missing",
             "export-full/kms-without-a-key",

@@ -188,13 +188,12 @@ fn clause_of_preparing_write(case: &Case, finding: &Finding) -> Option<&'static 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::corpus::Source;
 
     #[test]
     fn wrong_items_are_strong_evidence_even_if_the_case_cites_an_unknown_clause() {
         let text = r#"{"title": "t", "clauses": ["OURS-1"], "steps": [{"call": "ListTables"}]}"#;
         let case = crate::case::load::parse("own/a", "a.json", text).unwrap();
-        let case_evidence = CaseEvidence::of(&Corpus::load(&Source::BuiltIn).unwrap(), &case);
+        let case_evidence = CaseEvidence::of(crate::corpus::shared().unwrap(), &case);
         assert_eq!(
             case_evidence
                 .stronger_clause(&Entry::read(
@@ -208,7 +207,7 @@ mod tests {
 
     #[test]
     fn an_unjudged_comparison_is_reported_under_the_clause_of_its_own_path() {
-        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let corpus = crate::corpus::shared().unwrap();
         let mut cases = corpus.cases.iter();
         let case = cases
             .find(|it| it.id == "data-pitr/shared-table-many")
@@ -222,16 +221,16 @@ mod tests {
         };
         let findings = crate::blame::tests::compared("a1", "").findings(&[Blamed::Unjudged]);
         let findings = Findings(findings).in_step(&step);
-        let clause = CaseEvidence::of(&corpus, case).clause_of_failed_step(case, &findings);
+        let clause = CaseEvidence::of(corpus, case).clause_of_failed_step(case, &findings);
         assert_eq!(clause, Some("SYSTEM-BACKUP-007"));
     }
 
     #[test]
     fn a_broken_relation_is_no_stronger_than_its_clause() {
-        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let corpus = crate::corpus::shared().unwrap();
         let mut cases = corpus.cases.iter();
         let case = cases.find(|it| it.id == "import/imports-are-listed");
-        let evidence = CaseEvidence::of(&corpus, case.unwrap());
+        let evidence = CaseEvidence::of(corpus, case.unwrap());
         let strength_at = |step: &str| {
             let difference = serde_json::json!({"at": "/ImportSummaryList/0/TableArn", "expected": "a value (IMPORT-043)", "got": "nothing"});
             let failure = serde_json::json!({"step": step, "differences": [difference]});

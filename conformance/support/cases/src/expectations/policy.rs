@@ -203,7 +203,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::corpus::Source;
     use crate::expectations::Expected;
 
     const ID: &str = "restore/all-items";
@@ -231,13 +230,13 @@ mod tests {
 
     #[test]
     fn server_errors_are_rerun_but_new_wrong_items_are_not() {
-        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let corpus = crate::corpus::shared().unwrap();
         let (server_error, data_loss) = (failed_run(None), failed_run(Some("no items")));
         for file in [None, Some(Expectations::default())] {
-            assert!(is_rerun(&corpus, file.clone(), &server_error));
-            assert!(!is_rerun(&corpus, file.clone(), &data_loss));
+            assert!(is_rerun(corpus, file.clone(), &server_error));
+            assert!(!is_rerun(corpus, file.clone(), &data_loss));
             let failed_scan = failed_run(Some("HTTP 500 InternalServerError: later"));
-            assert!(is_rerun(&corpus, file, &failed_scan));
+            assert!(is_rerun(corpus, file, &failed_scan));
         }
         // The file lists the wrong items, but not the server error.
         let mut known_failure = data_loss.failure.clone().unwrap();
@@ -248,8 +247,8 @@ mod tests {
         };
         let mut file = Expectations::default();
         file.list(ID, expected, Some(&known_failure));
-        assert!(is_rerun(&corpus, Some(file.clone()), &data_loss));
+        assert!(is_rerun(corpus, Some(file.clone()), &data_loss));
         let other_loss = failed_run(Some("the item b"));
-        assert!(!is_rerun(&corpus, Some(file), &other_loss));
+        assert!(!is_rerun(corpus, Some(file), &other_loss));
     }
 }

@@ -213,12 +213,11 @@ pub(super) fn against_path(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::corpus::Source;
     use crate::finding::{Finding, Got, Place, Wanted};
 
     #[test]
     fn a_restore_that_crashes_the_service_shows_no_right_data() {
-        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let corpus = crate::corpus::shared().unwrap();
         let case = corpus
             .cases
             .iter()
@@ -236,7 +235,7 @@ mod tests {
         let findings = Findings(vec![crash]).in_step(&step);
         let ending = Ending::of_run(Verdict::Fail, "", Some(&findings));
         let shows = of_path(
-            &corpus,
+            corpus,
             case.unwrap(),
             Some(RecoveryPath::PointInTime),
             &ending,

@@ -10,11 +10,11 @@ use std::sync::{Arc, LazyLock};
 use lookback_reference::{Settings, Throttling};
 
 use super::*;
-use crate::corpus::{Corpus, Source};
+use crate::corpus::Corpus;
 use crate::run::{Answer, Shared, UnsupportedCapabilities, run_many};
 use crate::target::model::Model;
 
-static CORPUS: LazyLock<Corpus> = LazyLock::new(|| Corpus::load(&Source::BuiltIn).unwrap());
+static CORPUS: LazyLock<&Corpus> = LazyLock::new(|| crate::corpus::shared().unwrap());
 
 /// What the simulated network does with a request.
 enum Delivery {

@@ -67,11 +67,10 @@ mod tests {
     use futures::FutureExt as _;
 
     use super::*;
-    use crate::corpus::{Corpus, Source};
 
     #[test]
     fn a_case_is_left_out_only_once_its_replacement_has_found_every_item_right() {
-        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let corpus = crate::corpus::shared().unwrap();
         let cases @ [replacing, replaced] =
             ["data-export/shared-table-many", "data-export/ion-many"]
                 .map(|id| corpus.cases.iter().find(|it| it.id == id).unwrap());

@@ -118,7 +118,6 @@ mod tests {
     use futures::FutureExt as _;
 
     use super::*;
-    use crate::corpus::{Corpus, Source};
     use crate::run::Verdict;
 
     struct ByName;
@@ -137,7 +136,7 @@ mod tests {
 
     #[test]
     fn a_case_waits_for_earlier_rounds_and_is_left_out_only_after_final_wrong_data() {
-        let corpus = Corpus::load(&Source::BuiltIn).unwrap();
+        let corpus = crate::corpus::shared().unwrap();
         let cases @ [listed, other_listed, generated, bulk, other_path] = [
             "backup-create/later-writes-do-not-change-it",
             "backup-create/second-backup-is-full-again",
