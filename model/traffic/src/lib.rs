@@ -24,6 +24,8 @@ pub mod expressions;
 mod item;
 mod key_values;
 mod keys;
+#[doc(hidden)]
+pub mod machine;
 mod mix;
 mod op;
 mod page;

@@ -20,20 +20,18 @@ mod shrink;
 pub mod situation;
 mod state;
 mod step;
-mod timeline;
+pub(crate) mod timeline;
 
 pub use generate::Programs;
 #[doc(hidden)]
-pub use generate::pairs_from;
-#[doc(hidden)]
 pub use script::RECOVERY_CLAUSES;
+pub(crate) use script::{NOT_READY_ERRORS, merged, with_retries};
 pub use script::{Origin, Script};
 pub use shrink::RecoveryValueTree;
 #[doc(hidden)]
 pub use step::JOB_OPERATIONS;
 pub use step::{Burst, Change, Feature, Format, Id, NewTable, Overrides, Place, Scope, Step};
 
-use situation::Path;
 use state::State;
 
 /// Steps in sequence. Each one ends before the next begins, and uses only what earlier steps created.
@@ -70,14 +68,6 @@ impl Program {
             is_kept
         };
         Self::new(self.steps.iter().filter(is_offered).cloned())
-    }
-
-    /// The program without the steps that take items through some paths, and without those that depend on them.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn without_paths(&self, is_left_out: impl Fn(Path) -> bool) -> Self {
-        let is_kept = |step: &&Step| !step.parts().iter().filter_map(Step::path).any(&is_left_out);
-        Self::new(self.steps.iter().filter(is_kept).cloned())
     }
 
     /// The program up to and including the step at `last`.

@@ -41,6 +41,18 @@ impl SeededRng {
         }
     }
 
+    pub fn choose<T: Clone>(&mut self, list: &[T]) -> Option<T> {
+        list.get(self.below(list.len() as u64) as usize).cloned()
+    }
+
+    /// Up to `count` of the elements, in random order.
+    pub fn sample<T>(&mut self, mut list: Vec<T>, count: usize) -> Vec<T> {
+        let draws = 0..count.min(list.len());
+        draws
+            .map(|_| list.swap_remove(self.below(list.len() as u64) as usize))
+            .collect()
+    }
+
     /// An index, chosen in proportion to its weight. `None` if all weights are 0.
     pub fn weighted(&mut self, weights: impl Iterator<Item = u64> + Clone) -> Option<usize> {
         let mut drawn = self.below(weights.clone().sum());

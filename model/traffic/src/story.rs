@@ -1,6 +1,9 @@
 //! Stories: small tables in which every key stands for one combination of how it was written, when, and what it holds
 //! (corpus/situations.md). One restore then proves hundreds of facts, and the wrong keys say what the defect is.
 //!
+//! These stories are released, and expectations identify their steps by position. A new one is a list of the operations of
+//! [`crate::machine`], so that random programs have them too.
+//!
 //! - `keys` and `hard_keys` generate the combinations, and `writes` and `statements` their requests;
 //! - `teller` and `recoveries` turn a plot into the steps of a case, and keep track of what each table holds;
 //! - `plots` and `imports` are the first stories of each path;
@@ -35,10 +38,15 @@ use std::sync::LazyLock;
 
 use serde_json::{Map, Value};
 
+use crate::machine::stories;
 use crossing::Path;
 pub use explain::{Explanation, WrongKeys, explain};
+pub(crate) use imports::csv_row;
+pub(crate) use statements::statement;
 pub use statements::without_statements;
+pub(crate) use teller::BUCKET;
 use teller::Teller;
+pub(crate) use writes::{EXPIRES, batch_checks};
 
 /// Writes an item in DynamoDB JSON as a line of Ion, without its line feed. This crate does not know that format.
 pub type IonLine = fn(&Value) -> String;
@@ -105,12 +113,16 @@ const OF_ONE_PATH: [Named<IonLine>; 23] = [
 ];
 
 /// The name of every story.
-pub fn names() -> impl Iterator<Item = &'static str> {
-    STORIES.iter().map(|(name, _)| name.as_str())
+pub fn names() -> impl Iterator<Item = String> {
+    let released = STORIES.iter().map(|(name, _)| name.clone());
+    released.chain(stories::all().map(|(name, _)| name))
 }
 
-/// The members `tables`, `buckets`, `needs`, `meanwhile` and `steps` of the case that tells a story. `None` if there is no such story.
+/// The fields of a story's case, without those that describe it. `None` if there is no such story.
 pub fn case_members(name: &str, ion_line: IonLine) -> Option<Map<String, Value>> {
+    if let Some((_, script)) = stories::all().find(|(known, _)| known == name) {
+        return Some(script(ion_line).fields());
+    }
     let (_, plot) = STORIES.iter().find(|(known, _)| known == name)?;
     Some(plot(ion_line).into_case_members())
 }

@@ -3,19 +3,17 @@
 //! Each program runs as a test case that asserts only guaranteed behaviour, so a failing one can be saved unchanged. A failure
 //! counts only if the reference model passes the same case.
 //!
-//! Tables are read after each round of writes, so that an item which is already wrong there is blamed on the live table. Once a
-//! recovery has returned wrong items of its own, later differences of the program are not reported, since they may be mere
-//! consequences. With expectations they are, so that a known loss does not hide a new one.
+//! Once a recovery has returned wrong items of its own, a later difference of the program may be a mere consequence. It is reported
+//! only if a path is blamed for it. With expectations all are, so that a known loss does not hide a new one.
 
 mod campaign;
 mod execute;
-mod itinerary;
 mod paths;
 mod polish;
 mod regressions;
+mod schedule;
 mod shrink;
 mod summary;
-mod tour;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
@@ -60,7 +58,7 @@ pub struct Settings {
     pub gate: Gate,
     /// State that all cases share: the capabilities declared missing, and the interrupt flag.
     pub shared: Arc<Shared>,
-    /// Whether the first responses guide the later programs. Expectations need the same programs whatever the responses.
+    /// Whether programs may come from the state machine. Expectations need the programs that their seed has always had.
     #[doc(hidden)]
     pub is_guided: bool,
     /// No program goes on after this time (`--minutes`), unless it is one of the first.

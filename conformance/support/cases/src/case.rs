@@ -39,6 +39,8 @@ use serde::Deserialize;
 pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
 pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
+#[doc(hidden)]
+pub use stories::ion_line;
 pub use table::TableSpec;
 
 /// A test of one behaviour: a title, the clauses that it checks, and the steps.

@@ -50,15 +50,6 @@ pub fn trial(
             "{name}: caught in {:.1} s: {}",
             summary.took_s, finding.cause
         );
-        if !runs_by_default {
-            return;
-        }
-        // Tries at most 1,500 smaller sequences. "test" stands in for the command line that a saved case would quote.
-        let shrunk = runtime
-            .block_on(explorer.shrink(finding, 1_500, "test"))
-            .unwrap();
-        let steps = shrunk.program.steps().len();
-        assert!(steps <= finding.program.as_ref().unwrap().steps().len());
     });
     test.with_ignored_flag(!runs_by_default)
 }

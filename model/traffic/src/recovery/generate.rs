@@ -13,7 +13,7 @@ use super::situation::{Pair, Path, Situation};
 use super::state::{State, Table};
 use super::timeline::*;
 use super::{Id, NewTable, Overrides, Program, RecoveryValueTree, Step};
-use crate::dataset::{Activity, Dataset, Kind};
+use crate::dataset::{Dataset, Kind};
 use crate::rng::SeededRng;
 use activities::ACTIVITIES;
 use crossing::Data;
@@ -114,59 +114,6 @@ impl Programs {
         generator.finish()
     }
 
-    /// The shortest program that shows whether a path works at all: plain items, which are changed after their capture.
-    #[doc(hidden)]
-    pub fn draw_plain(&self, seed: u64, path: Path) -> Program {
-        let mut generator = Generator::new(SeededRng::new(seed, path as u64), self.wait_s_max);
-        let data = Dataset::new(Kind::Mixed, generator.rng.below(1_000_000)).with_count(3);
-        generator.take(path, data, Data::Plain);
-        generator.finish()
-    }
-
-    /// A short program that takes one kind of edge cases through a path.
-    #[doc(hidden)]
-    pub fn draw_data(&self, seed: u64, number: u64, kind: Kind, path: Path) -> Program {
-        let mut generator = Generator {
-            dataset_kind: kind,
-            ..Generator::new(SeededRng::new(seed, number), self.wait_s_max)
-        };
-        let data = generator.dataset();
-        match path {
-            Path::Import => generator.import_and_restore(data),
-            _ => generator.take(path, data, Data::Random),
-        };
-        generator.finish()
-    }
-
-    /// A short program that takes a round of writes in one of [`Activity::NOTATIONS`] through a path.
-    #[doc(hidden)]
-    pub fn draw_notation(&self, seed: u64, number: u64, notation: Activity, path: Path) -> Program {
-        let mut generator = Generator::new(SeededRng::new(seed, number), self.wait_s_max);
-        // Its keys are numbers.
-        let data = Dataset::new(Kind::History, generator.rng.below(1_000_000));
-        generator.take_rewritten(path, data, notation);
-        generator.finish()
-    }
-
-    /// A short program that restores a backup after this change of its table.
-    #[doc(hidden)]
-    pub fn draw_later_change(&self, seed: u64, number: u64, change: super::Change) -> Program {
-        let mut generator = Generator::new(SeededRng::new(seed, number), self.wait_s_max);
-        generator.take_before_change(Path::Backup, change);
-        generator.finish()
-    }
-
-    /// A program that consists of one pair. It is empty if that would wait too long.
-    #[doc(hidden)]
-    pub fn draw_pair(&self, seed: u64, number: u64, pair: Pair) -> Program {
-        let mut generator = Generator {
-            has_single_pair: true,
-            ..Generator::new(SeededRng::new(seed, number), self.wait_s_max)
-        };
-        generator.cross(pair, self.data_of_crossings());
-        generator.finish()
-    }
-
     fn data_of_crossings(&self) -> Data {
         match self.has_small_data {
             true => Data::Small,
@@ -176,7 +123,7 @@ impl Programs {
 }
 
 /// Each pair once, from this position in their fixed order on.
-pub fn pairs_from(first: u64) -> impl Iterator<Item = Pair> {
+fn pairs_from(first: u64) -> impl Iterator<Item = Pair> {
     let count = Pair::all().count() as u64;
     (0..count).filter_map(move |it| {
         Pair::all().nth(((first % count + it) * PAIR_STRIDE % count) as usize)
@@ -219,8 +166,6 @@ struct Generator {
     full_wait_per_mille: u32,
     wait_s_max: u64,
     has_every_state: bool,
-    /// Whether the program consists of one pair. Unlike other programs, these are in no released expectations or cases.
-    has_single_pair: bool,
 }
 
 impl Generator {
@@ -234,7 +179,6 @@ impl Generator {
             full_wait_per_mille: 1_000,
             wait_s_max,
             has_every_state: true,
-            has_single_pair: false,
         }
     }
 

@@ -3,12 +3,14 @@
 //! A *version* is a table's items after one round of writes.
 
 mod backups;
+mod case_file;
 mod files;
 mod overlap;
 mod tables;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+pub(crate) use backups::NOT_READY_ERRORS;
 use serde_json::{Value, json};
 
 use super::situation::{Pair, Path, Situation};
@@ -23,9 +25,13 @@ pub struct Script {
     steps: Vec<Value>,
     origins: Vec<Origin>,
     /// Whether the case needs an S3 bucket, for exports or imports.
-    has_bucket: bool,
+    pub(crate) has_bucket: bool,
     /// The other regions and accounts that the case needs.
-    needs: BTreeSet<&'static str>,
+    pub(crate) needs: BTreeSet<&'static str>,
+    /// See [`DETOURS`](crate::machine::DETOURS).
+    pub(crate) takes_detours: bool,
+    /// For each kind of overlap and the position of a call, how many of the next steps overlap with it.
+    overlaps: BTreeMap<&'static str, BTreeMap<usize, usize>>,
     /// Whether a service that cannot bring a situation about ends the case as unsupported, instead of failing it.
     excuses_missing_features: bool,
     /// If set, only these recovered tables are read in every way. The others get one Scan, which costs a service far less.
@@ -71,35 +77,6 @@ pub struct Origin {
     /// The path by which the items are being recovered.
     #[doc(hidden)]
     pub path: Option<Path>,
-}
-
-impl Script {
-    /// The origin of each step of the case.
-    pub fn origins(&self) -> &[Origin] {
-        &self.origins
-    }
-
-    /// The text of the case file, with one step on each line. A failure is reported under `clause`, unless that is empty.
-    /// `why` explains the purpose of the case.
-    pub fn case_file(&self, title: &str, clause: &str, why: &str) -> String {
-        let mut clauses = Vec::from_iter((!clause.is_empty()).then_some(clause));
-        for origin in self.origins.iter().rev() {
-            if !origin.clause.is_empty() && !clauses.contains(&origin.clause) {
-                clauses.push(origin.clause);
-            }
-        }
-        let (title, why, clauses) = (json!(title), json!(why), json!(clauses));
-        let buckets = json!(Vec::from_iter(self.has_bucket.then_some("files")));
-        let needs = match self.needs.is_empty() {
-            true => String::new(),
-            false => format!("\"needs\": {},\n  ", json!(self.needs)),
-        };
-        let steps = Vec::from_iter(self.steps.iter().map(Value::to_string)).join(",\n    ");
-        format!(
-            "{{\n  \"title\": {title},\n  \"clauses\": {clauses},\n  \"why\": {why},\n  \"buckets\": {buckets},\n  \
-             {needs}\"steps\": [\n    {steps}\n  ]\n}}\n"
-        )
-    }
 }
 
 impl Program {
@@ -429,7 +406,7 @@ fn expected_items(versions: VersionRange) -> Value {
 }
 
 /// A call that is repeated while it is rejected with one of the `errors`.
-fn with_retries(call: Value, errors: &[&str], within_s: u64) -> Value {
+pub(crate) fn with_retries(call: Value, errors: &[&str], within_s: u64) -> Value {
     merged(
         call,
         json!({ "until": { "status": 200 }, "always": { "error": errors }, "within_s": within_s }),
@@ -437,7 +414,7 @@ fn with_retries(call: Value, errors: &[&str], within_s: u64) -> Value {
 }
 
 /// Merges two JSON objects and drops the null members.
-fn merged(mut object: Value, more: Value) -> Value {
+pub(crate) fn merged(mut object: Value, more: Value) -> Value {
     if let (Value::Object(members), Value::Object(more)) = (&mut object, more) {
         members.extend(more);
         members.retain(|_, value| !value.is_null());

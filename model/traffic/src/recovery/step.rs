@@ -3,7 +3,7 @@
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value, json};
 
-use super::situation::{Pair, Path};
+use super::situation::Pair;
 use crate::dataset::{Activity, Dataset};
 
 /// The operations that start a *job*: work that goes on after the response.
@@ -353,22 +353,6 @@ impl Step {
             Self::Together(steps) => &**steps,
             Self::Repeated(step) => std::slice::from_ref(step),
             _ => std::slice::from_ref(self),
-        }
-    }
-
-    /// The path that the step begins.
-    pub(super) fn path(&self) -> Option<Path> {
-        match self {
-            Self::CreateBackup { .. } => Some(Path::Backup),
-            Self::DeleteTable { system_backup, .. } => system_backup.map(|_| Path::SystemBackup),
-            Self::RestoreToTime { .. } => Some(Path::PointInTime),
-            Self::Export {
-                scope: Scope::Incremental { .. },
-                ..
-            } => Some(Path::Incremental),
-            Self::Export { .. } => Some(Path::Export),
-            Self::ImportExport { .. } | Self::ImportFiles { .. } => Some(Path::Import),
-            _ => None,
         }
     }
 

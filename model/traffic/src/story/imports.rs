@@ -71,14 +71,8 @@ impl Source {
         format!("the import of {}{joint}{options}", self.format)
     }
 
-    /// A row as in RFC 4180, with quotes only where they are needed (IMPORT-053).
     fn row(self, cells: [&str; 4]) -> Value {
-        let delimiter = self.delimiter.unwrap_or(',');
-        let cells = cells.map(|cell| match cell.contains([delimiter, '"', '\r', '\n']) {
-            true => format!("\"{}\"", cell.replace('"', "\"\"")),
-            false => cell.to_owned(),
-        });
-        cells.join(&delimiter.to_string()).into()
+        csv_row(&cells, self.delimiter).into()
     }
 
     fn put(self, key: &str, items: &[&Value], ion_line: IonLine) -> Value {
@@ -114,6 +108,18 @@ impl Source {
         });
         json!({ "call": "ImportTable", "in": with(&input, json!({})), "bind": { name: "/ImportTableDescription/ImportArn" } })
     }
+}
+
+/// A row as in RFC 4180, with quotes only where they are needed (IMPORT-053).
+pub(crate) fn csv_row(cells: &[&str], delimiter: Option<char>) -> String {
+    let delimiter = delimiter.unwrap_or(',');
+    let cells = cells
+        .iter()
+        .map(|cell| match cell.contains([delimiter, '"', '\r', '\n']) {
+            true => format!("\"{}\"", cell.replace('"', "\"\"")),
+            false => (*cell).to_owned(),
+        });
+    Vec::from_iter(cells).join(&delimiter.to_string())
 }
 
 /// Waits for the import `name`. One that has FAILED keeps the items that it could read (IMPORT-016), so those are compared.

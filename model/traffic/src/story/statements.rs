@@ -22,7 +22,7 @@ const FORMS: [Form; 3] = [
 const SHORT_UPDATE: Form = ("Update", "UPDATE \"", "\" SET x = ? WHERE pk = ? AND sk = ?", &["x", "pk", "sk"]);
 
 /// The members `Statement` and `Parameters` of a write. `item` is its result, or the key that it deletes.
-pub(super) fn statement(kind: &str, table: &str, item: &Value) -> Option<Value> {
+pub(crate) fn statement(kind: &str, table: &str, item: &Value) -> Option<Value> {
     let (_, start, end, names) = FORMS.iter().find(|it| it.0 == kind)?;
     let parameters = Vec::from_iter(names.iter().map(|it| item.get(it)));
     Some(json!({ "Statement": format!("{start}{table}{end}"), "Parameters": parameters }))

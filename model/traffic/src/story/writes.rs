@@ -8,7 +8,7 @@ use super::statements::{literal_statement, statement};
 /// The attribute that a filtered export selects by, and the value that it selects.
 pub(super) const TIER: (&str, &str) = ("tier", "gold");
 /// The attribute of the time to live.
-pub(super) const EXPIRES: &str = "expires_s";
+pub(crate) const EXPIRES: &str = "expires_s";
 
 /// One write of one item.
 #[derive(Clone)]
@@ -223,14 +223,18 @@ pub(super) fn step(way: Way, changes: &[(&str, &Change)]) -> Value {
     let checks = if is_rejected {
         json!({ "expect": { "status": 400 } })
     } else if way.route == Route::Batch && changes.len() > 1 {
-        // A batch makes some progress (ITEM-016), and the whole of it can be repeated.
-        json!({
-            "until": { "body": { "$not": { "UnprocessedItems": { "$all": [{ "$type": "object" }, { "$not": { "$exactly": {} } }] } } } },
-            "always": { "status": 200 },
-            "else_unspecified": "a batch may leave writes unprocessed",
-        })
+        batch_checks()
     } else {
         json!({})
     };
     with(&json!({ "call": operation, "in": input }), checks)
+}
+
+/// A batch makes some progress (ITEM-016), and the whole of it can be repeated.
+pub(crate) fn batch_checks() -> Value {
+    json!({
+        "until": { "body": { "$not": { "UnprocessedItems": { "$all": [{ "$type": "object" }, { "$not": { "$exactly": {} } }] } } } },
+        "always": { "status": 200 },
+        "else_unspecified": "a batch may leave writes unprocessed",
+    })
 }

@@ -1,5 +1,6 @@
 //! Runs either kind of program on one build.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::{StreamExt as _, TryStreamExt as _};
@@ -30,7 +31,7 @@ pub(super) enum Sample {
     /// A recovery program, or without one a saved case.
     Case {
         case: Box<Case>,
-        program: Option<Box<(recovery::Program, Script)>>,
+        program: Option<Box<(Option<recovery::Program>, Arc<Script>)>>,
     },
     Items {
         program: program::Program,
@@ -54,11 +55,16 @@ impl Sample {
         }
     }
 
-    pub fn of_program(program: recovery::Program) -> Option<Self> {
-        let script = program.script();
-        Some(Self::Case {
-            case: Box::new(case_of(&script, 0).ok()?),
-            program: Some(Box::new((program, script))),
+    /// The case of a recovery program, up to this step.
+    pub fn script_up_to(&self, step: Option<usize>) -> Option<Script> {
+        let Self::Case { program, .. } = self else {
+            return None;
+        };
+        let (_, whole) = program.as_deref()?;
+        Some(match (self.program_up_to(step), step) {
+            (Some(program), _) => program.script(),
+            (None, Some(step)) => whole.ending_at(step),
+            (None, None) => (**whole).clone(),
         })
     }
 
@@ -68,14 +74,20 @@ impl Sample {
             return None;
         };
         let (program, script) = program.as_deref()?;
+        let program = program.as_ref()?;
         let origin = step.and_then(|it| script.origins().get(it));
         Some(origin.map_or_else(|| program.clone(), |it| program.ending_at(it.step)))
     }
 
     /// The sample without what follows a step.
     pub fn up_to(&self, step: Option<usize>) -> Self {
-        let mut sample =
-            (self.program_up_to(step).and_then(Self::of_program)).unwrap_or_else(|| self.clone());
+        let cut = self.script_up_to(step).and_then(|script| {
+            Some(Self::Case {
+                case: Box::new(case_of(&script, 0).ok()?),
+                program: Some(Box::new((self.program_up_to(step), script.into()))),
+            })
+        });
+        let mut sample = cut.unwrap_or_else(|| self.clone());
         if let (Self::Items { program, .. }, Some(step)) = (&mut sample, step) {
             let count = (step + 1).saturating_sub(program.tables.len());
             program.steps.truncate(count);

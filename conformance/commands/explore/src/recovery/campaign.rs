@@ -8,11 +8,11 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use lookback_cases::run::Verdict;
 use lookback_cases::tier::Tier;
-use lookback_traffic::recovery::situation::{Pair, Path};
-use lookback_traffic::recovery::{Feature, Program};
+use lookback_traffic::recovery::Feature;
+use lookback_traffic::recovery::situation::Pair;
 
-use super::execute::{Abort, Execution, model_failure};
-use super::itinerary::{FIRST_PROGRAMS, Itinerary};
+use super::execute::{Abort, Execution, Planned, model_failure, step_count};
+use super::schedule::{FIRST_PROGRAMS, Schedule, Support};
 use super::{Explorer, Finding, Summary};
 use crate::baseline::Builds;
 
@@ -40,99 +40,138 @@ impl Explorer {
         summary.interrupted = self.is_interrupted();
     }
 
+    /// `None` if the service is known to have no recovery.
+    async fn schedule(
+        &self,
+        summary: &mut Summary,
+        builds: Option<&Builds<'_>>,
+    ) -> Result<Option<Schedule<'_>>, Abort> {
+        let settings = &self.settings;
+        if settings.is_guided && self.has_movable_clock {
+            return Ok(Some(Schedule::of_machine(settings)));
+        }
+        let missing = self.probe(summary, builds).await?;
+        if missing.is_superset(
+            &[
+                Feature::Backups,
+                Feature::PointInTimeRecovery,
+                Feature::Imports,
+            ]
+            .into(),
+        ) {
+            return Ok(None);
+        }
+        if settings.programs.has_situations {
+            summary.situations = Pair::all().map(|it| (it.name().to_owned(), 0)).collect();
+        }
+        Ok(Some(Schedule::released(
+            settings,
+            self.has_movable_clock,
+            missing,
+        )))
+    }
+
     async fn run_batches(
         &self,
         summary: &mut Summary,
         builds: Option<&Builds<'_>>,
     ) -> Result<(), Abort> {
         let settings = &self.settings;
-        let (missing, wrong) = self.probe(summary, builds).await?;
-        if [
-            Feature::Backups,
-            Feature::PointInTimeRecovery,
-            Feature::Imports,
-        ]
-        .iter()
-        .all(|it| missing.contains(it))
-        {
+        let Some(mut schedule) = self.schedule(summary, builds).await? else {
             return Ok(());
-        }
-        if settings.programs.has_situations {
-            summary.situations = Pair::all().map(|it| (it.name().to_owned(), 0)).collect();
-        }
-        let mut itinerary = Itinerary::new(settings, self.has_movable_clock, missing, wrong);
+        };
         let batches_max = self.instances.count_max.unwrap_or(1);
         let has_enough = |summary: &Summary| match builds {
             Some(builds) => builds.has_enough(),
             None => !settings.keeps_going && summary.has_new_findings(),
         };
-        let is_late = || {
-            settings
-                .searches_until
-                .is_some_and(|it| Instant::now() >= it)
+        let count_progress = |it: &Planned| {
+            self.progress.fetch_add(
+                step_count(it.program.as_ref(), &it.script),
+                Ordering::Relaxed,
+            );
         };
-        let count_progress = |program: &Program| {
-            let steps = program.steps().len() as u64;
-            self.progress.fetch_add(steps, Ordering::Relaxed);
-        };
-        let (mut running, mut ended) = (FuturesUnordered::new(), BTreeMap::new());
-        let (mut started_count, mut recorded_count) = (0, 0);
+        // Each batch that has started and is not recorded, by its first number, with its results once it has ended.
+        let (mut running, mut started) = (FuturesUnordered::new(), BTreeMap::new());
         loop {
             while running.len() < batches_max && !self.is_interrupted() && !has_enough(summary) {
-                let batch = std::iter::from_fn(|| itinerary.next()).take(self.batch_size());
-                let (numbers, batch): (Vec<_>, Vec<_>) = batch.unzip();
-                let opened = numbers.first().and_then(|it| itinerary.opened_path(*it));
+                let batch =
+                    Vec::from_iter(std::iter::from_fn(|| schedule.next()).take(self.batch_size()));
+                let Some(&(number, Planned { probed, .. })) = batch.first() else {
+                    break;
+                };
                 // However short its time, a run judges every path.
-                let until = settings.searches_until.filter(|_| opened.is_none());
-                if batch.is_empty() || (until.is_some() && is_late()) {
+                let until = settings
+                    .searches_until
+                    .filter(|_| !probed.is_some_and(|it| it.is_path()));
+                if until.is_some_and(|it| Instant::now() >= it) {
                     break;
                 }
-                let position = started_count;
-                started_count += 1;
+                started.insert(number, None);
                 running.push(async move {
                     if let Some(builds) = builds
                         && !builds.may_search().await
                     {
-                        return (position, None, Ok(Vec::new()));
+                        return Ok((number, probed, Vec::new()));
                     }
+                    let batch = batch.into_iter().map(|it| it.1).collect();
                     let executions =
                         self.run_batch(batch, settings.wait_s_max, until, builds, count_progress);
-                    let confirmed = match executions.await {
-                        Ok(executions) => Ok(self.confirm(executions).await),
-                        Err(abort) => Err(abort),
-                    };
-                    (position, opened, confirmed)
+                    Ok::<_, Abort>((number, probed, self.confirm(executions.await?).await))
                 });
             }
-            let Some((position, opened, executions)) = running.next().await else {
-                return Ok(());
-            };
-            let executions = executions?;
-            if let Some((path, (execution, _))) = opened.zip(executions.first()) {
-                itinerary.note_opening(path, execution.wrong_paths().contains(&path));
-            }
-            if let Ok(mut paths) = self.judged_paths.lock() {
-                let judged = executions
-                    .iter()
-                    .flat_map(|(it, _)| it.judged(&settings.gate));
-                paths.extend(judged.filter_map(|it| it.path));
-            }
-            ended.insert(position, executions);
-            // Results count in the order of their programs, so that the report does not depend on which ends first.
-            while let Some(executions) = ended.remove(&recorded_count) {
-                recorded_count += 1;
-                let is_wanted = builds.is_some() || !has_enough(summary);
-                for (execution, model_failure) in executions {
-                    summary
-                        .leftovers
-                        .extend_from_slice(&execution.run.leftovers);
-                    if is_wanted {
-                        self.record(summary, &execution, model_failure);
-                    }
+            let ended = running.next().await.transpose()?;
+            let is_last = ended.is_none();
+            if let Some((number, probed, mut executions)) = ended {
+                for (execution, _) in &executions {
+                    self.note_end(summary, execution);
                 }
+                if let Some((feature, (probe, _))) = probed.zip(executions.first()) {
+                    let support = probe.support(feature);
+                    schedule.note(feature, support);
+                    let absence = probe
+                        .inconclusive_verdict()
+                        .filter(|_| support == Support::Missing);
+                    summary.left_out.extend(
+                        absence.map(|(_, why)| (feature.name().to_owned(), why.to_owned())),
+                    );
+                    executions
+                        .retain(|_| support != Support::Missing && settings.shard.contains(number));
+                }
+                started.insert(number, Some(executions));
+            }
+            // Results count in the order of their programs, so that the report does not depend on which ends first.
+            while let Some(first) = started.first_entry()
+                && first.get().is_some()
+                && (is_last || *first.key() < schedule.first_waiting())
+            {
+                let is_wanted = builds.is_some() || !has_enough(summary);
+                for (execution, model_failure) in
+                    first.remove().into_iter().flatten().filter(|_| is_wanted)
+                {
+                    self.record(summary, &execution, model_failure);
+                }
+            }
+            if is_last {
+                return Ok(());
             }
             // An in-process target never yields, which would starve the signal handling and progress display in this task.
             tokio::task::yield_now().await;
+        }
+    }
+
+    /// Takes note of what does not wait for the turn of its program.
+    fn note_end(&self, summary: &mut Summary, execution: &Execution) {
+        summary
+            .leftovers
+            .extend_from_slice(&execution.run.leftovers);
+        if let Ok(mut paths) = self.judged_paths.lock() {
+            paths.extend(
+                execution
+                    .judged(&self.settings.gate)
+                    .iter()
+                    .filter_map(|it| it.path),
+            );
         }
     }
 
@@ -145,11 +184,11 @@ impl Explorer {
 
     async fn run_batch(
         &self,
-        batch: Vec<Program>,
+        batch: Vec<Planned>,
         wait_s_max: u64,
         until: Option<Instant>,
         builds: Option<&Builds<'_>>,
-        on_finished: impl Fn(&Program),
+        on_finished: impl Fn(&Planned),
     ) -> Result<Vec<Execution>, Abort> {
         let executions = self.execute(batch, wait_s_max, until, on_finished).await?;
         let Some(builds) = builds else {
@@ -165,16 +204,20 @@ impl Explorer {
         Ok(followed.map(|()| executions).unwrap_or_default())
     }
 
-    /// Runs a small probe program for each feature. Returns the features that the service does not offer, and the paths that fail.
+    /// Runs a small probe program for each feature. Returns the features that the service does not offer.
     async fn probe(
         &self,
         summary: &mut Summary,
         builds: Option<&Builds<'_>>,
-    ) -> Result<(BTreeSet<Feature>, BTreeSet<Path>), Abort> {
+    ) -> Result<BTreeSet<Feature>, Abort> {
         let features = Feature::ALL.iter().filter(|(feature, _)| {
             self.settings.programs.has_situations || !feature.is_for_situations()
         });
-        let probes = Vec::from_iter(features.clone().map(|(feature, _)| feature.probe()));
+        let probes = Vec::from_iter(
+            features
+                .clone()
+                .map(|(feature, _)| Planned::from(feature.probe())),
+        );
         let batches = probes.chunks(self.batch_size());
         let batches =
             batches.map(|it| self.run_batch(it.to_vec(), PROBE_WAIT_S_MAX, None, builds, |_| {}));
@@ -182,15 +225,8 @@ impl Explorer {
             .await?
             .into_iter()
             .flatten();
-        let (mut missing, mut wrong) = (BTreeSet::new(), BTreeSet::new());
+        let mut missing = BTreeSet::new();
         for (&(feature, name), probe) in features.zip(probes) {
-            // The probes of an export's or an import's variants say nothing about the rest of their path.
-            if matches!(
-                feature,
-                Feature::SystemBackups | Feature::Exports | Feature::IncrementalExports
-            ) {
-                wrong.extend(probe.wrong_paths());
-            }
             summary.leftovers.extend_from_slice(&probe.run.leftovers);
             // A probe may wait only briefly. If it needs longer but `--max-wait` allows that for the real programs, its
             // "unsupported" verdict does not show that the feature is missing.
@@ -198,7 +234,7 @@ impl Explorer {
             let probe_lacked_time =
                 !self.has_movable_clock && waits_s > 0 && waits_s <= self.settings.wait_s_max;
             // A feature whose probe needs a missing feature counts as missing too.
-            if probe.program.without(|it| missing.contains(&it)) != probe.program {
+            if feature.probe().without(|it| missing.contains(&it)) != feature.probe() {
                 missing.insert(feature);
             } else if let (Some((Verdict::Unsupported, reason)), false) =
                 (probe.inconclusive_verdict(), probe_lacked_time)
@@ -214,7 +250,7 @@ impl Explorer {
                 }
             }
         }
-        Ok((missing, wrong))
+        Ok(missing)
     }
 
     /// Each execution with the reason why the reference model fails its case too, if it has findings and the model does.
@@ -233,7 +269,7 @@ impl Explorer {
     /// Adds one program's results to `summary`. Its findings count only if the reference model passes the same case.
     fn record(&self, summary: &mut Summary, execution: &Execution, model_failure: Option<String>) {
         summary.programs += 1;
-        summary.steps += execution.program.steps().len() as u64;
+        summary.steps += step_count(execution.program.as_ref(), &execution.script);
         for judged in execution.judged(&self.settings.gate) {
             summary.count(&judged);
         }

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use lookback_cases::case::{Case, load};
-use lookback_cases::finding::{Blamed, RecoveryPath};
+use lookback_cases::finding::{Blamed, Kind, RecoveryPath};
 use lookback_cases::released::outline::{StepDifference, by_step};
 use lookback_cases::run::{
     CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_case, judge_many,
@@ -14,10 +14,12 @@ use lookback_cases::target::model::Model;
 use lookback_cases::tier::Tier;
 use lookback_cases::words;
 use lookback_command::CommandError;
+use lookback_traffic::machine::Feature;
 use lookback_traffic::recovery::situation::Path;
 use lookback_traffic::recovery::{Program, Script};
 use tokio::task::JoinSet;
 
+use super::schedule::Support;
 use super::{Explorer, Finding};
 use crate::expectations::Gate;
 
@@ -32,11 +34,45 @@ pub(crate) enum Abort {
     Baseline(CommandError),
 }
 
+/// A program before it runs.
+#[derive(Clone)]
+pub(crate) struct Planned {
+    /// `None` for one of the state machine, which is only its script.
+    pub program: Option<Program>,
+    pub script: Arc<Script>,
+    /// The feature of which it is the probe.
+    pub probed: Option<Feature>,
+}
+
+impl From<Program> for Planned {
+    fn from(program: Program) -> Self {
+        Self {
+            script: program.script().into(),
+            program: Some(program),
+            probed: None,
+        }
+    }
+}
+
+impl Planned {
+    pub fn of_machine(script: Script, probed: Option<Feature>) -> Self {
+        Self {
+            program: None,
+            script: script.into(),
+            probed,
+        }
+    }
+}
+
+pub(super) fn step_count(program: Option<&Program>, script: &Script) -> u64 {
+    program.map_or(script.operation_count(), |it| it.steps().len()) as u64
+}
+
 /// A program, the test case generated from it, and the result of running that case.
 pub(crate) struct Execution {
-    pub program: Program,
+    pub program: Option<Program>,
     /// The steps of the test case, each with the program step that it came from (its origin).
-    pub script: Script,
+    pub script: Arc<Script>,
     pub case: Case,
     pub run: CaseResult,
 }
@@ -92,14 +128,13 @@ impl Explorer {
     /// Runs programs concurrently. Those that have not ended by `until` are abandoned, and have no result.
     pub(super) async fn execute(
         &self,
-        programs: Vec<Program>,
+        programs: Vec<Planned>,
         wait_s_max: u64,
         until: Option<Instant>,
-        on_finished: impl Fn(&Program),
+        on_finished: impl Fn(&Planned),
     ) -> Result<Vec<Execution>, Abort> {
-        let scripts: Vec<Script> = programs.iter().map(Program::script).collect();
-        let cases = scripts.iter().enumerate();
-        let cases = cases.map(|(position, script)| case_of(script, position));
+        let cases = programs.iter().enumerate();
+        let cases = cases.map(|(position, it)| case_of(&it.script, position));
         let cases = cases.collect::<Result<Vec<_>, _>>()?;
         let mut ended = Vec::new();
         let on_finished = |run: &CaseResult| {
@@ -116,16 +151,23 @@ impl Explorer {
             None => Some(running.await),
         };
         let mut runs = runs.transpose()?.unwrap_or(ended);
-        let combined = programs.into_iter().zip(scripts).zip(cases);
-        let executions = combined.filter_map(|((program, script), case)| {
-            let run = runs.remove(runs.iter().position(|it| it.id == case.id)?);
-            Some(Execution {
-                program,
-                script,
+        let combined = programs.into_iter().zip(cases);
+        let executions = combined.filter_map(
+            |(
+                Planned {
+                    program, script, ..
+                },
                 case,
-                run,
-            })
-        });
+            )| {
+                let run = runs.remove(runs.iter().position(|it| it.id == case.id)?);
+                Some(Execution {
+                    program,
+                    script,
+                    case,
+                    run,
+                })
+            },
+        );
         Ok(executions.collect())
     }
 }
@@ -184,14 +226,17 @@ pub(super) fn explanation(run: &CaseResult) -> String {
 }
 
 impl Execution {
-    /// The findings up to the first step with wrong or unrecoverable data ([`Tier::Data`]). Later findings are dropped, because
-    /// they may only be consequences, unless the gate judges whole programs.
+    /// The findings up to the first step with wrong or unrecoverable data ([`Tier::Data`]). Later findings may only be
+    /// consequences. They count if the gate judges whole programs, or if a path of the state machine is blamed for them.
     pub fn findings(&self, gate: &Gate) -> Vec<Finding> {
         let mut findings = Vec::new();
         let mut step_with_wrong_data = None;
         for difference in self.run.failure.iter().flat_map(by_step) {
-            if step_with_wrong_data.is_some_and(|step| step != difference.step) {
-                break;
+            let has_own_cause = self.program.is_none()
+                && difference.is_about_items
+                && difference.blamed.path().is_some();
+            if step_with_wrong_data.is_some_and(|step| step != difference.step) && !has_own_cause {
+                continue;
             }
             let origin = difference
                 .step
@@ -243,7 +288,8 @@ impl Execution {
             findings.push(Finding {
                 likeness: Some(likeness(&difference)),
                 title: explained.map(words::cause),
-                program: Some(self.program.ending_at(origin.step)),
+                program: self.program.as_ref().map(|it| it.ending_at(origin.step)),
+                whole_script: Some(self.script.clone()),
                 clause: clause.to_owned(),
                 step: difference.step,
                 is_of_live_table: is_live || is_live_read,
@@ -263,10 +309,19 @@ impl Execution {
         findings
     }
 
-    /// The paths that have returned wrong items, or none.
-    pub fn wrong_paths(&self) -> Vec<Path> {
-        let findings = self.findings(&Gate::default()).into_iter();
-        findings.filter_map(|it| it.path).collect()
+    /// What this probe shows of its feature. A defect of the live table does not count against a path.
+    pub(super) fn support(&self, feature: Feature) -> Support {
+        let mut findings = self.run.failure.iter().flat_map(|it| &it.0);
+        let is_broken = findings.any(|it| {
+            matches!(it.kind, Kind::NotReturned | Kind::NotCompared)
+                || it.blamed.path().is_some()
+                || (matches!(it.kind, Kind::Listed { .. }) && !feature.is_path())
+        });
+        match self.inconclusive_verdict() {
+            Some((Verdict::Unsupported, _)) => Support::Missing,
+            None if !is_broken => Support::Works,
+            _ => Support::Broken,
+        }
     }
 
     /// The verdict and the reason, if the program ended inconclusively: it neither passed nor failed.

@@ -47,10 +47,16 @@ impl Execution {
         let losses = Vec::from_iter(findings.iter().filter(|it| it.tier == Tier::Data));
         let first_loss = losses.iter().find(|it| !it.is_of_live_table);
         let last = first_loss
-            .filter(|_| !gate.judges_whole_programs)
+            .filter(|_| !gate.judges_whole_programs && self.program.is_some())
             .and_then(|it| it.step);
         let origins = self.script.origins().iter().enumerate();
         let origins = origins.take(last.map_or(usize::MAX, |it| it + 1));
+        let differing = self.run.failure.iter().flat_map(|it| it.counted());
+        let differing = Vec::from_iter(
+            differing
+                .filter(|it| it.shows_wrong_items())
+                .map(|it| it.step.index),
+        );
         let mut judged = Vec::<Judged<'_>>::new();
         for ((step, origin), written) in origins.zip(&self.case.steps) {
             let own = Vec::from_iter(losses.iter().filter(|it| it.step == Some(step)));
@@ -77,7 +83,9 @@ impl Execution {
                 Some(_) => origin.compares_items && own.iter().all(|it| it.is_of_live_table),
                 None => matches!(written, CaseStep::Items(_)) && own.is_empty(),
             };
-            if is_right && !origin.may_be_empty && self.has_reached(step) {
+            // A difference that is no finding, since it may be a consequence, leaves its step unjudged.
+            let is_dropped = own.is_empty() && differing.contains(&Some(step));
+            if is_right && !is_dropped && !origin.may_be_empty && self.has_reached(step) {
                 judged.push(Judged {
                     path: origin.path,
                     origin,
@@ -90,11 +98,14 @@ impl Execution {
 
     /// The pairs that the program has tried, each with whether it has got through without a loss.
     pub(super) fn pairs(&self) -> Vec<(Pair, bool)> {
+        let Some(program) = &self.program else {
+            return Vec::new();
+        };
         let findings = self.findings(&Gate::default());
         let loss = findings
             .iter()
             .find(|it| it.tier == Tier::Data && !it.is_of_live_table);
-        let (origins, steps) = (self.script.origins(), self.program.steps());
+        let (origins, steps) = (self.script.origins(), program.steps());
         let pairs = origins.iter().enumerate().filter_map(|(last, origin)| {
             let mut crossed = steps.iter().enumerate().skip(origin.step);
             let first = crossed.find_map(|(position, step)| match step {

@@ -33,12 +33,17 @@ pub struct Reproduction {
 
 impl Finding {
     /// The text of the case of a program that shows this finding. It cites the finding's clause.
-    pub(crate) fn case_file(&self, program: &Program, detail: &str, command: &str) -> String {
+    pub(crate) fn case_file(
+        &self,
+        script: &lookback_traffic::recovery::Script,
+        detail: &str,
+        command: &str,
+    ) -> String {
         let (title, why) = (
             self.title.as_ref().unwrap_or(&self.cause),
             format!("Found by `{command}`: {detail}"),
         );
-        program.script().case_file(title, &self.clause, &why)
+        script.case_file(title, &self.clause, &why)
     }
 }
 
@@ -63,7 +68,7 @@ impl Explorer {
                 Some((same.program?, same.detail))
             })
             .await;
-        let case_file = finding.case_file(&program, &detail, command);
+        let case_file = finding.case_file(&program.script(), &detail, command);
         let fails_alike = |case: Case| async move {
             let (cases, wait_s_max) = ([case], self.settings.wait_s_max);
             let run = self
@@ -113,7 +118,15 @@ impl Explorer {
             }
             tried.extend_from_slice(&batch);
             let (wait_s_max, until) = (self.settings.wait_s_max, self.settings.ends_at);
-            let Ok(executions) = self.execute(batch, wait_s_max, until, |_| {}).await else {
+            let Ok(executions) = self
+                .execute(
+                    batch.into_iter().map(Into::into).collect(),
+                    wait_s_max,
+                    until,
+                    |_| {},
+                )
+                .await
+            else {
                 break;
             };
             let mut results = FuturesOrdered::from_iter(executions.into_iter().map(&reproduce));

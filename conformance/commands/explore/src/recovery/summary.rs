@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
 use lookback_cases::tier::Tier;
 use lookback_command::counted;
-use lookback_traffic::recovery::Program;
 use lookback_traffic::recovery::situation::Path;
+use lookback_traffic::recovery::{Program, Script};
 use serde::{Deserialize, Serialize};
 
 use super::PathCounts;
@@ -36,6 +37,9 @@ pub struct Finding {
     /// The shortest program that showed it, up to the failing step.
     #[serde(skip)]
     pub program: Option<Program>,
+    /// The case that showed it. The programs of the state machine have only this.
+    #[serde(skip)]
+    pub(crate) whole_script: Option<Arc<Script>>,
     /// The index of the failing step in the case of `program`, as it was before it was cut there.
     #[serde(skip)]
     pub(super) step: Option<usize>,
@@ -68,6 +72,15 @@ impl Finding {
         Vec::from_iter(words.take(10)).join("-").to_lowercase()
     }
 
+    /// The shortest case that showed it, up to the failing step. `None` for the finding of a saved case.
+    #[doc(hidden)]
+    pub fn script(&self) -> Option<Script> {
+        match &self.program {
+            Some(program) => Some(program.script()),
+            None => Some(self.whole_script.as_ref()?.ending_at(self.step?)),
+        }
+    }
+
     pub(crate) fn new(tier: Tier, cause: String, detail: String) -> Self {
         Self {
             tier,
@@ -77,6 +90,7 @@ impl Finding {
             count: 1,
             is_new: true,
             program: None,
+            whole_script: None,
             step: None,
             is_of_live_table: false,
             likeness: None,
@@ -138,7 +152,12 @@ impl Summary {
     pub(crate) fn add(&mut self, mut finding: Finding, gate: &Gate) {
         let fails = |cause: &String| gate.fails(finding.tier, cause);
         finding.is_new = fails(&finding.cause) && finding.former_cause.iter().all(fails);
-        let length = |it: &Finding| it.program.as_ref().map(|program| program.steps().len());
+        let length = |it: &Finding| {
+            it.program
+                .as_ref()
+                .map(|program| program.steps().len())
+                .or(it.step)
+        };
         match self
             .findings
             .iter_mut()

@@ -52,9 +52,13 @@ impl Drafts {
     }
 
     pub(crate) fn add_recovery(&self, finding: &Finding) {
-        if let Some(program) = &finding.program {
+        if finding.whole_script.is_some() {
             self.write(finding.file_name(), || {
-                finding.case_file(program, &finding.detail, &self.command)
+                finding.case_file(
+                    &finding.script().unwrap_or_default(),
+                    &finding.detail,
+                    &self.command,
+                )
             });
         }
     }

@@ -26,6 +26,8 @@ pub struct PutStep {
     pub bucket: String,
     /// Its lines: text as it is, anything else as compact JSON; each ends with a line feed.
     ///
+    /// `{"$flush": true}` is no line: it starts another gzip member or Zstandard frame.
+    ///
     /// `{"$data": DATASET}` stands for the items of a dataset. It also takes `format` (`DYNAMODB_JSON`, `ION` or `CSV`),
     /// the number of `objects` under the key, and the gzip `members` or Zstandard frames of each (both 1 by default). CSV needs
     /// a dataset with `"flat": true`, which cannot have binary keys.

@@ -1,6 +1,5 @@
 //! Parses and validates case files.
 
-use lookback_traffic::story::MEANWHILE;
 use serde_json::Value;
 use serde_json::error::Category;
 
@@ -112,6 +111,7 @@ fn deserialize_case(value: &Value) -> Result<Case, Problem> {
     if let Some(dimension) = members.get(DIMENSION) {
         deserialize_at::<Option<Dimension>>(&format!("/{DIMENSION}"), dimension)?;
     }
+    super::stories::check_fields(members)?;
     let steps = match members.get("steps") {
         Some(Value::Array(steps)) => steps,
         Some(_) => {
@@ -130,7 +130,11 @@ fn deserialize_case(value: &Value) -> Result<Case, Problem> {
         }
     };
     // Steps are read one by one, so that an error can point into them. The other members are read from the source.
-    let others = ["steps", datasets::QUICK, REPLACES, MEANWHILE, DIMENSION];
+    let others = [
+        &["steps", datasets::QUICK, REPLACES, DIMENSION][..],
+        &super::stories::FIELDS,
+    ]
+    .concat();
     let fields = members
         .iter()
         .filter(|(name, _)| !others.contains(&name.as_str()));

@@ -122,10 +122,8 @@ impl ListedItems {
             });
             wrongs = pair_by_key(&ITEM, missing, extra.collect(), items);
         }
-        for partial_item in self.contain.as_array().into_iter().flatten() {
-            if items.iter().any(|it| item::has(partial_item, it)) {
-                continue;
-            }
+        let contain = self.contain.as_array().cloned().unwrap_or_default();
+        for partial_item in &item::not_contained(contain, items) {
             let expected = format!("an item with {}", shown(partial_item));
             let checksums = vec![checksum("", &expected, &all_items)];
             let partial_key = key(partial_item);

@@ -1,6 +1,6 @@
 //! Equality of DynamoDB items: numbers by value, sets without order, binaries by their bytes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -66,7 +66,10 @@ pub fn differs(expected: &Value, actual: &Value) -> Option<String> {
 }
 
 pub(crate) fn items_equal(left: &Value, right: &Value) -> bool {
-    differs(left, right).is_none()
+    match (left.as_object(), right.as_object()) {
+        (Some(one), Some(other)) => one.len() == other.len() && has(left, right),
+        _ => left == right,
+    }
 }
 
 /// Whether two items are equal, or both absent.
@@ -93,12 +96,45 @@ pub(crate) fn differing_names<'v>(
     })
 }
 
+/// In a longer list, a search for each element would cost more than the service takes to return them.
+const SEARCHED_MAX: usize = 200;
+
+/// Removes the pairs of elements that have the same text.
+fn remove_identical(expected: &mut Vec<Value>, found: &mut Vec<Value>) {
+    let mut by_text = BTreeMap::<_, Vec<_>>::new();
+    for element in found.drain(..) {
+        by_text
+            .entry(element.to_string())
+            .or_default()
+            .push(element);
+    }
+    expected.retain(|it| {
+        by_text
+            .get_mut(&it.to_string())
+            .and_then(Vec::pop)
+            .is_none()
+    });
+    found.extend(by_text.into_values().flatten());
+}
+
+/// The partial items whose attributes no item has.
+pub(crate) fn not_contained(mut partial_items: Vec<Value>, items: &[Value]) -> Vec<Value> {
+    if items.len() > SEARCHED_MAX {
+        remove_identical(&mut partial_items, &mut items.to_vec());
+    }
+    partial_items.retain(|partial| !items.iter().any(|it| has(partial, it)));
+    partial_items
+}
+
 /// Pairs off equal elements of two lists. Returns the expected elements that are missing, and the found ones that are extra.
 pub(crate) fn unmatched(
     mut expected: Vec<Value>,
     mut found: Vec<Value>,
     is_equal: fn(&Value, &Value) -> bool,
 ) -> (Vec<Value>, Vec<Value>) {
+    if found.len() > SEARCHED_MAX {
+        remove_identical(&mut expected, &mut found);
+    }
     expected.retain(|expected_item| {
         let position = found
             .iter()

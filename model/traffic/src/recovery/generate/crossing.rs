@@ -54,60 +54,6 @@ impl Generator {
         }
     }
 
-    /// Adds the steps that take a table through a path while nothing else goes on. Its items are changed after the capture.
-    pub(super) fn take(&mut self, path: Path, data: Dataset, writes: Data) -> Option<()> {
-        let mut crossing = Crossing::without_situation(self, path, data, writes);
-        crossing.prepare()?;
-        crossing.bring_back_undisturbed()
-    }
-
-    /// Like [`Self::take`], for plain items that a round of `activity` has changed before their capture.
-    pub(super) fn take_rewritten(
-        &mut self,
-        path: Path,
-        data: Dataset,
-        activity: Activity,
-    ) -> Option<()> {
-        let mut crossing = Crossing::without_situation(self, path, data, Data::Plain);
-        crossing.prepare()?;
-        let table = crossing.table;
-        crossing.add(Step::WriteAs { table, activity })?;
-        crossing.bring_back_undisturbed()
-    }
-
-    /// Like [`Self::take`], for a table without indexes whose settings change between the capture and the recovery. The position
-    /// of an index that it gets is chosen here.
-    pub(super) fn take_before_change(&mut self, path: Path, change: Change) -> Option<()> {
-        let (data, index) = self.dataset_with_global_index();
-        // Only the table of this situation is used.
-        let situation = WrittenDuringBackfill;
-        let mut crossing =
-            Crossing::new(self, Pair { situation, path }, Data::Plain, (data, index));
-        crossing.prepare()?;
-        let capture = crossing.capture_undisturbed(crossing.table)?;
-        crossing.add(crossing.change(match change {
-            Change::ToggleIndex(_) => Change::ToggleIndex(index),
-            other => other,
-        }))?;
-        crossing.wait_for_lag()?;
-        crossing.bring_back(capture).map(drop)
-    }
-
-    /// Adds the steps that import files, and then restore that table to a time at which no write has touched its items.
-    pub(super) fn import_and_restore(&mut self, data: Dataset) -> Option<()> {
-        let mut crossing =
-            Crossing::without_situation(self, Path::PointInTime, data.clone(), Data::Random);
-        crossing.table = crossing.add_new(|id| Step::ImportFiles {
-            data,
-            format: Format::Json,
-            compression: None,
-            objects: 2,
-            target: NewTable { id, name: id },
-        })?;
-        crossing.set_recovery(Some(35))?;
-        crossing.bring_back_undisturbed()
-    }
-
     /// Random writes, and the position of a global index in their schema.
     fn dataset_with_global_index(&mut self) -> (Dataset, usize) {
         loop {
@@ -170,23 +116,6 @@ impl<'a> Crossing<'a> {
             earlier_backup: 0,
             other_backups: Vec::new(),
         }
-    }
-
-    fn without_situation(
-        generator: &'a mut Generator,
-        path: Path,
-        data: Dataset,
-        writes: Data,
-    ) -> Self {
-        // This situation sets up no table, and its own steps are never added.
-        let situation = RecoveredBefore;
-        Self::new(generator, Pair { situation, path }, writes, (data, 0))
-    }
-
-    fn bring_back_undisturbed(&mut self) -> Option<()> {
-        let capture = self.capture_undisturbed(self.table)?;
-        self.wait_for_lag()?;
-        self.bring_back(capture).map(drop)
     }
 
     /// Returns the id of the table or export that holds the items of the state during the situation.

@@ -53,10 +53,7 @@ impl Writer<'_> {
     pub(super) fn twin(&mut self, id: Id, place: Place) -> Option<()> {
         let (table, name) = (self.state.tables.get(&id)?, self.name_of_table(id)?);
         self.set_origin("table of the same name elsewhere", "TABLE-004");
-        self.script.needs.insert(match place {
-            Place::OtherRegion => "two-regions",
-            Place::OtherAccount => "two-accounts",
-        });
+        self.script.needs.insert(place.need());
         let describe_until = |until| json!({ "call": "DescribeTable", "in": { "TableName": name }, "as": place, "until": until, "within_s": CHANGE_S_MAX });
         for (operation, input) in
             Place::requests(&name, &table.definition.data, table.recovery.is_some())
@@ -230,4 +227,14 @@ fn unless_rejected(call: Value, reason: &str) -> Value {
         call,
         json!({ "expect": { "status": 200 }, "else_unspecified": reason }),
     )
+}
+
+impl Place {
+    /// What a case needs to call from there.
+    pub(crate) fn need(self) -> &'static str {
+        match self {
+            Self::OtherRegion => "two-regions",
+            Self::OtherAccount => "two-accounts",
+        }
+    }
 }

@@ -65,7 +65,10 @@ impl Session<'_> {
         let names_arn = sent.is_some_and(|it| it.contains(":table/"));
         let has_effect = !call.expect.iter().any(|it| it.wants_error());
         match stop {
-            Stop::Unsupported(why) if is_data_case_id(&self.case.id) && !call.observe => {
+            Stop::Unsupported(why)
+                if (is_data_case_id(&self.case.id) || self.case.takes_detours())
+                    && !call.observe =>
+            {
                 if has_effect && !self.write_plainly(call).await? {
                     return Err(Stop::Unsupported(why));
                 }
@@ -73,7 +76,7 @@ impl Session<'_> {
             }
             // A service may leave the same writes of a batch unprocessed each time.
             Stop::StateNotReached(_) | Stop::StatusMissed(_)
-                if self.case.is_story() && self.write_plainly(call).await? => {}
+                if self.case.takes_detours() && self.write_plainly(call).await? => {}
             Stop::Fail(findings)
                 if findings
                     .0

@@ -1,4 +1,4 @@
-//! A second client, which sends the next writes of a story while a call waits for its response.
+//! Other clients, which send the next writes of a case while a call waits for its response: one after the other, or all at once.
 //!
 //! The writes stay steps of their own. Each is judged by the response that it has got ahead of its turn, or is sent then if it has
 //! none. So a service that answers at once sees the same requests, one after the other.
@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use lookback_traffic::machine::TOGETHER;
 use lookback_traffic::story::MEANWHILE;
 
 use super::session::{Session, Stop};
@@ -20,6 +21,8 @@ const FIRST_PAUSE: Duration = Duration::from_micros(500);
 pub(in crate::run) struct Meanwhile {
     /// The writes that go with the next request of the case.
     planned: Vec<Request>,
+    /// Whether each has a client of its own.
+    at_once: bool,
     /// Those that were sent ahead, each with its response and its part of the recording.
     sent: VecDeque<(Request, Result<RawAnswer, Unreachable>, Option<Event>)>,
     /// The positions of the steps whose writes may have been sent ahead.
@@ -32,8 +35,15 @@ impl Session<'_> {
         let [position] = *self.step_path.as_slice() else {
             return;
         };
-        let counts = self.case.source.get(MEANWHILE);
-        let count = counts.and_then(|it| it.get(position.to_string())?.as_u64());
+        let count = |kind| {
+            self.case
+                .source
+                .get(kind)?
+                .get(position.to_string())?
+                .as_u64()
+        };
+        self.meanwhile.at_once = count(TOGETHER).is_some();
+        let count = count(TOGETHER).or(count(MEANWHILE));
         let writes = steps.iter().skip(1).take(count.unwrap_or(0) as usize);
         let writes = writes.map_while(|step| {
             let Step::Call(call) = step else { return None };
@@ -93,7 +103,17 @@ impl Session<'_> {
             answered.send_replace(true);
             answer
         };
-        let second = async {
+        let send = |write: Request| async {
+            let answer = self.target.call(&write).await;
+            let event = self.attempt.tape.take_last_exchange(&write.operation);
+            // The turn of a write that has not reached the service sends it again.
+            (!matches!(answer, Err(Unreachable::Refused(_)))).then_some((write, answer, event))
+        };
+        let others = async {
+            if self.meanwhile.at_once {
+                let sent = futures::future::join_all(writes.into_iter().map(send)).await;
+                return sent.into_iter().flatten().collect();
+            }
             let (mut sent, mut pause) = (VecDeque::new(), FIRST_PAUSE);
             for write in writes {
                 if tokio::time::timeout(pause, has_answer.wait_for(|it| *it))
@@ -103,17 +123,14 @@ impl Session<'_> {
                     break;
                 }
                 pause *= 2;
-                let answer = self.target.call(&write).await;
-                let event = self.attempt.tape.take_last_exchange(&write.operation);
-                // The turn of a write that has not reached the service sends it again.
-                if matches!(answer, Err(Unreachable::Refused(_))) {
+                let Some(exchange) = send(write).await else {
                     break;
-                }
-                sent.push_back((write, answer, event));
+                };
+                sent.push_back(exchange);
             }
             sent
         };
-        let (answer, sent) = futures::join!(first, second);
+        let (answer, sent) = futures::join!(first, others);
         self.meanwhile.sent = sent;
         answer
     }

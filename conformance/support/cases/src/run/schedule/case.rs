@@ -233,7 +233,7 @@ async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     match session.detours.unsupported.take() {
         Some(why)
             if !case.has_generated_data()
-                && !case.is_story()
+                && !case.takes_detours()
                 && !session.mismatches.has_failed() =>
         {
             Err(Stop::Unsupported(why))

@@ -64,7 +64,10 @@ impl Session<'_> {
             self.observe(&answer);
         }
         // A story is about items, and leaves the filters of a listing to other cases.
-        let exchange = self.last_exchange.as_ref().filter(|_| self.case.is_story());
+        let exchange = self
+            .last_exchange
+            .as_ref()
+            .filter(|_| self.case.takes_detours());
         let answer = exchange.and_then(requested_backups).unwrap_or(answer);
         self.bind(&step.bind, &answer, step.observe)
     }

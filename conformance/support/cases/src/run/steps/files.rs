@@ -6,6 +6,7 @@ use flate2::Compression;
 use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use lookback_formats::Md5;
+use lookback_traffic::machine::FLUSH;
 use serde_json::{Map, Value, json};
 
 use crate::case::files::{Compress, ObjectStep, ObjectsStep, POLICY_KEY, PutStep};
@@ -78,8 +79,12 @@ impl<'a> Session<'a> {
             }
             return Ok(());
         }
-        let mut bytes = Vec::new();
+        let (mut flushed, mut bytes) = (Vec::new(), Vec::new());
         for line in step.lines.iter().flatten() {
+            if line.get(FLUSH).is_some() {
+                flushed.extend(compressed(std::mem::take(&mut bytes), step.compress));
+                continue;
+            }
             match self.value(line).await? {
                 Value::String(text) => bytes.extend_from_slice(text.as_bytes()),
                 other => bytes.extend_from_slice(other.to_string().as_bytes()),
@@ -97,8 +102,8 @@ impl<'a> Session<'a> {
                 }),
             };
         }
-        self.put_object(&bucket, &key, compressed(bytes, step.compress))
-            .await
+        flushed.extend(compressed(bytes, step.compress));
+        self.put_object(&bucket, &key, flushed).await
     }
 
     async fn put_object(&self, bucket: &str, key: &str, bytes: Vec<u8>) -> Result<(), Stop> {

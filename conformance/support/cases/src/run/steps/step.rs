@@ -126,7 +126,7 @@ impl Session<'_> {
             return outcome;
         };
         // A write takes a detour instead.
-        if writes_items(&step.call) && self.case.is_story() {
+        if writes_items(&step.call) && self.case.takes_detours() {
             return outcome;
         }
         let always = self.expectation(always).await?;

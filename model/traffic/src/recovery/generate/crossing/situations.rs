@@ -35,18 +35,7 @@ impl Crossing<'_> {
             // The same keys, and from now on other items.
             self.write(self.other)?;
         }
-        if situation == EndOfRetention && path.needs_history() && self.generator.has_single_pair {
-            self.outlive_short_period()?;
-        }
         Some(())
-    }
-
-    /// Shortens the recovery period, and lets it pass. The history then has to keep items whose last write has left it.
-    fn outlive_short_period(&mut self) -> Option<()> {
-        let days = self.generator.rng.between(1, 34);
-        self.set_recovery(Some(days as u8))?;
-        self.generator.wait((days + 1) * DAY_S)?;
-        self.write(self.table)
     }
 
     /// Disables recovery for a round of writes.

@@ -1,0 +1,294 @@
+//! Decides which recovery programs a run takes.
+//!
+//! On a movable clock they come from the [state machine](lookback_traffic::machine): a probe of each feature, and then random
+//! programs. Each waits for the probes of its own features, so a probe that waits for a real timer holds up only some. No other
+//! result has a bearing on the programs, and neither has the order in which they end.
+//!
+//! With `--expectations` or on a real clock, they are those of [`lookback_traffic::recovery`], which fit into `--max-wait`, and stay
+//! the same from one release to the next.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_cases::case::ion_line;
+use lookback_traffic::machine::{Feature, Plan};
+use lookback_traffic::recovery;
+
+use super::Settings;
+use super::execute::Planned;
+
+/// On a real clock, so many programs have small tables: emulators are slow on large ones, and most defects show on small ones.
+pub(super) const FIRST_PROGRAMS: u64 = 32;
+/// Of so many programs, one still uses the features that are broken, because they may have a second defect.
+const BROKEN_INTERVAL: u64 = 6;
+/// How many programs may wait for a probe.
+const WAITING_MAX: usize = 256;
+/// A service that has none of these has no recovery.
+const BASIC: [Feature; 3] = [Feature::Backups, Feature::PointInTime, Feature::Imports];
+
+/// What a probe has shown of its feature.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Support {
+    Works,
+    Broken,
+    Missing,
+}
+
+pub(super) struct Schedule<'a> {
+    settings: &'a Settings,
+    source: Source,
+    /// The number of the next program, and the steps of all before it.
+    number: u64,
+    steps: u64,
+}
+
+enum Source {
+    Machine(Queue),
+    Released {
+        has_movable_clock: bool,
+        missing: BTreeSet<recovery::Feature>,
+    },
+}
+
+#[derive(Default)]
+struct Queue {
+    /// The probes and the random programs that have not started, by their numbers.
+    probes: BTreeMap<u64, Feature>,
+    plans: BTreeMap<u64, Plan>,
+    support: BTreeMap<Feature, Support>,
+}
+
+impl<'a> Schedule<'a> {
+    pub fn of_machine(settings: &'a Settings) -> Self {
+        let probes = BTreeMap::from_iter((0..).zip(Feature::all()));
+        Self {
+            settings,
+            number: probes.len() as u64,
+            steps: 0,
+            source: Source::Machine(Queue {
+                probes,
+                ..Queue::default()
+            }),
+        }
+    }
+
+    pub fn released(
+        settings: &'a Settings,
+        has_movable_clock: bool,
+        missing: BTreeSet<recovery::Feature>,
+    ) -> Self {
+        Self {
+            settings,
+            source: Source::Released {
+                has_movable_clock,
+                missing,
+            },
+            number: 0,
+            steps: 0,
+        }
+    }
+
+    pub fn note(&mut self, feature: Feature, support: Support) {
+        if let Source::Machine(queue) = &mut self.source {
+            queue.support.insert(feature, support);
+        }
+    }
+
+    /// The lowest number of a program that has not started.
+    pub fn first_waiting(&self) -> u64 {
+        match &self.source {
+            Source::Machine(it) => *it
+                .probes
+                .keys()
+                .chain(it.plans.keys())
+                .next()
+                .unwrap_or(&self.number),
+            Source::Released { .. } => self.number,
+        }
+    }
+
+    /// The next program, with its number. `None` if the steps are used up, or all that is left waits for a probe. Every shard
+    /// gets all probes.
+    pub fn next(&mut self) -> Option<(u64, Planned)> {
+        let Settings {
+            seed,
+            shard,
+            programs,
+            steps,
+            ..
+        } = self.settings;
+        loop {
+            if let Source::Machine(queue) = &mut self.source {
+                let ready = queue.next_probe().or_else(|| queue.next_random());
+                if ready.is_some() || queue.plans.len() >= WAITING_MAX {
+                    return ready;
+                }
+            }
+            (self.steps < *steps).then_some(())?;
+            let number = self.number;
+            self.number += 1;
+            match &mut self.source {
+                Source::Machine(queue) => {
+                    let plan = Plan::new(
+                        *seed,
+                        number - Feature::all().count() as u64,
+                        programs.has_small_data,
+                    );
+                    self.steps += plan.length as u64;
+                    queue
+                        .plans
+                        .extend(shard.contains(number).then_some((number, plan)));
+                }
+                Source::Released {
+                    has_movable_clock,
+                    missing,
+                } => {
+                    let mut programs = *programs;
+                    programs.has_small_data |= !*has_movable_clock && number < FIRST_PROGRAMS;
+                    let program = programs.draw(*seed, number);
+                    self.steps += program.steps().len() as u64;
+                    if shard.contains(number) {
+                        return Some((number, program.without(|it| missing.contains(&it)).into()));
+                    }
+                }
+            }
+        }
+    }
+}
+
+impl Queue {
+    fn has_recovery(&self) -> bool {
+        BASIC.iter().any(|it| {
+            self.support
+                .get(it)
+                .is_some_and(|it| *it != Support::Missing)
+        })
+    }
+
+    fn next_probe(&mut self) -> Option<(u64, Planned)> {
+        loop {
+            let (&number, &feature) = self.probes.iter().find(|(_, it)| {
+                (BASIC.contains(it) || self.has_recovery())
+                    && it.needs().iter().all(|it| self.support.contains_key(it))
+            })?;
+            self.probes.remove(&number);
+            if feature
+                .needs()
+                .iter()
+                .all(|it| self.support.get(it) != Some(&Support::Missing))
+            {
+                return Some((
+                    number,
+                    Planned::of_machine(feature.probe(ion_line), Some(feature)),
+                ));
+            }
+            self.support.insert(feature, Support::Missing);
+        }
+    }
+
+    fn next_random(&mut self) -> Option<(u64, Planned)> {
+        self.has_recovery().then_some(())?;
+        let is_ready =
+            |_: &u64, it: &mut Plan| it.features.iter().all(|it| self.support.contains_key(it));
+        let (number, mut plan) = self.plans.extract_if(.., is_ready).next()?;
+        plan.features.retain(|it| match self.support.get(it) {
+            Some(Support::Broken) => number.is_multiple_of(BROKEN_INTERVAL),
+            support => support == Some(&Support::Works),
+        });
+        Some((number, Planned::of_machine(plan.draw(ion_line), None)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn settings() -> Settings {
+        let mut settings = Settings {
+            seed: 7,
+            steps: 1_000,
+            ..Settings::default()
+        };
+        settings.programs.has_small_data = true;
+        settings
+    }
+
+    /// The random programs of a run in which so many programs start before the first of them ends.
+    fn cases(support: impl Fn(Feature) -> Support, concurrency: usize) -> Vec<String> {
+        let (settings, mut cases, mut running) = (settings(), BTreeMap::new(), Vec::new());
+        let mut schedule = Schedule::of_machine(&settings);
+        loop {
+            running.extend(std::iter::from_fn(|| schedule.next()).take(concurrency));
+            match running.pop() {
+                Some((
+                    _,
+                    Planned {
+                        probed: Some(it), ..
+                    },
+                )) => schedule.note(it, support(it)),
+                Some((number, it)) => drop(cases.insert(number, it.script.case_file("", "", ""))),
+                None => return cases.into_values().collect(),
+            }
+        }
+    }
+
+    fn only(feature: Feature, support: Support) -> impl Fn(Feature) -> Support {
+        move |it| {
+            if it == feature {
+                support
+            } else {
+                Support::Works
+            }
+        }
+    }
+
+    #[test]
+    fn programs_do_not_depend_on_when_the_probes_end() {
+        let support = only(Feature::Exports, Support::Missing);
+        let in_turn = cases(&support, 1);
+        assert!(in_turn.len() > 4 && in_turn == cases(&support, 100));
+        assert!(
+            in_turn
+                .iter()
+                .all(|it| !it.contains("ExportTableToPointInTime"))
+        );
+    }
+
+    #[test]
+    fn few_programs_take_a_broken_path() {
+        let cases = cases(only(Feature::Backups, Support::Broken), 1);
+        assert_eq!(
+            cases
+                .iter()
+                .filter(|it| it.contains("CreateBackup"))
+                .count(),
+            1
+        );
+    }
+
+    #[test]
+    fn a_service_without_recovery_gets_no_random_program() {
+        assert!(
+            cases(
+                |it| if BASIC.contains(&it) {
+                    Support::Missing
+                } else {
+                    Support::Works
+                },
+                1
+            )
+            .is_empty()
+        );
+    }
+
+    #[test]
+    fn the_programs_of_expectations_depend_on_their_seed_alone() {
+        let settings = settings();
+        let mut schedule = Schedule::released(&settings, true, BTreeSet::new());
+        for number in 0..5 {
+            assert_eq!(
+                schedule.next().unwrap().1.program,
+                Some(settings.programs.draw(7, number))
+            );
+        }
+    }
+}

@@ -1,0 +1,229 @@
+//! Draws random programs.
+//!
+//! The world is small and crowded: a few table names, keys and prefixes, which resemble each other and get reused. Each program
+//! uses a random subset of the features, with weights of its own (swarm testing), so that a rare combination is frequent in some.
+
+mod bursts;
+mod controls;
+mod imports;
+mod values;
+mod writes;
+
+use std::collections::BTreeSet;
+
+use bursts::Burst;
+use proptest::prelude::{Strategy, any};
+use values::World;
+pub(super) use values::large_text;
+
+use super::operation::{Name, Operation};
+use super::{Feature, Machine};
+use crate::recovery::Script;
+use crate::rng::SeededRng;
+use crate::story::IonLine;
+
+/// What is known of a random program before it is drawn.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    seed: u64,
+    number: u64,
+    burst: Option<Burst>,
+    has_small_data: bool,
+    /// The features that it uses. A caller removes those that its service lacks.
+    pub features: BTreeSet<Feature>,
+    /// It has at least so many operations.
+    pub length: usize,
+}
+
+/// Random programs as a proptest strategy.
+pub fn plans(has_small_data: bool) -> impl Strategy<Value = Plan> {
+    (any::<u64>(), 0..64_u64)
+        .prop_map(move |(seed, number)| Plan::new(seed, number, has_small_data))
+}
+
+/// One way to draw the next few operations on a table.
+type Choice = fn(&mut Draw, Name) -> Option<()>;
+
+/// Each with its usual weight.
+const CHOICES: [(Choice, u64); 24] = [
+    (Draw::single_writes, 200),
+    (Draw::batch, 40),
+    (Draw::transaction, 35),
+    (Draw::unusual_write, 20),
+    (Draw::one_key, 30),
+    (Draw::race, 20),
+    (Draw::wipe, 6),
+    (Draw::pause, 110),
+    (Draw::long_pause, 35),
+    (Draw::end_of_window, 6),
+    (Draw::backup, 50),
+    (Draw::delete_backup, 20),
+    (Draw::restore, 40),
+    (Draw::export, 12),
+    (Draw::import, 30),
+    (Draw::repeat, 25),
+    (Draw::create_table, 12),
+    (Draw::delete_table, 20),
+    (Draw::recovery, 30),
+    (Draw::time_to_live, 35),
+    (Draw::index, 25),
+    (Draw::setting, 25),
+    (Draw::namesake, 10),
+    (Draw::series, 10),
+];
+
+/// The invariant is checked after about so many operations.
+const CHECK_INTERVAL: usize = 70;
+
+impl Plan {
+    pub fn new(seed: u64, number: u64, has_small_data: bool) -> Self {
+        let mut rng = SeededRng::new(!seed, number);
+        let burst = Burst::scheduled(number).filter(|_| !has_small_data);
+        let features = Feature::TABLE.into_iter().filter(|(feature, _, percent)| {
+            let is_drawn = rng.below(100) < *percent;
+            burst.and_then(|it| it.uses(*feature)).unwrap_or(is_drawn)
+        });
+        let features = features.map(|it| it.0).collect();
+        let length = if burst.is_some() {
+            30
+        } else {
+            rng.pick(140, &[140, 210])
+        };
+        Self {
+            seed,
+            number,
+            burst,
+            has_small_data,
+            features,
+            length,
+        }
+    }
+
+    /// The program as a case: the same on every machine.
+    pub fn draw(&self, ion_line: IonLine) -> Script {
+        let mut rng = SeededRng::new(self.seed, self.number);
+        let mut draw = Draw {
+            world: World::new(&mut rng, self),
+            weights: CHOICES.map(|(_, weight)| weight * rng.pick(1, &[2, 2, 6])),
+            machine: Machine::new(self.features.clone(), ion_line),
+            rng,
+            focus: None,
+            known_tables: 0,
+        };
+        draw.machine.script.takes_detours = true;
+        match self.burst {
+            Some(burst) => draw.burst(burst, self.length),
+            None => {
+                for end in (CHECK_INTERVAL..=self.length).step_by(CHECK_INTERVAL) {
+                    draw.operations_until(end);
+                    draw.check(2);
+                }
+            }
+        }
+        draw.finish();
+        draw.machine.script
+    }
+}
+
+struct Draw {
+    rng: SeededRng,
+    machine: Machine,
+    world: World,
+    weights: [u64; CHOICES.len()],
+    /// Most operations go to one table, so that they meet.
+    focus: Option<Name>,
+    /// How many tables have been [prepared](Self::prepare).
+    known_tables: usize,
+}
+
+impl Draw {
+    fn apply(&mut self, operation: Operation) -> Option<()> {
+        self.machine.apply(&operation)
+    }
+
+    fn apply_all(&mut self, operations: impl IntoIterator<Item = Operation>) {
+        for operation in operations {
+            self.apply(operation);
+        }
+    }
+
+    fn chance(&mut self, percent: u32) -> bool {
+        self.rng.chance_per_mille(10 * percent)
+    }
+
+    fn maybe(&mut self, feature: Feature, percent: u32) -> bool {
+        self.chance(percent) && self.machine.has(feature)
+    }
+
+    fn require(&self, feature: Feature) -> Option<()> {
+        self.machine.has(feature).then_some(())
+    }
+
+    fn tables(&self) -> Vec<Name> {
+        self.machine.state.names.keys().copied().collect()
+    }
+
+    /// A table that exists, and is created if none does.
+    fn table(&mut self) -> Option<Name> {
+        if self.tables().is_empty() {
+            self.create_table("");
+        }
+        while let Some(name) = self
+            .machine
+            .state
+            .tables
+            .get(self.known_tables)
+            .map(|it| it.name)
+        {
+            self.known_tables += 1;
+            self.prepare(name);
+        }
+        let tables = self.tables();
+        let (any, is_focused) = (self.rng.choose(&tables), self.chance(80));
+        self.focus = self.focus.filter(|it| tables.contains(it)).or(any);
+        if is_focused { self.focus } else { any }
+    }
+
+    fn operations_until(&mut self, count: usize) {
+        while self.machine.origin.step < count {
+            let choice = self
+                .rng
+                .weighted(self.weights.into_iter())
+                .and_then(|it| CHOICES.get(it));
+            if let Some(((choice, _), table)) = choice.zip(self.table()) {
+                choice(self, table);
+            }
+            if self.machine.state.jobs.len() > self.rng.pick(0, &[2]) {
+                self.apply(Operation::Await);
+            }
+        }
+    }
+
+    fn check(&mut self, instant_count: usize) {
+        if let Some(table) = self.table() {
+            self.backup(table);
+        }
+        let seed = self.rng.below(u64::MAX);
+        self.apply(Operation::Check {
+            seed,
+            instant_count,
+        });
+    }
+
+    /// Deletes the tables, which leaves their SYSTEM backups and must spare all others.
+    fn finish(&mut self) {
+        for table in self.tables() {
+            self.single_writes(table);
+            self.unprotect(table);
+            self.apply(Operation::DeleteTable(table));
+        }
+        if self.chance(40) {
+            self.long_pause("");
+        }
+        let seed = self.rng.below(u64::MAX);
+        self.apply(Operation::Check {
+            seed,
+            instant_count: 1,
+        });
+    }
+}

@@ -1,0 +1,202 @@
+//! Programs of size. They cost much, and chance would rarely take one through every path, so they follow a schedule.
+
+use serde_json::json;
+
+use super::Draw;
+use super::values::{large_text, numbered_key, plain};
+use crate::machine::definition::Attribute;
+use crate::machine::object::{Encoding, Object};
+use crate::machine::operation::Operation::{self, CreateBackup, Wait};
+use crate::machine::operation::{Export, Files, Name, Scope};
+use crate::machine::state::BAND_S;
+use crate::machine::write::{Action, Write};
+use crate::machine::{Feature, Item};
+use crate::recovery::Format;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Burst {
+    /// So many large items, which exceed a page of 1 MiB.
+    Bytes(u64),
+    /// So many small ones.
+    Items(u64),
+    /// So many versions of a few items, with backups between them.
+    Versions(u64),
+    /// An import of more objects than one page of a listing has.
+    Objects,
+}
+
+impl Burst {
+    pub fn scheduled(number: u64) -> Option<Self> {
+        match number % 64 {
+            1 | 25 => Some(Self::Bytes(7)),
+            3 | 35 => Some(Self::Items(1_100)),
+            5 | 45 => Some(Self::Versions(270)),
+            10 => Some(Self::Objects),
+            13 | 29 => Some(Self::Items(270)),
+            50 => Some(Self::Bytes(30)),
+            _ => None,
+        }
+    }
+
+    /// Whether its program uses a feature, unless that is left to chance.
+    pub fn uses(self, feature: Feature) -> Option<bool> {
+        match feature {
+            _ if self == Self::Objects => Some(feature == Feature::Imports),
+            Feature::IonExports | Feature::IonImports | Feature::CsvImports => Some(true),
+            // They would throttle the burst, or keep a part of it from a path.
+            Feature::CapacityChanges | Feature::TimeToLive | Feature::FilteredExports => {
+                Some(false)
+            }
+            _ => feature.is_path().then_some(true),
+        }
+    }
+}
+
+impl Draw {
+    pub(super) fn burst(&mut self, burst: Burst, length: usize) {
+        self.draw_burst(burst);
+        // Without a path that takes it, a burst has hardly any operation.
+        self.operations_until(length);
+    }
+
+    fn draw_burst(&mut self, burst: Burst) -> Option<()> {
+        let table = self.table()?;
+        let schema = self
+            .machine
+            .state
+            .table(table)?
+            .shape
+            .definition
+            .keys
+            .clone();
+        self.enable_recovery(table);
+        self.apply_all(Operation::quiet_instant(BAND_S));
+        let items = match burst {
+            Burst::Objects => {
+                let items = self.numbered_items(&schema, 1_010, 1);
+                return self.import_items(&schema, Encoding::of(Format::Json, None), &items, 1);
+            }
+            Burst::Versions(count) => return self.rewrite(table, &schema, count),
+            Burst::Items(count) => {
+                let width = self.rng.pick(7, &[150]);
+                self.numbered_items(&schema, count, width)
+            }
+            Burst::Bytes(count) => {
+                let mut items = self.numbered_items(&schema, count, 3);
+                for (number, item) in items.iter_mut().enumerate() {
+                    let bytes = if number == 1 {
+                        402_000
+                    } else {
+                        self.rng.between(140, 180) as usize * 1000
+                    };
+                    // An item of nearly 400 KB leaves no room for an entry in a local index.
+                    item.retain(|name, _| number != 1 || name != "g");
+                    item.insert(
+                        "large".to_owned(),
+                        json!({ "S": large_text(number, bytes) }),
+                    );
+                }
+                items
+            }
+        };
+        self.send_batches(
+            table,
+            &Vec::from_iter(items.iter().cloned().map(Action::Put)),
+        );
+        self.apply_all(Operation::quiet_instant(BAND_S));
+        // A job that takes several pages gives other clients time.
+        if self.machine.has(Feature::Backups) {
+            self.amid_writes(table, 100, CreateBackup(table));
+            self.apply(Wait(BAND_S));
+        }
+        if self.machine.has(Feature::Exports) {
+            let is_ion = self.machine.has(Feature::IonExports);
+            self.amid_writes(
+                table,
+                100,
+                Operation::Export(Export {
+                    is_ion,
+                    ..Export::plain(table, Scope::Present)
+                }),
+            );
+            self.apply(Wait(BAND_S));
+            self.apply(Operation::Export(Export::plain(table, Scope::Present)));
+        }
+        let seed = self.rng.below(u64::MAX);
+        self.apply(Operation::Check {
+            seed,
+            instant_count: 0,
+        });
+        let count = if matches!(burst, Burst::Bytes(_)) {
+            3
+        } else {
+            1
+        };
+        for format in self.rng.sample(self.formats(&schema), count) {
+            let compression = self.compression().filter(|_| format != Format::Csv);
+            self.import_items(
+                &schema,
+                Encoding::of(format, compression),
+                &items,
+                usize::MAX,
+            );
+        }
+        Some(())
+    }
+
+    fn numbered_items(&mut self, schema: &[Attribute], count: u64, width: u64) -> Vec<Item> {
+        let [Attribute(name, kind), _] = self.world.index_keys;
+        let items = (1_000..1_000 + count).map(|number| {
+            let mut item = numbered_key(schema, number, width);
+            item.insert(name.to_owned(), plain(kind, 1));
+            item
+        });
+        items.collect()
+    }
+
+    fn import_items(
+        &mut self,
+        schema: &[Attribute],
+        encoding: Encoding,
+        items: &[Item],
+        per_object: usize,
+    ) -> Option<()> {
+        self.require(Feature::Imports)?;
+        let prefix = format!("{}/", encoding.format.name());
+        // The uploads count as one operation, so that they do not use up the steps of a run.
+        for (items, number) in items.chunks(per_object).zip(1_000..) {
+            self.machine.perform(&Operation::Upload(Object::new(
+                format!("{prefix}{number}"),
+                &encoding,
+                items.to_vec(),
+            )));
+        }
+        let files = Files::Under(prefix, encoding);
+        let definition = self.imported_definition(schema, &files);
+        self.apply(Operation::Import(files, definition, None))?;
+        self.apply(Operation::Await)
+    }
+
+    fn rewrite(&mut self, table: Name, schema: &[Attribute], count: u64) -> Option<()> {
+        for version in 0..count {
+            let mut item = numbered_key(schema, 0, 1);
+            item.insert("n".to_owned(), plain("N", version));
+            self.machine
+                .perform(&Operation::Write(Write::single(table, Action::Put(item))));
+            if version % 23 == 12 {
+                self.batch(table);
+                let backup = self.require(Feature::Backups).map(|()| CreateBackup(table));
+                self.apply_all(
+                    [Wait(BAND_S), Operation::SaveInstant]
+                        .into_iter()
+                        .chain(backup)
+                        .chain([Wait(BAND_S)]),
+                );
+            }
+        }
+        self.wait_between_instants(25 * crate::machine::state::HOUR_S);
+        self.single_writes(table);
+        self.check(5);
+        Some(())
+    }
+}

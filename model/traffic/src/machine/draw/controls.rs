@@ -1,0 +1,413 @@
+//! Draws waits, and the operations on tables, backups and exports.
+
+use super::values::numbered_key;
+use super::{Choice, Draw};
+use crate::machine::Feature;
+use crate::machine::definition::{Attribute, CAPACITY_UNITS, Definition, Index};
+use crate::machine::invariant::{GLOBAL_INDEXES, LOCAL_INDEX};
+use crate::machine::operation::Operation::{self, Configure, SaveInstant, Wait};
+use crate::machine::operation::{Name, Scope, Setting, Source};
+use crate::machine::state::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S, INSTANT_S, PERIOD_S_MIN};
+use crate::recovery::Place;
+
+/// The longest that a program waits in all.
+const WAITS_S_MAX: i64 = 80 * DAY_S;
+/// Each check restores every backup, so one is deleted when there are more.
+const BACKUPS_MAX: usize = 4;
+
+impl Draw {
+    pub(super) fn pause(&mut self, table: Name) -> Option<()> {
+        match self.rng.below(10) {
+            0 => self.apply(Wait(1))?,
+            // The edge between two periods, in the midst of writes.
+            1 => {
+                self.apply(Wait(PERIOD_S_MIN));
+                self.single_writes(table);
+                self.apply(SaveInstant);
+                self.single_writes(table);
+            }
+            _ => {
+                let margin_s = self.rng.pick(
+                    INSTANT_S,
+                    &[INSTANT_S, BAND_S, BAND_S, BAND_S, PERIOD_S_MIN],
+                );
+                self.apply_all(Operation::quiet_instant(margin_s));
+            }
+        }
+        Some(())
+    }
+
+    pub(super) fn long_pause(&mut self, _: Name) -> Option<()> {
+        let hours = self.rng.pick(
+            1,
+            &[9, 14, 14, 25, 25, 3 * 24, 8 * 24, 20 * 24, 33 * 24, 37 * 24],
+        );
+        self.wait_between_instants(hours * HOUR_S)
+    }
+
+    pub(super) fn wait_between_instants(&mut self, seconds: i64) -> Option<()> {
+        (self.machine.state.now.s_min + seconds < WAITS_S_MAX).then_some(())?;
+        self.apply_all([Wait(BAND_S), SaveInstant, Wait(seconds)]);
+        self.apply_all(Operation::quiet_instant(BAND_S));
+        Some(())
+    }
+
+    /// Lets the present become nearly as old as the recovery period, and brings it back.
+    pub(super) fn end_of_window(&mut self, table: Name) -> Option<()> {
+        let days = self
+            .machine
+            .state
+            .table(table)?
+            .recovery
+            .as_ref()?
+            .period_days;
+        let instant = self.machine.state.instants.len();
+        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.single_writes(table);
+        self.wait_between_instants(days * DAY_S - 3 * HOUR_S)?;
+        // A service may trim its log only when it is written to.
+        self.single_writes(table);
+        if self.maybe(Feature::Exports, 50) {
+            let export = self
+                .machine
+                .any_export(&mut self.rng, table, Scope::Instant(instant));
+            self.apply(Operation::Export(export));
+        }
+        self.require(Feature::PointInTime)?;
+        self.apply(Operation::Restore(
+            Source::Instant(table, instant),
+            None,
+            Default::default(),
+        ))
+    }
+
+    fn any_index(&mut self, name: &'static str, schema: &[Attribute]) -> Option<Index> {
+        let ([g, h], hash) = (self.world.index_keys, *schema.first()?);
+        let keys = match name {
+            LOCAL_INDEX => vec![schema.get(1).map(|_| hash)?, self.rng.pick(g, &[h])],
+            _ => self.rng.choose(&[
+                vec![g],
+                vec![h],
+                vec![g, h],
+                vec![g, hash],
+                schema.iter().rev().copied().collect(),
+            ])?,
+        };
+        let included = self.rng.pick(None, &[Some(&[][..]), Some(&["a", "n"][..])]);
+        Some(Index {
+            name,
+            keys,
+            included,
+            is_local: name == LOCAL_INDEX,
+        })
+    }
+
+    pub(super) fn definition(&mut self, schema: &[Attribute]) -> Definition {
+        let mut definition = Definition::of(schema);
+        let global = GLOBAL_INDEXES.map(|it| (it, Feature::GlobalIndexes));
+        for (name, feature) in global
+            .into_iter()
+            .chain([(LOCAL_INDEX, Feature::LocalIndexes)])
+        {
+            if self.maybe(feature, 45) {
+                definition.indexes.extend(self.any_index(name, schema));
+            }
+        }
+        definition.capacity_units = self
+            .maybe(Feature::CapacityChanges, 20)
+            .then_some(CAPACITY_UNITS);
+        definition
+    }
+
+    /// The name for a new table. If none is free, any table but `spared` may make room. A taken one gets the request rejected.
+    pub(super) fn target(&mut self, spared: Option<Name>) -> Option<Name> {
+        let (taken, mut names) = (self.tables(), self.world.names.clone());
+        if self.world.has_rejections && !taken.is_empty() && self.chance(25) {
+            return self.rng.choose(&taken);
+        }
+        let free = names.iter().find(|it| !taken.contains(it)).copied();
+        names.retain(|it| Some(*it) != spared);
+        free.or_else(|| {
+            let name = self.rng.choose(&names).filter(|_| self.chance(60))?;
+            self.unprotect(name);
+            self.apply(Operation::DeleteTable(name)).map(|()| name)
+        })
+    }
+
+    pub(super) fn create_table(&mut self, _: Name) -> Option<()> {
+        let (name, (schema, _)) = (self.target(None)?, self.rng.choose(&self.world.schemas)?);
+        let definition = self.definition(&schema);
+        self.apply(Operation::CreateTable(name, definition))
+    }
+
+    /// Gives a new table, however it was made, something to lose: items from before and after its history begins.
+    pub(super) fn prepare(&mut self, name: Name) -> Option<()> {
+        let table = self.machine.state.table(name)?;
+        let (schema, contents) = (table.shape.definition.keys.clone(), table.history.present());
+        let mut keys = Vec::from_iter(
+            contents
+                .0
+                .iter()
+                .filter(|it| it.1.len() > 1)
+                .map(|it| (*it.0).clone()),
+        );
+        if contents.0.is_empty() && self.chance(90) {
+            keys = self.world.keys(&schema).to_vec();
+            let further = if self.world.has_small_data {
+                0
+            } else {
+                self.rng.pick(0, &[0, 0, 30])
+            };
+            keys.extend((100..100 + further).map(|it| numbered_key(&schema, it, 7)));
+        }
+        if self.machine.has(Feature::TimeToLive) && self.machine.state.expiries.is_empty() {
+            self.apply_all([10 * BAND_S, 3 * DAY_S, 400 * DAY_S].map(Operation::DefineExpiry));
+        }
+        let later = keys.split_off(self.rng.pick(0, &[keys.len() / 3, keys.len()]));
+        self.fill(name, &keys);
+        if self.chance(85) {
+            self.enable_recovery(name);
+        }
+        self.fill(name, &later);
+        if self.chance(60) {
+            self.focus = Some(name);
+        }
+        Some(())
+    }
+
+    pub(super) fn unprotect(&mut self, table: Name) {
+        if self
+            .machine
+            .state
+            .table(table)
+            .is_some_and(|it| it.is_protected)
+        {
+            self.apply(Configure(table, Setting::ToggleProtection));
+        }
+    }
+
+    pub(super) fn delete_table(&mut self, table: Name) -> Option<()> {
+        let table = self.rng.pick(table, &self.tables());
+        let percent = if self.world.has_table_races { 70 } else { 0 };
+        self.amid_writes(table, percent, Operation::DeleteTable(table))?;
+        let successor =
+            self.rng
+                .choose::<Choice>(&[Self::create_table, Self::restore, Self::import])?;
+        successor(self, table)
+    }
+
+    pub(super) fn enable_recovery(&mut self, table: Name) -> Option<()> {
+        let users = [
+            Feature::PointInTime,
+            Feature::Exports,
+            Feature::IncrementalExports,
+            Feature::SystemBackups,
+        ];
+        users.into_iter().find_map(|it| self.require(it))?;
+        let days = self
+            .maybe(Feature::RecoveryPeriods, 20)
+            .then(|| self.rng.pick(2, &[7, 35]));
+        self.amid_writes(table, 35, Configure(table, Setting::Recovery(days)))?;
+        if self.chance(60) {
+            self.apply_all(Operation::quiet_instant(BAND_S));
+        }
+        Some(())
+    }
+
+    pub(super) fn recovery(&mut self, table: Name) -> Option<()> {
+        let is_on = self.machine.state.table(table)?.recovery.is_some();
+        if is_on && self.maybe(Feature::RecoveryPeriods, 60) {
+            let days = self
+                .rng
+                .pick(1, &[1, 2, 7, 35, 35 + i64::from(self.world.has_rejections)]);
+            // A period matters only to a history that is longer.
+            if days < 35 && self.chance(50) {
+                self.wait_between_instants((days + 1) * DAY_S);
+            }
+            return self.apply(Configure(table, Setting::Recovery(Some(days))));
+        }
+        if is_on && self.chance(60) {
+            self.apply(Configure(table, Setting::NoRecovery));
+            self.batch(table);
+            self.chance(70).then_some(())?;
+        }
+        self.enable_recovery(table)
+    }
+
+    pub(super) fn time_to_live(&mut self, table: Name) -> Option<()> {
+        self.require(Feature::TimeToLive)?;
+        let ahead_s = self.rng.pick(-HOUR_S, &[30, DAY_S]);
+        self.apply(Operation::DefineExpiry(ahead_s));
+        self.batch(table);
+        self.pause(table);
+        if !self.machine.state.table(table)?.has_time_to_live || self.chance(50) {
+            self.apply(Configure(table, Setting::ToggleTimeToLive));
+        }
+        self.chance(70).then_some(())?;
+        self.wait_between_instants(EXPIRY_WAIT_S + 3 * DAY_S)
+    }
+
+    pub(super) fn index(&mut self, table: Name) -> Option<()> {
+        self.require(Feature::IndexChanges)?;
+        let schema = self
+            .machine
+            .state
+            .table(table)?
+            .shape
+            .definition
+            .keys
+            .clone();
+        let name = self.rng.choose(&GLOBAL_INDEXES)?;
+        let change = Configure(table, Setting::ToggleIndex(self.any_index(name, &schema)?));
+        self.amid_writes(
+            table,
+            if self.world.has_table_races { 80 } else { 0 },
+            change,
+        )
+    }
+
+    pub(super) fn setting(&mut self, table: Name) -> Option<()> {
+        let view = self.rng.pick(
+            "KEYS_ONLY",
+            &["OLD_IMAGE", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"],
+        );
+        let mut settings = vec![
+            (Feature::Streams, Setting::ToggleStream(view)),
+            (Feature::CapacityChanges, Setting::RaiseCapacity),
+            (Feature::DeletionProtection, Setting::ToggleProtection),
+        ];
+        settings.retain(|it| self.machine.has(it.0));
+        let (_, setting) = self.rng.choose(&settings)?;
+        self.amid_writes(table, 20, Configure(table, setting))?;
+        self.machine
+            .state
+            .table(table)?
+            .is_protected
+            .then_some(())?;
+        self.apply(Operation::DeleteTable(table))
+    }
+
+    pub(super) fn namesake(&mut self, table: Name) -> Option<()> {
+        let places = vec![
+            (Feature::OtherRegions, Place::OtherRegion),
+            (Feature::OtherAccounts, Place::OtherAccount),
+        ];
+        let (_, place) = self
+            .rng
+            .sample(places, 2)
+            .into_iter()
+            .find(|it| self.machine.has(it.0))?;
+        self.apply(Operation::Namesake(table, place))
+    }
+
+    pub(super) fn backup(&mut self, table: Name) -> Option<()> {
+        self.require(Feature::Backups)?;
+        let [before, after] = [85, 75].map(|it| self.chance(it).then_some(Wait(BAND_S)));
+        self.apply_all(before);
+        self.amid_writes(table, 25, Operation::CreateBackup(table))?;
+        self.apply_all(after);
+        (self.machine.state.existing_backups().len() > BACKUPS_MAX).then_some(())?;
+        self.delete_backup(table)
+    }
+
+    pub(super) fn delete_backup(&mut self, _: Name) -> Option<()> {
+        let (state, may_fail) = (&self.machine.state, self.world.has_rejections);
+        let mut numbers = state.existing_backups();
+        numbers.retain(|it| may_fail || state.backups.get(*it).is_some_and(|it| !it.is_system));
+        let number = self.rng.choose(&numbers).filter(|_| numbers.len() > 1)?;
+        self.apply(Operation::DeleteBackup(number))
+    }
+
+    pub(super) fn restore(&mut self, table: Name) -> Option<()> {
+        let backups = match self.world.has_rejections && self.chance(20) {
+            true => (0..self.machine.state.backups.len()).collect(),
+            false => self.machine.state.existing_backups(),
+        };
+        let has_past = self
+            .machine
+            .state
+            .table(table)
+            .is_some_and(|it| it.recovery.is_some());
+        let (source, spared) = if has_past
+            && self.maybe(
+                Feature::PointInTime,
+                if backups.is_empty() { 100 } else { 45 },
+            ) {
+            let instant = self
+                .machine
+                .earlier_instants(&mut self.rng, table, INSTANT_S, 1)
+                .pop();
+            (
+                instant.map_or(Source::Latest(table), |it| Source::Instant(table, it)),
+                Some(table),
+            )
+        } else {
+            (Source::Backup(self.rng.choose(&backups)?), None)
+        };
+        let (target, overrides) = (
+            self.target(spared),
+            self.machine.any_overrides(&mut self.rng),
+        );
+        self.amid_writes(table, 15, Operation::Restore(source, target, overrides))?;
+        match source {
+            Source::Backup(number) if self.chance(10) && self.world.has_rejections => {
+                self.apply(Operation::DeleteBackup(number))
+            }
+            _ if self.chance(20) => self.restore(table),
+            _ => Some(()),
+        }
+    }
+
+    pub(super) fn export(&mut self, table: Name) -> Option<()> {
+        let export = if self.maybe(Feature::IncrementalExports, 40) {
+            self.machine.periods(&mut self.rng, table, 2).pop()?
+        } else {
+            self.require(Feature::Exports)?;
+            let instant = self
+                .machine
+                .earlier_instants(&mut self.rng, table, BAND_S, 1)
+                .pop();
+            let scope = instant
+                .filter(|_| self.chance(60))
+                .map_or(Scope::Present, Scope::Instant);
+            self.machine.any_export(&mut self.rng, table, scope)
+        };
+        self.amid_writes(table, 50, Operation::Export(export))?;
+        let other = self
+            .rng
+            .choose(&self.tables())
+            .filter(|_| self.chance(40))?;
+        self.export(other)
+    }
+
+    /// Sends a request with a token again, after what it has made has changed.
+    pub(super) fn repeat(&mut self, _: Name) -> Option<()> {
+        let is_imported = |it: &Name| {
+            self.machine
+                .state
+                .table(it)
+                .is_some_and(|it| it.import.is_some())
+        };
+        if let Some(table) = self.tables().into_iter().find(is_imported) {
+            self.batch(table);
+            return self.apply(Operation::RepeatImport(table));
+        }
+        let export = self.machine.state.exports.last()?.request;
+        self.chance(30).then_some(())?;
+        self.apply(Operation::Export(export))
+    }
+
+    /// Several backups in a row, which a store may keep as differences or share, and the deletion of one.
+    pub(super) fn series(&mut self, table: Name) -> Option<()> {
+        self.require(Feature::Backups)?;
+        let first = self.machine.state.backups.len();
+        for _ in 0..3 {
+            if self.chance(65) {
+                self.batch(table);
+            }
+            self.apply_all([Wait(BAND_S), Operation::CreateBackup(table), Wait(BAND_S)]);
+        }
+        let number = first + self.rng.pick(1, &[1, 1, 0, 2]);
+        self.apply(Operation::DeleteBackup(number))
+    }
+}

@@ -1,0 +1,188 @@
+//! Draws uploads and their imports.
+
+use serde_json::json;
+
+use super::Draw;
+use super::values::numbered_key;
+use crate::machine::definition::{Attribute, Definition};
+use crate::machine::object::{Encoding, Layout, Object};
+use crate::machine::operation::{Files, Name, Operation};
+use crate::machine::{Feature, Item};
+use crate::recovery::Format;
+
+/// Within a folder. An import of the first also reads the next two.
+const PREFIXES: [&str; 4] = ["a", "a/", "ab/", "b/"];
+/// An object's name says nothing about its content (IMPORT-025).
+const NAMES: [&str; 9] = [
+    "x",
+    "x.json",
+    "x.gz",
+    "x.csv",
+    "deep/er/x",
+    "a b+c%20é",
+    "_x",
+    "9",
+    "10",
+];
+
+impl Draw {
+    pub(super) fn formats(&self, schema: &[Attribute]) -> Vec<Format> {
+        let has_csv = self.machine.has(Feature::CsvImports) && schema.iter().all(|it| it.1 != "B");
+        let formats = [
+            (Format::Json, true),
+            (Format::Ion, self.machine.has(Feature::IonImports)),
+            (Format::Csv, has_csv),
+        ];
+        formats
+            .into_iter()
+            .filter(|it| it.1)
+            .map(|it| it.0)
+            .collect()
+    }
+
+    pub(super) fn compression(&mut self) -> Option<&'static str> {
+        let zstd = self.require(Feature::ZstdImports).map(|()| "ZSTD");
+        self.rng.pick(None, &[Some("GZIP"), zstd])
+    }
+
+    /// The number of a folder, which may have objects from earlier imports.
+    fn folder(&mut self) -> Option<usize> {
+        let count = self.world.folders.len();
+        if count > 0 && self.chance(30) {
+            return Some(self.rng.below(count as u64) as usize);
+        }
+        let (schema, _) = self.rng.choose(&self.world.schemas)?;
+        let mut encoding =
+            Encoding::of(self.rng.choose(&self.formats(&schema))?, self.compression());
+        if encoding.format == Format::Csv {
+            encoding.delimiter = self
+                .rng
+                .choose(&[',', ';', '|', ':', '\t', ' '])
+                .filter(|_| self.chance(50));
+            let columns = schema
+                .iter()
+                .map(|it| it.0)
+                .chain(["a", "b", "g"])
+                .collect();
+            encoding.header_list = self
+                .chance(30)
+                .then(|| self.rng.sample(columns, usize::MAX));
+        }
+        self.world.folders.push((encoding, schema));
+        Some(count)
+    }
+
+    fn row(&mut self, key: &Item, format: Format) -> Item {
+        let mut item = self.item(key);
+        if format == Format::Csv {
+            item.retain(|name, _| {
+                key.contains_key(name) || ["g", "h", "n"].contains(&name.as_str())
+            });
+        }
+        // Parsers go wrong on text most.
+        for name in ["a", self.attribute_name()] {
+            item.entry(name).or_insert(self.scalar("S"));
+        }
+        item
+    }
+
+    /// Uploads a few objects. Returns what to import, and its key schema.
+    fn upload(&mut self) -> Option<(Files, Vec<Attribute>)> {
+        let folder = self.folder()?;
+        let (encoding, schema) = self.world.folders.get(folder)?.clone();
+        let prefix = format!("in{folder}/{}", self.rng.choose(&PREFIXES)?);
+        let mut keys = self.world.keys(&schema).to_vec();
+        keys.extend((0..4).map(|_| numbered_key(&schema, self.rng.between(100, 100_000), 1)));
+        if self.chance(25) {
+            keys.extend(self.rng.sample(keys.clone(), 6));
+        }
+        let (keys, count) = (
+            self.rng.sample(keys, usize::MAX),
+            self.rng.between(1, 3) as usize,
+        );
+        let has_invalid_item = self.world.has_rejections && self.chance(30);
+        let mut names = Vec::from_iter(
+            self.rng
+                .sample(NAMES.to_vec(), count)
+                .iter()
+                .map(|it| format!("{prefix}{it}")),
+        );
+        // One object may lie beside the prefix.
+        names.extend(
+            self.rng
+                .choose(&PREFIXES)
+                .map(|it| format!("in{folder}/{it}y")),
+        );
+        for (keys, name) in keys.chunks(keys.len().div_ceil(names.len())).zip(names) {
+            let mut items = Vec::from_iter(keys.iter().map(|it| self.row(it, encoding.format)));
+            if has_invalid_item {
+                items.insert(
+                    items.len() / 2,
+                    Item::from_iter([("a".to_owned(), json!({ "S": "no key" }))]),
+                );
+            }
+            let layout = Layout {
+                reverses_columns: self.chance(50),
+                ends_rows_with_crlf: self.chance(30),
+                omits_last_line_feed: self.chance(15),
+                is_flushed: self.chance(30),
+            };
+            self.apply(Operation::Upload(Object {
+                layout,
+                ..Object::new(name, &encoding, items)
+            }));
+        }
+        Some((Files::Under(prefix, encoding), schema))
+    }
+
+    fn exported_files(&mut self) -> Option<(Files, Vec<Attribute>)> {
+        let state = &self.machine.state;
+        let number = self.rng.below(state.exports.len() as u64) as usize;
+        let export = state
+            .exports
+            .get(number)
+            .filter(|it| it.records.is_none())?;
+        let is_readable = self.machine.is_described(number)
+            && (!export.request.is_ion || self.machine.has(Feature::IonImports));
+        let schema = &state
+            .tables
+            .get(export.snapshot.table)?
+            .shape
+            .definition
+            .keys;
+        is_readable.then(|| (Files::OfExport(number), schema.clone()))
+    }
+
+    /// An imported table has no local index (IMPORT-002).
+    pub(super) fn imported_definition(
+        &mut self,
+        schema: &[Attribute],
+        files: &Files,
+    ) -> Definition {
+        let is_csv = matches!(files, Files::Under(_, it) if it.format == Format::Csv);
+        let mut definition = self.definition(schema);
+        definition
+            .indexes
+            .retain(|it| !(it.is_local || is_csv && it.keys.iter().any(|it| it.1 == "B")));
+        definition
+    }
+
+    /// One import, or two that run side by side.
+    pub(super) fn import(&mut self, _: Name) -> Option<()> {
+        self.require(Feature::Imports)?;
+        let mut target = self.chance(60).then(|| self.target(None)).flatten();
+        let sources = Vec::from_iter((0..self.rng.between(1, 2)).filter_map(|_| {
+            self.exported_files()
+                .filter(|_| self.chance(30))
+                .or_else(|| self.upload())
+        }));
+        let name = target;
+        for (files, schema) in sources {
+            let definition = self.imported_definition(&schema, &files);
+            self.apply(Operation::Import(files, definition, target.take()));
+        }
+        let name = name.filter(|_| self.chance(40))?;
+        self.apply(Operation::Await);
+        self.repeat(name)
+    }
+}

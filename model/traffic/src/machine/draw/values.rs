@@ -1,0 +1,308 @@
+//! The names, keys and values of a program.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::{Draw, Plan};
+use crate::machine::definition::Attribute;
+use crate::machine::history::canonical;
+use crate::machine::object::Encoding;
+use crate::machine::operation::Name;
+use crate::machine::{Feature, Item};
+use crate::rng::SeededRng;
+use crate::story::EXPIRES;
+
+// Values that a careless store or serialiser changes. It may also take the two of a pair for one.
+#[rustfmt::skip]
+const TEXTS: [[&str; 2]; 22] = [
+    ["Ann", "ann"], ["Ann", "Ann "], ["b", " b"], ["\u{e9}", "e\u{301}"], ["😀", "😁"], ["c\0d", "c\0e"], ["f\ng", "f\\ng"],
+    ["h i", "h%20i"], ["j+k", "j k"], ["7", "007"], ["1e3", "1000"], ["null", "NULL"], ["true", "NaN"], ["l\r\nm", "l\nm"],
+    ["n\u{2028}o", "n\u{85}o"], ["\"p\"", "p\"\"'q"], ["r\\", "r\\u0041"], ["s,t;u|v\tw", "<x>&amp;"], ["\u{ffff}", "~\u{7f}\u{1}"],
+    ["{\"N\":\"1\"}", "2020-02-02T02:02:02Z"], ["y\u{feff}", "/* 漢字 */ //"], ["${repeat:k:900}a", "${repeat:k:900}b"],
+];
+#[rustfmt::skip]
+const NUMBERS: [[&str; 2]; 11] = [
+    ["9007199254740992", "9007199254740993"], ["7.25", "7.5"], ["-3", "3"], ["0", "1E-130"], ["10", "100"], ["1.5", "1.50"],
+    ["1.0000000000000000000000000000000000001", "1.0000000000000000000000000000000000002"], ["9.9E+125", "-9.9E+125"],
+    ["-99999999999999999999999999999999999999", "18446744073709551616"], ["0.00000012", "-0.1"], ["2E+21", "2147483648"],
+];
+#[rustfmt::skip]
+const BYTES: [[&str; 2]; 7] = [
+    ["/w==", "/g=="], ["YQ==", "YQA="], ["AA==", "AAA="], ["YWFh", "ywfh"], ["//8=", "++//"], ["Cg==", "DQo="], ["WVE9PQ==", "gMM="],
+];
+#[rustfmt::skip]
+const NAMES: [&str; 22] = [
+    "__proto__", "constructor", "toString", "a.b", "a b", "A", "PK", "Item", "Keys", "N", "null", "true", "1", "_id", "_deleted",
+    "#a", ":a", "a\"b'c\\", "é😀", "a[0]", "a,b", "aws:rep:deleting",
+];
+/// With which a store may join the two parts of a key. The first are the most common.
+const SEPARATORS: [&str; 10] = ["#", "|", ":", "/", "", "\0", "_", "-", ",", "~"];
+/// Consecutive programs take consecutive entries, so a short run has them all.
+const KEY_TYPES: [&[&str]; 7] = [
+    &["S", "S"],
+    &["B", "N"],
+    &["S", "N"],
+    &["N", "B"],
+    &["S", "S"],
+    &["S"],
+    &["N", "S"],
+];
+
+/// What stays the same in one program.
+pub(super) struct World {
+    pub names: Vec<Name>,
+    /// The key schemas of its tables, each with the keys that get most writes.
+    pub schemas: Vec<(Vec<Attribute>, Vec<Item>)>,
+    /// The attributes `g` and `h`, which indexes use.
+    pub index_keys: [Attribute; 2],
+    /// The encoding and the key schema of each folder of uploads.
+    pub folders: Vec<(Encoding, Vec<Attribute>)>,
+    pub has_small_data: bool,
+    pub has_hard_values: bool,
+    pub has_rejections: bool,
+    /// Whether writes race with DeleteTable and with the creation of indexes.
+    pub has_table_races: bool,
+}
+
+/// Text of about this size, with line breaks, quotes, delimiters and characters of every length. `number` shifts them.
+pub(in crate::machine) fn large_text(number: usize, bytes: usize) -> String {
+    const UNIT: &str = "é漢😀漢😀\"a\",\n\\漢😀漢😀";
+    format!(
+        "{}${{repeat:{UNIT}:{}}}",
+        "x".repeat(number % 7),
+        bytes / UNIT.len()
+    )
+}
+
+fn pairs(kind: &str) -> &'static [[&'static str; 2]] {
+    match kind {
+        "S" => &TEXTS,
+        "N" => &NUMBERS,
+        _ => &BYTES,
+    }
+}
+
+pub(super) fn plain(kind: &str, number: u64) -> Value {
+    match kind {
+        "S" => json!({ "S": format!("k{number}") }),
+        "N" => json!({ "N": number.to_string() }),
+        // Any eight digits are base64.
+        _ => json!({ "B": format!("{number:08}") }),
+    }
+}
+
+fn key_of(schema: &[Attribute], parts: [Value; 2]) -> Item {
+    schema.iter().map(|it| it.0.to_owned()).zip(parts).collect()
+}
+
+/// Keys with consecutive numbers, of which `width` share a partition.
+pub(super) fn numbered_key(schema: &[Attribute], number: u64, width: u64) -> Item {
+    let parts = schema.iter().rev().zip([number, number / width]);
+    parts
+        .map(|(it, number)| (it.0.to_owned(), plain(it.1, number)))
+        .collect()
+}
+
+fn key_pool(rng: &mut SeededRng, schema: &[Attribute], is_hard: bool) -> Vec<Item> {
+    let mut keys =
+        Vec::from_iter((0..if is_hard { 2 } else { 8 }).map(|it| numbered_key(schema, it, 2)));
+    for Attribute(name, kind) in schema.iter().filter(|_| is_hard) {
+        for text in rng.sample(pairs(kind).to_vec(), 4).concat() {
+            let mut key = numbered_key(schema, 1, 1);
+            key.insert((*name).to_owned(), json!({ *kind: text }));
+            keys.push(key);
+        }
+    }
+    if let ([Attribute(_, "S"), Attribute(_, "S")], true) = (schema, is_hard) {
+        let (common, rare) = SEPARATORS.split_at(3);
+        for it in [common, &rng.sample(rare.to_vec(), 2)].concat() {
+            let parts = [
+                [format!("a{it}b"), "c".to_owned()],
+                ["a".to_owned(), format!("b{it}c")],
+            ];
+            keys.extend(parts.map(|it| key_of(schema, it.map(|it| json!({ "S": it })))));
+        }
+    }
+    keys
+}
+
+impl World {
+    pub fn new(rng: &mut SeededRng, plan: &Plan) -> Self {
+        // A service that rejects some key or value must still get through some programs.
+        let has_hard_keys = plan.burst.is_none() && rng.below(4) > 0;
+        let names = rng.pick(
+            ["pk", "sk"],
+            &[
+                ["pk", "sk"],
+                ["pk", "sk"],
+                ["sk", "pk"],
+                ["user.id", "name"],
+            ],
+        );
+        let first = (plan.seed % 7 + plan.number) as usize % KEY_TYPES.len();
+        let types = KEY_TYPES.iter().cycle().skip(first).step_by(3);
+        let types =
+            types.filter(|it| plan.burst.is_none() || (it.len() == 2 && !it.contains(&"B")));
+        let schemas = types.take(rng.pick(1, &[1, 2])).map(|types| {
+            let schema = Vec::from_iter(
+                names
+                    .into_iter()
+                    .zip(*types)
+                    .map(|(name, it)| Attribute(name, it)),
+            );
+            let keys = key_pool(rng, &schema, has_hard_keys);
+            (schema, keys)
+        });
+        let schemas = schemas.collect();
+        let others = rng.pick(1, &[1, 2]);
+        Self {
+            names: [
+                vec!["t"],
+                rng.sample(vec!["t2", "t-2", "t.2", "t_2", "T"], others),
+            ]
+            .concat(),
+            schemas,
+            index_keys: [
+                Attribute("g", rng.pick("S", &["N"])),
+                Attribute("h", rng.pick("S", &["N", "B"])),
+            ],
+            folders: Vec::new(),
+            has_small_data: plan.has_small_data,
+            has_hard_values: rng.below(5) > 0,
+            has_rejections: plan.burst.is_none() && rng.below(3) > 0,
+            has_table_races: plan.number % 8 == 7,
+        }
+    }
+
+    pub fn keys(&self, schema: &[Attribute]) -> &[Item] {
+        self.schemas
+            .iter()
+            .find(|it| it.0 == schema)
+            .map_or(&[], |it| &it.1)
+    }
+}
+
+impl Draw {
+    fn is_hard(&mut self, percent: u32) -> bool {
+        self.chance(percent) && self.world.has_hard_values
+    }
+
+    /// A value that a key can have.
+    pub(super) fn scalar(&mut self, kind: &str) -> Value {
+        match (
+            self.rng.choose(pairs(kind).as_flattened()),
+            self.is_hard(80),
+        ) {
+            (Some(text), true) => json!({ kind: text }),
+            _ => plain(kind, self.rng.below(10)),
+        }
+    }
+
+    pub(super) fn attribute_name(&mut self) -> &'static str {
+        let name = self.rng.choose(&NAMES).filter(|_| self.is_hard(40));
+        name.unwrap_or_else(|| self.rng.pick("a", &["b", "c"]))
+    }
+
+    pub(super) fn value(&mut self, depth: u32) -> Value {
+        let kind = self.rng.pick("S", &["S", "N", "N", "B"]);
+        let count = if depth == 0 && self.is_hard(4) {
+            12
+        } else {
+            self.rng.below(4)
+        };
+        match self.rng.below(if depth < 2 { 13 } else { 9 }) {
+            0 => json!({ "BOOL": self.chance(50) }),
+            1 if kind != "N" && self.world.has_hard_values => json!({ kind: "" }),
+            1 => json!({ "NULL": true }),
+            2 | 3 => {
+                let members = (0..=count).map(|_| self.scalar(kind));
+                let members = BTreeMap::from_iter(members.map(|it| (canonical(&it), it)));
+                json!({ format!("{kind}S"): Vec::from_iter(members.values().map(|it| it.get(kind))) })
+            }
+            9 if depth == 0 && self.is_hard(8) => (0..14).fold(
+                self.scalar(kind),
+                |it, _| json!({ "M": { "a": { "L": [it] } } }),
+            ),
+            9 | 10 => json!({ "L": Value::from_iter((0..count).map(|_| self.value(depth + 1))) }),
+            11 | 12 => {
+                json!({ "M": Value::from_iter((0..count).map(|_| (self.attribute_name(), self.value(depth + 1)))) })
+            }
+            _ => self.scalar(kind),
+        }
+    }
+
+    /// Several items share each key of an index.
+    pub(super) fn index_value(&mut self, Attribute(_, kind): Attribute) -> Value {
+        if self.chance(25) {
+            self.scalar(kind)
+        } else {
+            plain(kind, self.rng.below(3))
+        }
+    }
+
+    /// An item that every index takes. Updates rely on the types of `n`, `s`, `l` and `m`.
+    pub(super) fn item(&mut self, key: &Item) -> Item {
+        let mut attributes = Vec::new();
+        for _ in 0..self.rng.below(4) {
+            attributes.push((self.attribute_name(), self.value(0)));
+        }
+        for it in self.world.index_keys {
+            attributes.extend(self.chance(60).then(|| (it.0, self.index_value(it))));
+        }
+        attributes.extend(
+            self.chance(70)
+                .then(|| ("n", plain("N", self.rng.between(1, 8)))),
+        );
+        if self.chance(20) {
+            let (list, map) = (
+                json!({ "L": [self.value(2), self.value(2)] }),
+                json!({ "M": { "a": self.value(2) } }),
+            );
+            attributes.extend([("l", list), ("m", map), ("s", json!({ "SS": ["x", "y"] }))]);
+        }
+        let attributes = attributes
+            .into_iter()
+            .map(|(name, it)| (name.to_owned(), it));
+        attributes.chain(key.clone()).collect()
+    }
+
+    /// A time to live. One that is a string, or over five years old, expires nothing (TTL-005).
+    pub(super) fn expiry(&mut self) -> Option<Value> {
+        let texts = Vec::from_iter(self.machine.state.expiries.keys().cloned());
+        let text = self.rng.choose(&texts)?;
+        Some(match self.rng.below(10) {
+            0 => json!({ "S": text }),
+            1 => json!({ "N": "1" }),
+            _ => json!({ "N": text }),
+        })
+    }
+
+    /// An item for a table: a new one, or one that the key has had before, perhaps with a change that keeps its size.
+    pub(super) fn item_for(&mut self, table: Name, key: &Item) -> Option<Item> {
+        let table = self.machine.state.table(table)?;
+        let (mut earlier, indexed) = (table.history.items_of(key), table.shape.indexed.clone());
+        earlier.extend(earlier.last().cloned());
+        if let Some(item) = self.rng.choose(&earlier).filter(|_| self.chance(25)) {
+            let mut item = (*item).clone();
+            item.extend(
+                self.chance(60)
+                    .then(|| ("n".to_owned(), plain("N", self.rng.between(1, 8)))),
+            );
+            return Some(item);
+        }
+        let mut item = self.item(key);
+        // An index that comes later leaves such an item out, and the table keeps it.
+        for it in self.world.index_keys {
+            if !indexed.contains(&it) && self.maybe(Feature::IndexChanges, 12) {
+                item.insert(it.0.to_owned(), json!({ "BOOL": true }));
+            }
+        }
+        item.extend(
+            self.expiry()
+                .filter(|_| self.chance(30))
+                .map(|it| (EXPIRES.to_owned(), it)),
+        );
+        Some(item)
+    }
+}

@@ -1,0 +1,103 @@
+//! What a service may lack, and a program may do without.
+
+use crate::recovery::situation::Path;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Feature {
+    Backups,
+    PointInTime,
+    Imports,
+    Exports,
+    IncrementalExports,
+    SystemBackups,
+    RecoveryPeriods,
+    IonExports,
+    FilteredExports,
+    IonImports,
+    CsvImports,
+    ZstdImports,
+    Transactions,
+    Tokens,
+    Arns,
+    LegacyUpdates,
+    GlobalIndexes,
+    LocalIndexes,
+    IndexChanges,
+    Overrides,
+    Streams,
+    CapacityChanges,
+    DeletionProtection,
+    OtherRegions,
+    OtherAccounts,
+    TimeToLive,
+}
+
+impl Feature {
+    /// Each feature, after those that it needs, with its name in reports and the percentage of programs that use it.
+    pub(super) const TABLE: [(Self, &str, u64); 26] = [
+        (Self::Backups, "backups", 90),
+        (Self::PointInTime, "point-in-time recovery", 90),
+        (Self::Imports, "imports", 75),
+        (Self::Exports, "exports", 75),
+        (Self::IncrementalExports, "incremental exports", 75),
+        (Self::SystemBackups, "SYSTEM backups", 70),
+        (Self::RecoveryPeriods, "recovery periods", 50),
+        (Self::IonExports, "exports as Ion", 80),
+        (Self::FilteredExports, "filtered exports", 50),
+        (Self::IonImports, "imports of Ion", 80),
+        (Self::CsvImports, "imports of CSV", 80),
+        (Self::ZstdImports, "imports with Zstandard", 70),
+        (Self::Transactions, "transactions", 70),
+        (Self::Tokens, "tokens of transactions", 70),
+        (Self::Arns, "ARNs as table names", 50),
+        (Self::LegacyUpdates, "AttributeUpdates", 50),
+        (Self::GlobalIndexes, "global indexes", 65),
+        (Self::LocalIndexes, "local indexes", 50),
+        (Self::IndexChanges, "changes of indexes", 60),
+        (Self::Overrides, "overrides of restores", 70),
+        (Self::Streams, "streams", 50),
+        (Self::CapacityChanges, "changes of capacity", 40),
+        (Self::DeletionProtection, "deletion protection", 30),
+        (Self::OtherRegions, "other regions", 25),
+        (Self::OtherAccounts, "other accounts", 20),
+        (Self::TimeToLive, "time to live", 35),
+    ];
+
+    pub fn all() -> impl Iterator<Item = Self> {
+        Self::TABLE.into_iter().map(|it| it.0)
+    }
+
+    pub fn name(self) -> &'static str {
+        let row = Self::TABLE.into_iter().find(|it| it.0 == self);
+        row.map_or("", |it| it.1)
+    }
+
+    /// The features without which a service cannot offer this one.
+    pub fn needs(self) -> &'static [Self] {
+        match self {
+            Self::Exports | Self::RecoveryPeriods => &[Self::PointInTime],
+            Self::SystemBackups => &[Self::Backups, Self::PointInTime],
+            Self::IncrementalExports | Self::IonExports | Self::FilteredExports => &[Self::Exports],
+            Self::IonImports | Self::CsvImports | Self::ZstdImports => &[Self::Imports],
+            Self::Tokens => &[Self::Transactions],
+            Self::IndexChanges => &[Self::GlobalIndexes],
+            Self::Overrides => &[Self::Backups, Self::GlobalIndexes],
+            _ => &[],
+        }
+    }
+
+    pub fn of_path(path: Path) -> Self {
+        match path {
+            Path::Backup => Self::Backups,
+            Path::SystemBackup => Self::SystemBackups,
+            Path::PointInTime => Self::PointInTime,
+            Path::Export => Self::Exports,
+            Path::Incremental => Self::IncrementalExports,
+            Path::Import => Self::Imports,
+        }
+    }
+
+    pub fn is_path(self) -> bool {
+        Path::ALL.map(Self::of_path).contains(&self)
+    }
+}

@@ -1,0 +1,253 @@
+//! The invariant: whatever should be recoverable is recovered and compared.
+//!
+//! It follows from the state alone, so no list of operations can forget what an event might have damaged. Every table and every
+//! backup is checked. Instants and the files of exports pile up, so each check takes the latest and a sample of the others.
+
+use serde_json::json;
+
+use super::apply::{full_name, variable};
+use super::operation::{Export, Name, Number, Overrides, Scope, Source};
+use super::state::{BAND_S, DAY_S, INSTANT_S, PERIOD_S_MIN};
+use super::{Feature, Machine};
+use crate::rng::SeededRng;
+
+/// Shorter than the 90 days for which an export is described.
+const EXPORT_AGE_S_MAX: i64 = 80 * DAY_S;
+pub(super) const GLOBAL_INDEXES: [&str; 2] = ["index", "index2"];
+pub(super) const LOCAL_INDEX: &str = "local";
+
+impl Machine {
+    pub(super) fn check_invariant(&mut self, seed: u64, instant_count: usize) {
+        let rng = &mut SeededRng::new(seed, 0);
+        // The last writes get into a period of their own, and become restorable.
+        self.wait(BAND_S);
+        let names = Vec::from_iter(self.state.names.keys().copied());
+        let has_past = names
+            .iter()
+            .any(|it| self.state.table(it).is_some_and(|it| it.recovery.is_some()));
+        if has_past {
+            if self.has(Feature::IncrementalExports) {
+                self.wait(PERIOD_S_MIN);
+            }
+            self.save_instant();
+            self.wait_until_restorable(self.state.now.s_min);
+        }
+        for name in &names {
+            self.check_table(name);
+        }
+        for name in &names {
+            self.check_past(rng, name, instant_count);
+        }
+        self.check_backups(rng);
+        // After the new exports, which may have damaged them.
+        let earlier = Vec::from_iter(0..self.state.exports.len().saturating_sub(1));
+        for number in rng.sample(earlier, 2 * instant_count) {
+            if self.is_described(number) {
+                self.read_export(number, true);
+            }
+        }
+        if has_past {
+            self.save_instant();
+            self.wait(BAND_S);
+        }
+    }
+
+    pub(super) fn is_described(&self, export: Number) -> bool {
+        let export = self.state.exports.get(export);
+        export.is_some_and(|it| self.state.now.s_max - it.created.s_max < EXPORT_AGE_S_MAX)
+    }
+
+    fn check_table(&mut self, name: Name) -> Option<()> {
+        self.state.pass(0, 0);
+        let table = self.state.table(name)?;
+        let (definition, contents) = (table.shape.definition.clone(), table.history.present());
+        self.about("live table", "ITEM-024");
+        self.read_table(&full_name(name), &definition, &contents);
+        Some(())
+    }
+
+    fn check_backups(&mut self, rng: &mut SeededRng) -> Option<()> {
+        for number in self.state.existing_backups() {
+            let overrides = self.any_overrides(rng);
+            self.restore(Source::Backup(number), None, &overrides);
+            self.await_jobs();
+        }
+        // A backup that no listing has is lost to its user.
+        let table_of = |number: &Number| {
+            let backup = self.state.backups.get(*number).filter(|it| !it.is_system)?;
+            Some(backup.snapshot.table)
+        };
+        let backups = self.state.existing_backups();
+        let table = table_of(&rng.choose(&backups)?)?;
+        let name = self.state.tables.get(table)?.name;
+        // Tables of one name may or may not share a listing (SURVIVAL-003).
+        (self.state.tables.iter().rposition(|it| it.name == name) == Some(table)).then_some(())?;
+        let listed = backups.iter().filter(|it| table_of(it) == Some(table));
+        let listed =
+            Vec::from_iter(listed.map(|it| json!({ "BackupArn": variable("backup", *it) })));
+        self.about("listing of backups", "LIST-BACKUPS-001");
+        self.push(json!({
+            "pages": "ListBackups",
+            "in": { "TableName": full_name(name), "Limit": listed.len() / 2 + 1 },
+            "collect": "/BackupSummaries",
+            "cursor": "/LastEvaluatedBackupArn",
+            "as_input": "ExclusiveStartBackupArn",
+            "expect": { "body": { "$contains": listed } },
+        }));
+        Some(())
+    }
+
+    /// The earliest instants come first, because each job brings them closer to the end of the window.
+    fn check_past(&mut self, rng: &mut SeededRng, name: Name, count: usize) -> Option<()> {
+        let last = *self.state.table(name)?.recovery.as_ref()?.instants.last()?;
+        if self.has(Feature::PointInTime) {
+            let earlier = self
+                .earlier_instants(rng, name, INSTANT_S, count)
+                .into_iter();
+            let latest = rng.pick(Source::Latest(name), &[Source::Instant(name, last)]);
+            for source in earlier.map(|it| Source::Instant(name, it)).chain([latest]) {
+                let overrides = self.any_overrides(rng);
+                self.restore(source, None, &overrides);
+                self.await_jobs();
+            }
+        }
+        if self.has(Feature::Exports) {
+            let earlier = self
+                .earlier_instants(rng, name, BAND_S, count.div_ceil(2))
+                .into_iter();
+            let latest = rng.pick(Scope::Present, &[Scope::Instant(last)]);
+            for scope in earlier.map(Scope::Instant).chain([latest]) {
+                self.export(self.any_export(rng, name, scope));
+                self.await_jobs();
+            }
+        }
+        if self.has(Feature::IncrementalExports) {
+            for export in self.periods(rng, name, count + 1) {
+                if self.export(export).is_some() {
+                    self.await_jobs();
+                    let edges = rng.sample(self.instants_amid_writes(name), usize::MAX);
+                    edges.into_iter().find_map(|it| self.export_in_parts(it));
+                }
+            }
+        }
+        Some(())
+    }
+
+    /// The recoverable instants of a table, each with the number of writes before and after the tolerance around it.
+    fn instants(&self, name: Name, tolerance_s: i64) -> Vec<(Number, [usize; 2])> {
+        let counted = (0..self.state.instants.len()).filter_map(|number| {
+            let (at_s, history) = (
+                self.state.recoverable(name, number)?.s_min,
+                &self.state.table(name)?.history,
+            );
+            Some((
+                number,
+                [at_s - tolerance_s, at_s + tolerance_s - 1].map(|it| history.write_count(it)),
+            ))
+        });
+        counted.collect()
+    }
+
+    fn instants_amid_writes(&self, name: Name) -> Vec<Number> {
+        let instants = self.instants(name, 1).into_iter();
+        instants
+            .filter(|(_, [before, after])| before != after)
+            .map(|it| it.0)
+            .collect()
+    }
+
+    /// Instants at which the table was in different states, none of which is the latest. Those without a write nearby say most.
+    pub(super) fn earlier_instants(
+        &self,
+        rng: &mut SeededRng,
+        name: Name,
+        tolerance_s: i64,
+        count: usize,
+    ) -> Vec<Number> {
+        let instants = self.instants(name, tolerance_s);
+        let states = instants
+            .chunk_by(|one, other| one.1 == other.1)
+            .rev()
+            .skip(1);
+        let states = Vec::from_iter(states.filter_map(|it| rng.choose(it)));
+        let mut states = rng.sample(states, usize::MAX);
+        states.sort_by_cached_key(|(_, [before, after])| {
+            (before != after || *before == 0) && rng.below(5) > 0
+        });
+        let mut numbers = Vec::from_iter(states.into_iter().take(count).map(|it| it.0));
+        numbers.sort_unstable();
+        numbers
+    }
+
+    /// Incremental exports of different writes: the longest that ends last, and a sample of the others.
+    pub(super) fn periods(&self, rng: &mut SeededRng, name: Name, count: usize) -> Vec<Export> {
+        let mut instants = self.instants(name, BAND_S);
+        instants.retain(|(_, [before, after])| before == after);
+        let pairs = instants
+            .iter()
+            .rev()
+            .flat_map(|to| instants.iter().map(move |from| (*from, *to)));
+        let mut pairs = pairs
+            .filter(|(from, to)| from.1 != to.1 && self.state.period(name, from.0, to.0).is_some());
+        let (longest, mut seen) = (pairs.next(), std::collections::BTreeSet::new());
+        let pairs = longest
+            .into_iter()
+            .chain(rng.sample(pairs.collect(), usize::MAX));
+        let exports = pairs
+            .filter(|(from, to)| seen.insert((from.1, to.1)))
+            .filter_map(|((from, _), (to, _))| {
+                let views = [rng.below(4) > 0, true];
+                let exports = views.map(|has_old_images| {
+                    self.any_export(
+                        rng,
+                        name,
+                        Scope::Period {
+                            from,
+                            to,
+                            has_old_images,
+                        },
+                    )
+                });
+                exports
+                    .into_iter()
+                    .find(|it| self.state.records(*it).is_some())
+            });
+        exports.take(count).collect()
+    }
+
+    pub(super) fn any_export(&self, rng: &mut SeededRng, table: Name, scope: Scope) -> Export {
+        Export {
+            table,
+            scope,
+            prefix: rng.pick(
+                Some("out"),
+                &[
+                    Some("out"),
+                    Some("out"),
+                    Some("out2"),
+                    Some("out/deep"),
+                    None,
+                ],
+            ),
+            is_ion: rng.chance_per_mille(400) && self.has(Feature::IonExports),
+            filter: (rng.chance_per_mille(200) && self.has(Feature::FilteredExports))
+                .then_some("g"),
+        }
+    }
+
+    pub(super) fn any_overrides(&self, rng: &mut SeededRng) -> Overrides {
+        let mut is_drawn = |feature, per_mille| {
+            rng.chance_per_mille(per_mille) && self.has(feature) && self.has(Feature::Overrides)
+        };
+        let [global, local] =
+            [Feature::GlobalIndexes, Feature::LocalIndexes].map(|it| is_drawn(it, 250));
+        let provisions = is_drawn(Feature::CapacityChanges, 100);
+        let mut some =
+            |names: &[&'static str]| names.iter().copied().filter(|_| rng.below(3) > 0).collect();
+        Overrides {
+            global: global.then(|| some(&GLOBAL_INDEXES)),
+            local: local.then(|| some(&[LOCAL_INDEX])),
+            provisions,
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! The objects that imports read.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::definition::Definition;
+use super::{FLUSH, Item};
+use crate::recovery::{Format, merged};
+use crate::story::{BUCKET, IonLine, csv_row};
+
+/// The fields of an ImportTable that say how to read its objects.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Encoding {
+    pub format: Format,
+    pub compression: Option<&'static str>,
+    pub delimiter: Option<char>,
+    pub header_list: Option<Vec<&'static str>>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Object {
+    pub key: String,
+    pub encoding: Encoding,
+    /// For CSV, their attributes are strings and numbers.
+    pub items: Vec<Item>,
+    pub layout: Layout,
+}
+
+/// The freedom that a writer has within an encoding.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Layout {
+    pub reverses_columns: bool,
+    pub ends_rows_with_crlf: bool,
+    pub omits_last_line_feed: bool,
+    /// Whether it is compressed in two parts.
+    pub is_flushed: bool,
+}
+
+fn cell<'a>(item: &'a Item, column: &str) -> &'a str {
+    let text = item
+        .get(column)
+        .and_then(|it| it.as_object()?.values().next()?.as_str());
+    text.unwrap_or_default()
+}
+
+impl Encoding {
+    pub fn of(format: Format, compression: Option<&'static str>) -> Self {
+        Self {
+            format,
+            compression,
+            delimiter: None,
+            header_list: None,
+        }
+    }
+
+    pub fn input(&self) -> Value {
+        let csv = merged(
+            json!({ "Delimiter": self.delimiter }),
+            json!({ "HeaderList": self.header_list }),
+        );
+        json!({
+            "InputFormat": self.format.name(),
+            "InputCompressionType": self.compression,
+            "InputFormatOptions": (csv != json!({})).then(|| json!({ "Csv": csv })),
+        })
+    }
+}
+
+impl Object {
+    pub fn new(key: String, encoding: &Encoding, items: Vec<Item>) -> Self {
+        Self {
+            key,
+            encoding: encoding.clone(),
+            items,
+            layout: Layout::default(),
+        }
+    }
+
+    fn columns(&self) -> Vec<&str> {
+        self.encoding.header_list.clone().unwrap_or_else(|| {
+            let names = self.items.iter().flat_map(Item::keys).map(String::as_str);
+            let names = BTreeSet::from_iter(names).into_iter();
+            if self.layout.reverses_columns {
+                names.rev().collect()
+            } else {
+                names.collect()
+            }
+        })
+    }
+
+    /// Its items as a table gets them. Only the keys give a cell of CSV its type (IMPORT-033).
+    pub fn imported(&self, definition: &Definition) -> Vec<Item> {
+        if self.encoding.format != Format::Csv {
+            return self.items.clone();
+        }
+        let (attributes, columns) = (definition.attributes(), self.columns());
+        let kind = |name| {
+            attributes
+                .iter()
+                .find(|it| it.0 == name)
+                .map_or("S", |it| it.1)
+        };
+        let items = self.items.iter().map(|item| {
+            let filled = columns.iter().filter(|it| !cell(item, it).is_empty());
+            filled
+                .map(|&it| (it.to_owned(), json!({ kind(it): cell(item, it) })))
+                .collect()
+        });
+        items.collect()
+    }
+
+    pub fn step(&self, ion_line: IonLine) -> Value {
+        let (
+            Self {
+                encoding, layout, ..
+            },
+            columns,
+        ) = (self, self.columns());
+        let is_csv = encoding.format == Format::Csv;
+        let has_crlf = is_csv && layout.ends_rows_with_crlf;
+        let row = |cells: &[&str]| {
+            Value::from(csv_row(cells, encoding.delimiter) + if has_crlf { "\r" } else { "" })
+        };
+        let mut lines =
+            Vec::from_iter((is_csv && encoding.header_list.is_none()).then(|| row(&columns)));
+        lines.extend(self.items.iter().map(|item| match encoding.format {
+            Format::Csv => row(&Vec::from_iter(columns.iter().map(|it| cell(item, it)))),
+            Format::Ion => ion_line(&json!(item)).into(),
+            Format::Json => json!({ "Item": item }),
+        }));
+        let count = lines.len();
+        if layout.is_flushed && encoding.compression.is_some() && count > 1 {
+            lines.insert(count / 2, json!({ FLUSH: true }));
+        }
+        let step = json!({ "put": self.key, "bucket": BUCKET, "compress": encoding.compression });
+        if layout.omits_last_line_feed && !has_crlf && lines.len() == count {
+            let texts = lines
+                .iter()
+                .map(|it| it.as_str().map_or_else(|| it.to_string(), str::to_owned));
+            return merged(step, json!({ "text": Vec::from_iter(texts).join("\n") }));
+        }
+        merged(step, json!({ "lines": lines }))
+    }
+}

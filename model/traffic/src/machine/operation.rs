@@ -1,0 +1,136 @@
+//! What a story or a random program can do. The state decides whether the service has to accept or to reject it.
+
+use super::Item;
+use super::definition::{Definition, Index};
+use super::object::{Encoding, Object};
+use super::write::Write;
+use crate::recovery::Place;
+
+/// The end of a table's name, after the prefix of the case.
+pub(super) type Name = &'static str;
+/// Backups, instants and exports are each numbered from 0, in the order of their creation.
+pub(super) type Number = usize;
+
+#[derive(Clone, Debug)]
+pub(super) enum Operation {
+    CreateTable(Name, Definition),
+    DeleteTable(Name),
+    Configure(Name, Setting),
+    /// A table of the same name comes and goes in another region or account.
+    Namesake(Name, Place),
+    Write(Write),
+    /// So many clients each write their version of one item, all at once.
+    Race(Name, Item, usize),
+    /// Other clients write while the request of an operation waits for its response.
+    Overlap(Box<Operation>, Writers),
+    /// Sends the latest transaction with a token again.
+    RepeatTransaction,
+    /// Sends the request that has imported a table again, with its token.
+    RepeatImport(Name),
+    Wait(i64),
+    /// Saves the present as the next instant.
+    SaveInstant,
+    /// Defines the next time to live, this many seconds from now.
+    DefineExpiry(i64),
+    CreateBackup(Name),
+    DeleteBackup(Number),
+    /// Starts a restore. Without a name, the copy is only compared.
+    Restore(Source, Option<Name>, Overrides),
+    Export(Export),
+    Upload(Object),
+    Import(Files, Definition, Option<Name>),
+    /// Waits for the jobs that have started, and compares their results.
+    Await,
+    /// Checks the invariant, with so many earlier instants of each table.
+    Check {
+        seed: u64,
+        instant_count: usize,
+    },
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Writers {
+    pub writes: Vec<Write>,
+    /// Otherwise one client spreads them over the first half second of the request.
+    pub at_once: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Setting {
+    /// Turns point-in-time recovery on, with this period in days.
+    Recovery(Option<i64>),
+    NoRecovery,
+    ToggleTimeToLive,
+    /// Creates a global index, or deletes the one of its name.
+    ToggleIndex(Index),
+    /// With this StreamViewType.
+    ToggleStream(&'static str),
+    ToggleProtection,
+    RaiseCapacity,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Source {
+    Backup(Number),
+    Instant(Name, Number),
+    Latest(Name),
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Overrides {
+    /// The names of the indexes that the copy keeps, of those that its source has.
+    pub global: Option<Vec<&'static str>>,
+    pub local: Option<Vec<&'static str>>,
+    pub provisions: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Export {
+    pub table: Name,
+    pub scope: Scope,
+    pub prefix: Option<&'static str>,
+    pub is_ion: bool,
+    /// The attribute that an exported item has to have.
+    pub filter: Option<&'static str>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Scope {
+    Present,
+    Instant(Number),
+    Period {
+        from: Number,
+        to: Number,
+        has_old_images: bool,
+    },
+}
+
+/// What an import reads.
+#[derive(Clone, Debug)]
+pub(super) enum Files {
+    Under(String, Encoding),
+    OfExport(Number),
+}
+
+impl Export {
+    pub fn plain(table: Name, scope: Scope) -> Self {
+        Self {
+            table,
+            scope,
+            prefix: Some("out"),
+            is_ion: false,
+            filter: None,
+        }
+    }
+}
+
+impl Operation {
+    /// An instant with no write for so long on either side.
+    pub fn quiet_instant(margin_s: i64) -> [Self; 3] {
+        [
+            Self::Wait(margin_s),
+            Self::SaveInstant,
+            Self::Wait(margin_s),
+        ]
+    }
+}

@@ -1,0 +1,155 @@
+//! For each feature, a short list of operations on plain items that shows whether a service offers it, and whether it works at all.
+
+use serde_json::json;
+
+use super::apply::{full_name, variable};
+use super::definition::{Attribute, Definition, Index};
+use super::object::Encoding;
+use super::operation::Operation::{
+    self, Await, Check, Configure, CreateBackup, CreateTable, DeleteTable, Restore, Wait,
+};
+use super::operation::{Export, Overrides, Scope, Setting, Source};
+use super::state::{BAND_S, EXPIRY_WAIT_S};
+use super::stories::{CHECK, KEYS, TABLE, import, item, kept_by, key, put};
+use super::write::{Action, Edit, Route, Write};
+use super::{Feature, Machine};
+use crate::recovery::situation::Path;
+use crate::recovery::{Format, Origin, Place, Script};
+use crate::story::{EXPIRES, IonLine};
+
+impl Feature {
+    pub fn probe(self, ion_line: IonLine) -> Script {
+        let machine = Machine {
+            is_probe: true,
+            ..Machine::new([self].into(), ion_line)
+        };
+        let mut script = machine.run(self.operations());
+        if self == Self::TimeToLive {
+            let step = json!({
+                "call": "GetItem",
+                "in": { "TableName": full_name(TABLE), "Key": key("b"), "ConsistentRead": true },
+                "expect": { "absent": ["/Item/pk"] },
+                "else_unspecified": "expired items are not deleted",
+            });
+            script.push(
+                step,
+                Origin {
+                    step: script.operation_count(),
+                    ..Origin::default()
+                },
+            );
+        }
+        script
+    }
+
+    fn operations(self) -> Vec<Operation> {
+        let items = || vec![item("a", "first"), item("b", "first")];
+        let kept = |path, then: &[Operation]| {
+            [&kept_by(path, items().into_iter().map(put)), then].concat()
+        };
+        let deletion = Operation::Write(Write::single(TABLE, Action::Delete(key("a"))));
+        let changed = |path| {
+            kept(
+                path,
+                &[
+                    deletion,
+                    Check {
+                        seed: 0,
+                        instant_count: 1,
+                    },
+                ],
+            )
+        };
+        let export = |export| kept(Path::Export, &[Operation::Export(export), Await]);
+        let present = Export::plain(TABLE, Scope::Present);
+        let index = |is_local| Index {
+            name: "index",
+            keys: vec![Attribute("pk", "S"), Attribute("g", "S")],
+            included: None,
+            is_local,
+        };
+        let indexed = |indexes, then: &[Operation]| {
+            let create = CreateTable(
+                TABLE,
+                Definition {
+                    indexes,
+                    ..Definition::of(&KEYS)
+                },
+            );
+            [&[create, put(item("a", "first"))], then, &[CHECK]].concat()
+        };
+        let live = |then: &[Operation]| indexed(Vec::new(), then);
+        let configured = |setting| live(&[Configure(TABLE, setting)]);
+        let count = |route| {
+            Write::new(
+                route,
+                TABLE,
+                [Action::Update(key("a"), [("n", Edit::Add(1))].into())],
+            )
+        };
+        let transaction = |has_token| Operation::Write(count(Route::Transaction { has_token }));
+        match self {
+            Self::Backups => changed(Path::Backup),
+            Self::PointInTime => changed(Path::PointInTime),
+            Self::Exports => changed(Path::Export),
+            Self::IncrementalExports => changed(Path::Incremental),
+            Self::SystemBackups => kept(Path::SystemBackup, &[CHECK]),
+            Self::Imports => import(Encoding::of(Format::Json, None), items()),
+            Self::IonImports => import(Encoding::of(Format::Ion, None), items()),
+            Self::CsvImports => import(Encoding::of(Format::Csv, None), items()),
+            Self::ZstdImports => import(Encoding::of(Format::Json, Some("ZSTD")), items()),
+            Self::IonExports => export(Export {
+                is_ion: true,
+                ..present
+            }),
+            Self::FilteredExports => export(Export {
+                filter: Some("g"),
+                ..present
+            }),
+            Self::RecoveryPeriods => configured(Setting::Recovery(Some(7))),
+            Self::Transactions => live(&[transaction(false)]),
+            Self::Tokens => live(&[transaction(true), Operation::RepeatTransaction]),
+            Self::Arns => live(&[Operation::Write(Write {
+                by_arn: true,
+                ..count(Route::Single)
+            })]),
+            Self::LegacyUpdates => live(&[Operation::Write(count(Route::Legacy))]),
+            Self::GlobalIndexes => indexed(vec![index(false)], &[]),
+            Self::LocalIndexes => indexed(vec![index(true)], &[]),
+            Self::IndexChanges => configured(Setting::ToggleIndex(index(false))),
+            Self::Overrides => {
+                let overrides = Overrides {
+                    global: Some(vec!["index"]),
+                    ..Overrides::default()
+                };
+                indexed(
+                    vec![index(false)],
+                    &[
+                        Wait(BAND_S),
+                        CreateBackup(TABLE),
+                        Restore(Source::Backup(0), None, overrides),
+                    ],
+                )
+            }
+            Self::Streams => configured(Setting::ToggleStream("KEYS_ONLY")),
+            Self::CapacityChanges => configured(Setting::RaiseCapacity),
+            Self::DeletionProtection => {
+                let toggle = Configure(TABLE, Setting::ToggleProtection);
+                live(&[toggle.clone(), DeleteTable(TABLE), toggle])
+            }
+            Self::OtherRegions => live(&[Operation::Namesake(TABLE, Place::OtherRegion)]),
+            Self::OtherAccounts => live(&[Operation::Namesake(TABLE, Place::OtherAccount)]),
+            Self::TimeToLive => {
+                let mut expiring = key("b");
+                expiring.insert(EXPIRES.to_owned(), json!({ "N": variable("expiry", 0) }));
+                vec![
+                    CreateTable(TABLE, Definition::of(&KEYS)),
+                    Configure(TABLE, Setting::ToggleTimeToLive),
+                    Operation::DefineExpiry(0),
+                    put(expiring),
+                    Wait(EXPIRY_WAIT_S),
+                ]
+            }
+        }
+    }
+}

@@ -1,0 +1,270 @@
+//! What the service has to hold after the operations so far.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::definition::{Attribute, Definition};
+use super::history::{Contents, History};
+use super::object::Object;
+use super::operation::{Export, Name, Number};
+use crate::recovery::{Origin, timeline};
+use crate::story::EXPIRES;
+
+pub(super) const HOUR_S: i64 = timeline::HOUR_S as i64;
+pub(super) const DAY_S: i64 = timeline::DAY_S as i64;
+pub(super) const BAND_S: i64 = timeline::BACKUP_TOLERANCE_S as i64;
+pub(super) const INSTANT_S: i64 = timeline::PITR_TOLERANCE_S as i64;
+pub(super) const PERIOD_S_MIN: i64 = timeline::EXPORT_PERIOD_S_MIN as i64;
+pub(super) const CHANGE_S_MAX: i64 = timeline::CHANGE_S_MAX as i64;
+pub(super) const EXPIRY_WAIT_S: i64 = timeline::TTL_DELETION_S as i64;
+/// Users report restores of an hour.
+pub(super) const JOB_S_MAX: i64 = HOUR_S + 60;
+pub(super) const RETENTION_DAYS: i64 = 35;
+
+/// The time since the start of the case, if every call is instant, and if each is as slow as it may be.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Time {
+    pub s_min: i64,
+    pub s_max: i64,
+}
+
+#[derive(Default)]
+pub(super) struct State {
+    pub now: Time,
+    /// Up to this time, the past is known to be restorable.
+    pub restorable_s: Option<i64>,
+    pub instants: Vec<Time>,
+    /// Each time to live, by the text that items have for it.
+    pub expiries: BTreeMap<String, Time>,
+    /// Also the deleted ones, since their backups and exports remain.
+    pub tables: Vec<Table>,
+    /// The position of each table that exists.
+    pub names: BTreeMap<Name, usize>,
+    pub backups: Vec<Backup>,
+    pub exports: Vec<Exported>,
+    pub objects: BTreeMap<String, Object>,
+    pub jobs: Vec<Job>,
+    /// The step of the latest transaction with a token.
+    pub transaction: Option<(Value, Time)>,
+}
+
+/// What a copy inherits beside the items.
+#[derive(Clone)]
+pub(super) struct Shape {
+    pub definition: Definition,
+    /// False if the contract allows further indexes, or another capacity.
+    pub is_complete: bool,
+    /// The attributes on which it may have an index.
+    pub indexed: BTreeSet<Attribute>,
+}
+
+pub(super) struct Table {
+    pub name: Name,
+    pub shape: Shape,
+    /// When its indexes or its capacity last changed.
+    pub reshaped_s: Option<i64>,
+    pub history: History,
+    pub recovery: Option<Recovery>,
+    pub has_time_to_live: bool,
+    pub time_to_live_changed_s: Option<i64>,
+    pub has_stream: bool,
+    pub is_protected: bool,
+    /// The request that has imported it.
+    pub import: Option<Value>,
+    pub deleted_s: Option<i64>,
+}
+
+pub(super) struct Recovery {
+    pub since_s: i64,
+    pub period_days: i64,
+    /// The instants that are certainly in its window.
+    pub instants: Vec<Number>,
+}
+
+/// A read of a table, of each item at some instant of an interval. Writes may still arrive in that interval.
+#[derive(Clone, Copy)]
+pub(super) struct Snapshot {
+    pub table: usize,
+    pub from_s: i64,
+    pub to_s: i64,
+}
+
+#[derive(Clone)]
+pub(super) struct Backup {
+    pub snapshot: Snapshot,
+    pub shape: Shape,
+    pub created: Time,
+    pub is_system: bool,
+    pub deleted_s: Option<i64>,
+}
+
+#[derive(Clone)]
+pub(super) struct Exported {
+    pub request: Export,
+    pub snapshot: Snapshot,
+    /// The records of an incremental export, unless they are uncertain.
+    pub records: Option<Vec<Value>>,
+    pub created: Time,
+}
+
+pub(super) enum Job {
+    Backup(Number),
+    Export(Number),
+    Restore(NewTable, Snapshot),
+    /// With its request, and the step that waits for its end.
+    Import(NewTable, Contents, [Value; 2]),
+}
+
+pub(super) struct NewTable {
+    pub full_name: String,
+    pub name: Option<Name>,
+    pub shape: Shape,
+    pub origin: Origin,
+}
+
+impl Shape {
+    pub fn of(definition: &Definition) -> Self {
+        Self {
+            definition: definition.clone(),
+            is_complete: true,
+            indexed: definition.attributes(),
+        }
+    }
+
+    /// The shape of a copy of which only the keys are known.
+    pub fn keys_only(&self) -> Self {
+        Self {
+            definition: Definition::of(&self.definition.keys),
+            is_complete: false,
+            indexed: self.indexed.clone(),
+        }
+    }
+}
+
+impl Snapshot {
+    pub fn around(table: usize, at_s: i64, tolerance_s: i64) -> Self {
+        Self {
+            table,
+            from_s: at_s - tolerance_s + 1,
+            to_s: at_s + tolerance_s - 1,
+        }
+    }
+}
+
+impl State {
+    pub fn table(&self, name: Name) -> Option<&Table> {
+        self.tables.get(*self.names.get(name)?)
+    }
+
+    pub fn table_mut(&mut self, name: Name) -> Option<&mut Table> {
+        self.tables.get_mut(*self.names.get(name)?)
+    }
+
+    pub fn add_table(&mut self, name: Name, shape: Shape, contents: Contents) {
+        let mut history = History::default();
+        for (key, candidates) in contents.0 {
+            history.record(&key, self.now.s_min, candidates);
+        }
+        self.names.insert(name, self.tables.len());
+        self.tables.push(Table {
+            name,
+            shape,
+            reshaped_s: None,
+            history,
+            recovery: None,
+            has_time_to_live: false,
+            time_to_live_changed_s: None,
+            has_stream: false,
+            is_protected: false,
+            import: None,
+            deleted_s: None,
+        });
+    }
+
+    pub fn contents(&self, snapshot: Snapshot) -> Contents {
+        let table = self.tables.get(snapshot.table);
+        table
+            .map(|it| it.history.between(snapshot.from_s, snapshot.to_s))
+            .unwrap_or_default()
+    }
+
+    /// The time of an instant that is in the recovery window of a table.
+    pub fn recoverable(&self, name: Name, instant: Number) -> Option<Time> {
+        let recovery = self.table(name)?.recovery.as_ref()?;
+        self.instants
+            .get(instant)
+            .copied()
+            .filter(|_| recovery.instants.contains(&instant))
+    }
+
+    /// Whether a backup exists; `None` around its end.
+    pub fn has_backup(&self, number: Number) -> Option<bool> {
+        let (backup, retention_s) = (self.backups.get(number)?, RETENTION_DAYS * DAY_S);
+        match backup.deleted_s {
+            Some(at_s) => (self.now.s_min - at_s > CHANGE_S_MAX).then_some(false),
+            None if !backup.is_system => Some(true),
+            None if self.now.s_max - backup.created.s_max + 2 * JOB_S_MAX < retention_s => {
+                Some(true)
+            }
+            None => (self.now.s_min - backup.created.s_min > retention_s + DAY_S).then_some(false),
+        }
+    }
+
+    pub fn existing_backups(&self) -> Vec<Number> {
+        (0..self.backups.len())
+            .filter(|it| self.has_backup(*it) == Some(true))
+            .collect()
+    }
+
+    /// Lets `s_min` pass, and perhaps `slack_s` more. Instants leave their windows, and items expire.
+    pub fn pass(&mut self, s_min: i64, slack_s: i64) {
+        let before = self.now;
+        let now = Time {
+            s_min: before.s_min + s_min,
+            s_max: before.s_max + s_min + slack_s,
+        };
+        self.now = now;
+        for table in self.tables.iter_mut().filter(|it| it.deleted_s.is_none()) {
+            if let Some(Recovery {
+                instants,
+                period_days,
+                ..
+            }) = &mut table.recovery
+            {
+                let earliest_s = now.s_max + JOB_S_MAX - *period_days * DAY_S;
+                instants.retain(|it| {
+                    self.instants
+                        .get(*it)
+                        .is_some_and(|it| it.s_max > earliest_s)
+                });
+            }
+            if table.has_time_to_live {
+                expire(&mut table.history, &self.expiries, [before, now]);
+            }
+        }
+    }
+}
+
+/// An item may be gone as soon as its time may have come, and is gone after one long wait (TTL-006).
+fn expire(history: &mut History, expiries: &BTreeMap<String, Time>, [before, now]: [Time; 2]) {
+    for (key, mut candidates) in history.present().0 {
+        let expiry = |item: &super::Item| expiries.get(item.get(EXPIRES)?.get("N")?.as_str()?);
+        let mut times = candidates.iter().flatten().filter_map(|it| expiry(it));
+        if !times.any(|it| it.s_max <= now.s_max + CHANGE_S_MAX) {
+            continue;
+        }
+        if !candidates.contains(&None) {
+            candidates.push(None);
+            history.record(&key, before.s_min, candidates.clone());
+        }
+        let is_overdue = |it: &Time| it.s_min.max(before.s_min) + EXPIRY_WAIT_S <= now.s_min;
+        if candidates
+            .iter()
+            .flatten()
+            .all(|it| expiry(it).is_some_and(is_overdue))
+        {
+            history.record(&key, now.s_min, vec![None]);
+        }
+    }
+}

@@ -1,0 +1,157 @@
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use super::definition::Definition;
+use super::operation::Operation::*;
+use super::operation::{Overrides, Setting, Source};
+use super::state::DAY_S;
+use super::stories::{CHECK, KEYS, TABLE, item, key, put};
+use super::*;
+
+fn ion_line(item: &Value) -> String {
+    item.to_string()
+}
+
+/// The steps of some operations on a new table.
+fn steps(operations: Vec<Operation>) -> Vec<Value> {
+    let machine = Machine::new(
+        [Feature::PointInTime, Feature::SystemBackups].into(),
+        ion_line,
+    );
+    let script =
+        machine.run([vec![CreateTable(TABLE, Definition::of(&KEYS))], operations].concat());
+    script.fields()["steps"].as_array().unwrap().clone()
+}
+
+/// What is expected of each restored table.
+fn copies(operations: Vec<Operation>) -> Vec<Value> {
+    let copies = steps(operations).into_iter().filter_map(|mut step| {
+        let table = step.as_object_mut()?.remove("items")?;
+        table.as_str()?.contains("copy").then_some(step)
+    });
+    copies.collect()
+}
+
+#[test]
+fn a_write_within_a_minute_of_a_backup_is_left_open() {
+    let expected = |gap_s| {
+        copies(vec![
+            put(item("a", "old")),
+            Wait(61),
+            CreateBackup(TABLE),
+            Wait(gap_s),
+            put(item("a", "new")),
+            CHECK,
+        ])
+    };
+    assert_eq!(expected(60), [json!({ "contain": [key("a")], "lack": [] })]);
+    assert_eq!(expected(61), [json!({ "are": [item("a", "old")] })]);
+}
+
+#[test]
+fn a_backup_outlives_its_table_and_the_system_backup() {
+    let count = |days| {
+        let enable = Configure(TABLE, Setting::Recovery(None));
+        copies(vec![
+            enable,
+            CreateBackup(TABLE),
+            DeleteTable(TABLE),
+            Wait(days * DAY_S),
+            CHECK,
+        ])
+        .len()
+    };
+    assert_eq!([count(34), count(35)], [2, 1]);
+}
+
+#[test]
+fn an_instant_that_has_left_the_window_does_not_return_with_a_longer_period() {
+    let count = |days| {
+        let period = |it| Configure(TABLE, Setting::Recovery(Some(it)));
+        let check = Check {
+            seed: 0,
+            instant_count: 9,
+        };
+        copies(vec![
+            period(2),
+            Wait(5),
+            SaveInstant,
+            Wait(days * DAY_S),
+            period(35),
+            put(key("a")),
+            check,
+        ])
+        .len()
+    };
+    assert_eq!([count(1), count(2)], [2, 1]);
+}
+
+#[test]
+fn the_state_decides_whether_a_request_is_rejected() {
+    let restore = |name| {
+        steps(vec![
+            CreateBackup(TABLE),
+            Restore(Source::Backup(0), Some(name), Overrides::default()),
+        ])
+        .pop()
+        .unwrap()
+    };
+    assert_eq!(restore(TABLE)["expect"], json!({ "status": 400 }));
+    assert_eq!(restore("t2")["expect"], Value::Null);
+}
+
+#[test]
+fn the_second_program_takes_over_a_mebibyte_of_difficult_text_through_each_path() {
+    for seed in 0..3 {
+        let script = Plan::new(seed, 1, false).draw(ion_line);
+        let bytes = |step: &Value| -> usize {
+            let items = step["are"]
+                .as_array()
+                .or(step["changes"].as_array())
+                .into_iter()
+                .flatten();
+            let texts = items.filter_map(|it| it.get("new").unwrap_or(it)["large"]["S"].as_str());
+            let parts = texts.map(|it| Vec::from_iter(it.trim_end_matches('}').split(':')));
+            parts
+                .filter(|it| it[1].contains("\",\n"))
+                .map(|it| it[1].len() * it[2].parse::<usize>().unwrap())
+                .sum()
+        };
+        let fields = script.fields();
+        let steps = fields["steps"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .zip(script.origins());
+        let paths = BTreeSet::from_iter(
+            steps
+                .filter(|it| bytes(it.0) > 1 << 20)
+                .filter_map(|it| it.1.path),
+        );
+        assert_eq!(
+            paths,
+            crate::recovery::situation::Path::ALL.into(),
+            "seed {seed}"
+        );
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(6))]
+
+    #[test]
+    fn a_program_depends_on_its_plan_alone_and_uses_only_its_features(plan in plans(true)) {
+        let text = plan.draw(ion_line).case_file("", "", "");
+        prop_assert!(text == plan.draw(ion_line).case_file("", "", ""));
+        for (feature, word) in [
+            (Feature::Imports, "ImportTable"),
+            (Feature::Transactions, "TransactWriteItems"),
+            (Feature::TimeToLive, "UpdateTimeToLive"),
+            (Feature::RecoveryPeriods, "RecoveryPeriodInDays"),
+            (Feature::LocalIndexes, "LocalSecondaryIndex"),
+            (Feature::CapacityChanges, "PROVISIONED"),
+        ] {
+            prop_assert!(plan.features.contains(&feature) || !text.contains(word), "{word}");
+        }
+    }
+}
