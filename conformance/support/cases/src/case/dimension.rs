@@ -31,13 +31,16 @@ pub enum Dimension {
     Imported,
     Hurried,
     Overlap,
+    Races,
     Changes,
     Removals,
     Refusals,
     Duplicates,
     TimeToLive,
+    TimeToLiveOff,
     Age,
     Values,
+    LargeText,
     Volume,
 }
 
@@ -51,13 +54,16 @@ impl Dimension {
             Self::Imported => "imported tables",
             Self::Hurried => "a hurried client",
             Self::Overlap => "a second client",
+            Self::Races => "races",
             Self::Changes => "UpdateTable",
             Self::Removals => "removals",
             Self::Refusals => "refused requests",
             Self::Duplicates => "duplicate keys",
             Self::TimeToLive => "time to live",
+            Self::TimeToLiveOff => "turning time to live off",
             Self::Age => "35 days",
             Self::Values => "hard values",
+            Self::LargeText => "large text",
             Self::Volume => "10,000 items",
         }
     }
