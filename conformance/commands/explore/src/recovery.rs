@@ -7,6 +7,7 @@
 //! only if a path is blamed for it. With expectations all are, so that a known loss does not hide a new one.
 
 mod campaign;
+mod differences;
 mod execute;
 mod paths;
 mod polish;

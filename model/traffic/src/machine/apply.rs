@@ -18,6 +18,7 @@ use super::operation::{Name, Operation};
 use super::state::{INSTANT_S, Time};
 use crate::recovery::situation::Path;
 use crate::recovery::{Origin, merged};
+use crate::rng::SeededRng;
 
 /// What `"wait_s": "lag"` lasts, and by how much the runner extends a wait of such a length for a service that lags more.
 const LAG_S: i64 = 660;
@@ -73,6 +74,15 @@ impl Machine {
             Operation::Upload(ref object) => self.upload(object),
             Operation::Import(ref files, ref definition, name) => {
                 self.import(files, definition, name)?
+            }
+            Operation::CheckPast {
+                table,
+                seed,
+                instant_count,
+            } => {
+                self.state.table(table)?.recovery.as_ref()?;
+                self.end_period();
+                self.check_past(&mut SeededRng::new(seed, 0), table, instant_count);
             }
             Operation::Await => self.await_jobs(),
             Operation::Check {

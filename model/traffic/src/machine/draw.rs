@@ -1,12 +1,14 @@
 //! Draws random programs.
 //!
-//! The world is small and crowded: a few table names, keys and prefixes, which resemble each other and get reused. Each program
-//! uses a random subset of the features, with weights of its own (swarm testing), so that a rare combination is frequent in some.
+//! The world is small and crowded: a few table names, keys and prefixes, which resemble each other and get reused. Choices are
+//! dealt from a shuffled deck, so that a short run has each of them. Most programs use every feature. The others are *sparse*, and
+//! use a random subset (swarm testing), so that a defect which ends a program does not end them all.
 
 mod bursts;
 mod controls;
 mod imports;
 mod values;
+mod waits;
 mod writes;
 
 use std::collections::BTreeSet;
@@ -44,50 +46,59 @@ pub fn plans(has_small_data: bool) -> impl Strategy<Value = Plan> {
 /// One way to draw the next few operations on a table.
 type Choice = fn(&mut Draw, Name) -> Option<()>;
 
-/// Each with its usual weight.
-const CHOICES: [(Choice, u64); 24] = [
-    (Draw::single_writes, 200),
-    (Draw::batch, 40),
-    (Draw::transaction, 35),
-    (Draw::unusual_write, 20),
-    (Draw::one_key, 30),
-    (Draw::race, 20),
-    (Draw::wipe, 6),
-    (Draw::pause, 110),
-    (Draw::long_pause, 35),
-    (Draw::end_of_window, 6),
-    (Draw::backup, 50),
-    (Draw::delete_backup, 20),
-    (Draw::restore, 40),
-    (Draw::export, 12),
-    (Draw::import, 30),
-    (Draw::repeat, 25),
-    (Draw::create_table, 12),
-    (Draw::delete_table, 20),
-    (Draw::recovery, 30),
-    (Draw::time_to_live, 35),
-    (Draw::index, 25),
-    (Draw::setting, 25),
-    (Draw::namesake, 10),
-    (Draw::series, 10),
+/// Each with the number of its cards in the deck.
+const CHOICES: [(Choice, usize); 28] = [
+    (Draw::single_writes, 12),
+    (Draw::batch, 3),
+    (Draw::transaction, 3),
+    (Draw::unusual_write, 2),
+    (Draw::one_key, 2),
+    (Draw::race, 1),
+    (Draw::wipe, 1),
+    (Draw::pause, 6),
+    (Draw::edge, 1),
+    (Draw::hours, 1),
+    (Draw::days, 2),
+    (Draw::end_of_window, 1),
+    (Draw::backup, 1),
+    (Draw::series, 1),
+    (Draw::delete_backup, 1),
+    (Draw::restore, 3),
+    (Draw::export, 1),
+    (Draw::import, 3),
+    (Draw::repeat, 1),
+    (Draw::create_table, 1),
+    (Draw::delete_table, 1),
+    (Draw::enable_recovery, 1),
+    (Draw::interrupt_recovery, 1),
+    (Draw::recovery_period, 1),
+    (Draw::time_to_live, 2),
+    (Draw::index, 2),
+    (Draw::setting, 2),
+    (Draw::namesake, 1),
 ];
 
 /// The invariant is checked after about so many operations.
-const CHECK_INTERVAL: usize = 70;
+const CHECK_INTERVAL: usize = 90;
 
 impl Plan {
     pub fn new(seed: u64, number: u64, has_small_data: bool) -> Self {
         let mut rng = SeededRng::new(!seed, number);
         let burst = Burst::scheduled(number).filter(|_| !has_small_data);
         let features = Feature::TABLE.into_iter().filter(|(feature, _, percent)| {
-            let is_drawn = rng.below(100) < *percent;
+            let is_drawn = match (rng.below(100) < *percent, feature) {
+                (is_drawn, _) if number % 3 == 2 => is_drawn,
+                // A service may take a minute of real time to delete expired items.
+                (_, Feature::TimeToLive) => number.is_multiple_of(3),
+                _ => true,
+            };
             burst.and_then(|it| it.uses(*feature)).unwrap_or(is_drawn)
         });
         let features = features.map(|it| it.0).collect();
         let length = if burst.is_some() {
             30
         } else {
-            rng.pick(140, &[140, 210])
+            rng.pick(2, &[3]) * CHECK_INTERVAL
         };
         Self {
             seed,
@@ -104,7 +115,8 @@ impl Plan {
         let mut rng = SeededRng::new(self.seed, self.number);
         let mut draw = Draw {
             world: World::new(&mut rng, self),
-            weights: CHOICES.map(|(_, weight)| weight * rng.pick(1, &[2, 2, 6])),
+            deck: Vec::new(),
+            expiry_waits: 0,
             machine: Machine::new(self.features.clone(), ion_line),
             rng,
             focus: None,
@@ -116,7 +128,7 @@ impl Plan {
             None => {
                 for end in (CHECK_INTERVAL..=self.length).step_by(CHECK_INTERVAL) {
                     draw.operations_until(end);
-                    draw.check(2);
+                    draw.check(3);
                 }
             }
         }
@@ -129,7 +141,9 @@ struct Draw {
     rng: SeededRng,
     machine: Machine,
     world: World,
-    weights: [u64; CHOICES.len()],
+    deck: Vec<Choice>,
+    /// How many long waits have seen items expire.
+    expiry_waits: usize,
     /// Most operations go to one table, so that they meet.
     focus: Option<Name>,
     /// How many tables have been [prepared](Self::prepare).
@@ -186,11 +200,11 @@ impl Draw {
 
     fn operations_until(&mut self, count: usize) {
         while self.machine.origin.step < count {
-            let choice = self
-                .rng
-                .weighted(self.weights.into_iter())
-                .and_then(|it| CHOICES.get(it));
-            if let Some(((choice, _), table)) = choice.zip(self.table()) {
+            if self.deck.is_empty() {
+                let cards = CHOICES.map(|(choice, count)| vec![choice; count]).concat();
+                self.deck = self.rng.sample(cards, usize::MAX);
+            }
+            if let Some((choice, table)) = self.deck.pop().zip(self.table()) {
                 choice(self, table);
             }
             if self.machine.state.jobs.len() > self.rng.pick(0, &[2]) {
@@ -210,6 +224,23 @@ impl Draw {
         });
     }
 
+    fn check_past(&mut self, table: Name, instant_count: usize) -> Option<()> {
+        let seed = self.rng.below(u64::MAX);
+        self.apply(Operation::CheckPast {
+            table,
+            seed,
+            instant_count,
+        })
+    }
+
+    /// What is about to end a table's history would take the evidence of a defect with it.
+    fn before_history_ends(&mut self, table: Name) {
+        if self.focus == Some(table) && self.chance(70) {
+            self.check_past(table, 1);
+            self.single_writes(table);
+        }
+    }
+
     /// Deletes the tables, which leaves their SYSTEM backups and must spare all others.
     fn finish(&mut self) {
         for table in self.tables() {
@@ -218,7 +249,7 @@ impl Draw {
             self.apply(Operation::DeleteTable(table));
         }
         if self.chance(40) {
-            self.long_pause("");
+            self.days("");
         }
         let seed = self.rng.below(u64::MAX);
         self.apply(Operation::Check {

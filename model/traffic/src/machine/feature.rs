@@ -33,7 +33,7 @@ pub enum Feature {
 }
 
 impl Feature {
-    /// Each feature, after those that it needs, with its name in reports and the percentage of programs that use it.
+    /// Each feature, after those that it needs, with its name in reports and the percentage of sparse programs that use it.
     pub(super) const TABLE: [(Self, &str, u64); 26] = [
         (Self::Backups, "backups", 90),
         (Self::PointInTime, "point-in-time recovery", 90),
@@ -60,7 +60,7 @@ impl Feature {
         (Self::DeletionProtection, "deletion protection", 30),
         (Self::OtherRegions, "other regions", 25),
         (Self::OtherAccounts, "other accounts", 20),
-        (Self::TimeToLive, "time to live", 35),
+        (Self::TimeToLive, "time to live", 20),
     ];
 
     pub fn all() -> impl Iterator<Item = Self> {

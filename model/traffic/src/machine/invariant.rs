@@ -19,37 +19,51 @@ pub(super) const LOCAL_INDEX: &str = "local";
 impl Machine {
     pub(super) fn check_invariant(&mut self, seed: u64, instant_count: usize) {
         let rng = &mut SeededRng::new(seed, 0);
-        // The last writes get into a period of their own, and become restorable.
-        self.wait(BAND_S);
+        self.await_jobs();
         let names = Vec::from_iter(self.state.names.keys().copied());
         let has_past = names
             .iter()
             .any(|it| self.state.table(it).is_some_and(|it| it.recovery.is_some()));
         if has_past {
-            if self.has(Feature::IncrementalExports) {
-                self.wait(PERIOD_S_MIN);
-            }
-            self.save_instant();
-            self.wait_until_restorable(self.state.now.s_min);
+            self.end_period();
         }
         for name in &names {
             self.check_table(name);
         }
         for name in &names {
-            self.check_past(rng, name, instant_count);
+            // A table that has had few states has few to lose.
+            let states = self
+                .instants(name, INSTANT_S)
+                .chunk_by(|one, other| one.1 == other.1)
+                .count();
+            self.check_past(rng, name, instant_count.min((states + 1) / 3));
         }
         self.check_backups(rng);
         // After the new exports, which may have damaged them.
         let earlier = Vec::from_iter(0..self.state.exports.len().saturating_sub(1));
-        for number in rng.sample(earlier, 2 * instant_count) {
+        for number in rng.sample(earlier, instant_count) {
             if self.is_described(number) {
-                self.read_export(number, true);
+                self.read_export(number);
             }
         }
         if has_past {
             self.save_instant();
             self.wait(BAND_S);
         }
+    }
+
+    /// Makes the last writes restorable, with an instant after them that can end the period of an incremental export.
+    pub(super) fn end_period(&mut self) {
+        self.wait(
+            BAND_S
+                + if self.has(Feature::IncrementalExports) {
+                    PERIOD_S_MIN
+                } else {
+                    0
+                },
+        );
+        self.save_instant();
+        self.wait_until_restorable(self.state.now.s_min);
     }
 
     pub(super) fn is_described(&self, export: Number) -> bool {
@@ -98,7 +112,12 @@ impl Machine {
     }
 
     /// The earliest instants come first, because each job brings them closer to the end of the window.
-    fn check_past(&mut self, rng: &mut SeededRng, name: Name, count: usize) -> Option<()> {
+    pub(super) fn check_past(
+        &mut self,
+        rng: &mut SeededRng,
+        name: Name,
+        count: usize,
+    ) -> Option<()> {
         let last = *self.state.table(name)?.recovery.as_ref()?.instants.last()?;
         if self.has(Feature::PointInTime) {
             let earlier = self

@@ -41,6 +41,12 @@ pub(super) enum Operation {
     Import(Files, Definition, Option<Name>),
     /// Waits for the jobs that have started, and compares their results.
     Await,
+    /// The part of the invariant that is about the past of one table.
+    CheckPast {
+        table: Name,
+        seed: u64,
+        instant_count: usize,
+    },
     /// Checks the invariant, with so many earlier instants of each table.
     Check {
         seed: u64,

@@ -105,6 +105,8 @@ pub(super) struct Exported {
     pub snapshot: Snapshot,
     /// The records of an incremental export, unless they are uncertain.
     pub records: Option<Vec<Value>>,
+    /// The step that has first compared its files.
+    pub first_read: Option<usize>,
     pub created: Time,
 }
 
@@ -112,8 +114,8 @@ pub(super) enum Job {
     Backup(Number),
     Export(Number),
     Restore(NewTable, Snapshot),
-    /// With its request, and the step that waits for its end.
-    Import(NewTable, Contents, [Value; 2]),
+    /// With its request, and the steps that wait for its end.
+    Import(NewTable, Contents, Value, Vec<Value>),
 }
 
 pub(super) struct NewTable {
@@ -217,6 +219,26 @@ impl State {
             .collect()
     }
 
+    /// Whether a wait of this length would see items expire.
+    pub fn would_expire(&self, seconds: i64) -> bool {
+        let mut tables = self
+            .tables
+            .iter()
+            .filter(|it| it.has_time_to_live && it.deleted_s.is_none());
+        tables.any(|table| {
+            let mut items = table
+                .history
+                .present()
+                .0
+                .into_iter()
+                .flat_map(|it| it.1)
+                .flatten();
+            items.any(|it| {
+                expiry(&self.expiries, &it).is_some_and(|it| it.s_min < self.now.s_min + seconds)
+            })
+        })
+    }
+
     /// Lets `s_min` pass, and perhaps `slack_s` more. Instants leave their windows, and items expire.
     pub fn pass(&mut self, s_min: i64, slack_s: i64) {
         let before = self.now;
@@ -246,11 +268,17 @@ impl State {
     }
 }
 
+fn expiry<'a>(expiries: &'a BTreeMap<String, Time>, item: &super::Item) -> Option<&'a Time> {
+    expiries.get(item.get(EXPIRES)?.get("N")?.as_str()?)
+}
+
 /// An item may be gone as soon as its time may have come, and is gone after one long wait (TTL-006).
 fn expire(history: &mut History, expiries: &BTreeMap<String, Time>, [before, now]: [Time; 2]) {
     for (key, mut candidates) in history.present().0 {
-        let expiry = |item: &super::Item| expiries.get(item.get(EXPIRES)?.get("N")?.as_str()?);
-        let mut times = candidates.iter().flatten().filter_map(|it| expiry(it));
+        let mut times = candidates
+            .iter()
+            .flatten()
+            .filter_map(|it| expiry(expiries, it));
         if !times.any(|it| it.s_max <= now.s_max + CHANGE_S_MAX) {
             continue;
         }
@@ -262,7 +290,7 @@ fn expire(history: &mut History, expiries: &BTreeMap<String, Time>, [before, now
         if candidates
             .iter()
             .flatten()
-            .all(|it| expiry(it).is_some_and(is_overdue))
+            .all(|it| expiry(expiries, it).is_some_and(is_overdue))
         {
             history.record(&key, now.s_min, vec![None]);
         }

@@ -77,6 +77,9 @@ pub struct Origin {
     /// The path by which the items are being recovered.
     #[doc(hidden)]
     pub path: Option<Path>,
+    /// The step that has first compared the items that this one reads again.
+    #[doc(hidden)]
+    pub first_read: Option<usize>,
 }
 
 impl Program {

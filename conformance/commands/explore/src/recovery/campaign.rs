@@ -86,10 +86,7 @@ impl Explorer {
             None => !settings.keeps_going && summary.has_new_findings(),
         };
         let count_progress = |it: &Planned| {
-            self.progress.fetch_add(
-                step_count(it.program.as_ref(), &it.script),
-                Ordering::Relaxed,
-            );
+            self.progress.fetch_add(it.steps, Ordering::Relaxed);
         };
         // Each batch that has started and is not recorded, by its first number, with its results once it has ended.
         let (mut running, mut started) = (FuturesUnordered::new(), BTreeMap::new());
@@ -123,6 +120,7 @@ impl Explorer {
             let ended = running.next().await.transpose()?;
             let is_last = ended.is_none();
             if let Some((number, probed, mut executions)) = ended {
+                schedule.note_end(number);
                 for (execution, _) in &executions {
                     self.note_end(summary, execution);
                 }

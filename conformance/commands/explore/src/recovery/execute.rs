@@ -42,11 +42,14 @@ pub(crate) struct Planned {
     pub script: Arc<Script>,
     /// The feature of which it is the probe.
     pub probed: Option<Feature>,
+    /// How much it takes of `--steps`.
+    pub steps: u64,
 }
 
 impl From<Program> for Planned {
     fn from(program: Program) -> Self {
         Self {
+            steps: program.steps().len() as u64,
             script: program.script().into(),
             program: Some(program),
             probed: None,
@@ -55,11 +58,12 @@ impl From<Program> for Planned {
 }
 
 impl Planned {
-    pub fn of_machine(script: Script, probed: Option<Feature>) -> Self {
+    pub fn of_machine(script: Script, probed: Option<Feature>, steps: u64) -> Self {
         Self {
             program: None,
             script: script.into(),
             probed,
+            steps,
         }
     }
 }
@@ -231,7 +235,11 @@ impl Execution {
     pub fn findings(&self, gate: &Gate) -> Vec<Finding> {
         let mut findings = Vec::new();
         let mut step_with_wrong_data = None;
-        for difference in self.run.failure.iter().flat_map(by_step) {
+        let differences = self.run.failure.iter().flat_map(|it| match self.program {
+            Some(_) => by_step(it),
+            None => super::differences::of_literal_items(it, &self.script),
+        });
+        for difference in differences {
             let has_own_cause = self.program.is_none()
                 && difference.is_about_items
                 && difference.blamed.path().is_some();

@@ -85,7 +85,12 @@ impl Execution {
             };
             // A difference that is no finding, since it may be a consequence, leaves its step unjudged.
             let is_dropped = own.is_empty() && differing.contains(&Some(step));
-            if is_right && !is_dropped && !origin.may_be_empty && self.has_reached(step) {
+            if is_right
+                && !is_dropped
+                && origin.first_read.is_none()
+                && !origin.may_be_empty
+                && self.has_reached(step)
+            {
                 judged.push(Judged {
                     path: origin.path,
                     origin,

@@ -22,6 +22,8 @@ pub(super) const FIRST_PROGRAMS: u64 = 32;
 const BROKEN_INTERVAL: u64 = 6;
 /// How many programs may wait for a probe.
 const WAITING_MAX: usize = 256;
+/// How many programs with a time to live may run at once. Each may hold its process for a minute without using it.
+const EXPIRING_MAX: usize = 5;
 /// A service that has none of these has no recovery.
 const BASIC: [Feature; 3] = [Feature::Backups, Feature::PointInTime, Feature::Imports];
 
@@ -55,6 +57,8 @@ struct Queue {
     probes: BTreeMap<u64, Feature>,
     plans: BTreeMap<u64, Plan>,
     support: BTreeMap<Feature, Support>,
+    /// The running programs with a time to live.
+    expiring: BTreeSet<u64>,
 }
 
 impl<'a> Schedule<'a> {
@@ -90,6 +94,12 @@ impl<'a> Schedule<'a> {
     pub fn note(&mut self, feature: Feature, support: Support) {
         if let Source::Machine(queue) = &mut self.source {
             queue.support.insert(feature, support);
+        }
+    }
+
+    pub fn note_end(&mut self, number: u64) {
+        if let Source::Machine(queue) = &mut self.source {
+            queue.expiring.remove(&number);
         }
     }
 
@@ -178,7 +188,7 @@ impl Queue {
             {
                 return Some((
                     number,
-                    Planned::of_machine(feature.probe(ion_line), Some(feature)),
+                    Planned::of_machine(feature.probe(ion_line), Some(feature), 0),
                 ));
             }
             self.support.insert(feature, Support::Missing);
@@ -187,14 +197,25 @@ impl Queue {
 
     fn next_random(&mut self) -> Option<(u64, Planned)> {
         self.has_recovery().then_some(())?;
-        let is_ready =
-            |_: &u64, it: &mut Plan| it.features.iter().all(|it| self.support.contains_key(it));
+        let is_ready = |_: &u64, it: &mut Plan| {
+            it.features.iter().all(|it| self.support.contains_key(it))
+                && (self.expiring.len() < EXPIRING_MAX
+                    || !it.features.contains(&Feature::TimeToLive))
+        };
         let (number, mut plan) = self.plans.extract_if(.., is_ready).next()?;
         plan.features.retain(|it| match self.support.get(it) {
             Some(Support::Broken) => number.is_multiple_of(BROKEN_INTERVAL),
             support => support == Some(&Support::Works),
         });
-        Some((number, Planned::of_machine(plan.draw(ion_line), None)))
+        self.expiring.extend(
+            plan.features
+                .contains(&Feature::TimeToLive)
+                .then_some(number),
+        );
+        Some((
+            number,
+            Planned::of_machine(plan.draw(ion_line), None, plan.length as u64),
+        ))
     }
 }
 
@@ -205,7 +226,7 @@ mod tests {
     fn settings() -> Settings {
         let mut settings = Settings {
             seed: 7,
-            steps: 1_000,
+            steps: 1_200,
             ..Settings::default()
         };
         settings.programs.has_small_data = true;

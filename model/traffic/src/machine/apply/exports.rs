@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{call, full_name, variable};
-use crate::machine::history::Contents;
+use crate::machine::history::{Contents, canonical};
 use crate::machine::operation::{Export, Name, Number, Scope};
 use crate::machine::state::{BAND_S, DAY_S, Exported, Job, PERIOD_S_MIN, Snapshot, State};
 use crate::machine::{Item, Machine};
@@ -77,7 +77,6 @@ impl State {
 }
 
 fn is_same(one: &Item, other: &Item) -> bool {
-    use crate::machine::history::canonical;
     one.keys().eq(other.keys())
         && one
             .values()
@@ -162,6 +161,7 @@ impl Machine {
             request: export,
             snapshot: Snapshot::around(*self.state.names.get(name)?, at_s, BAND_S),
             records: self.state.records(export),
+            first_read: None,
             created: self.state.now,
         });
         self.script.has_bucket = true;
@@ -174,11 +174,7 @@ impl Machine {
         Some(())
     }
 
-    pub(in crate::machine) fn read_export(
-        &mut self,
-        number: Number,
-        is_repeated: bool,
-    ) -> Option<()> {
+    pub(in crate::machine) fn read_export(&mut self, number: Number) -> Option<()> {
         let export = self.state.exports.get(number)?;
         let (checks, is_empty) = match (export.request.scope, &export.records) {
             (_, Some(records)) => (json!({ "changes": records }), records.is_empty()),
@@ -194,8 +190,15 @@ impl Machine {
                 )
             }
         };
+        let first_read = export.first_read;
         self.about_export(export.request);
-        if is_repeated {
+        self.state
+            .exports
+            .get_mut(number)?
+            .first_read
+            .get_or_insert(self.script.origins().len());
+        if first_read.is_some() {
+            self.origin.first_read = first_read;
             self.origin.subject = "export, read again".to_owned();
             self.origin.clause = "SURVIVAL-011";
         }
@@ -244,6 +247,7 @@ impl Machine {
             "adjoining incremental exports",
             "CONSISTENCY-007",
         );
+        self.origin.first_read = self.state.exports.get(number)?.first_read;
         self.push(json!({ "let": { format!("joined{number}"): { "$compose": parts } } }));
         self.compare(
             json!({ "export": variable("export", number), "changes": variable("joined", number) }),

@@ -67,7 +67,9 @@ impl Machine {
         let items = Vec::from_iter(contents.certain_items().cloned());
         let is_full = !matches!(export.request.scope, Scope::Period { .. });
         (is_full && contents.is_certain() && !items.is_empty()).then_some(())?;
+        let first_read = export.first_read;
         self.about("export, read again", "SURVIVAL-011");
+        self.origin.first_read = first_read;
         self.push(json!({ "export": variable("export", number), "bind": { format!("file{number}"): "/data/0/key" } }));
         self.push(json!({ "let": { format!("folder{number}"): { "$first": [variable("file", number), "/data/"] } } }));
         self.about_path(
@@ -98,8 +100,7 @@ impl Machine {
             Files::OfExport(number) => self.exported(*number)?,
         };
         // Any item of a key may win (IMPORT-014). An invalid one fails the import, which keeps the others (IMPORT-016).
-        let (shape, mut entries, mut statuses) =
-            (Shape::of(definition), BTreeMap::new(), json!("COMPLETED"));
+        let (shape, mut entries, mut is_valid) = (Shape::of(definition), BTreeMap::new(), true);
         for item in items {
             match definition
                 .key(&item)
@@ -110,7 +111,7 @@ impl Machine {
                     .or_insert((Rc::new(key), Vec::new()))
                     .1
                     .push(Some(Rc::new(item))),
-                None => statuses = json!({ "$one_of": ["COMPLETED", "FAILED"] }),
+                None => is_valid = false,
             }
         }
         entries.first_key_value()?;
@@ -127,19 +128,29 @@ impl Machine {
         }
         let bind = json!({ format!("import{number}"): "/ImportTableDescription/ImportArn" });
         self.request(merged(request.clone(), json!({ "bind": bind })));
-        let poll = json!({
-            "call": "DescribeImport",
-            "in": { "ImportArn": variable("import", number) },
-            "until": { "body": { "ImportTableDescription": { "ImportStatus": statuses } } },
-            "within_s": WITHIN_S,
-        });
+        let describe = |checks| {
+            merged(
+                call(
+                    "DescribeImport",
+                    json!({ "ImportArn": variable("import", number) }),
+                ),
+                checks,
+            )
+        };
+        let status = |it| json!({ "body": { "ImportTableDescription": { "ImportStatus": it } } });
+        // A poll for COMPLETED alone would wait in vain for an import that has failed.
+        let has_ended = status(json!({ "$one_of": ["COMPLETED", "FAILED"] }));
+        let mut polls = vec![describe(
+            json!({ "until": has_ended, "within_s": WITHIN_S }),
+        )];
+        polls.extend(is_valid.then(|| describe(json!({ "expect": status(json!("COMPLETED")) }))));
         let (table, contents) = (
             self.new_table(target, name, shape),
             Contents(entries.into_values().collect()),
         );
         self.state
             .jobs
-            .push(Job::Import(table, contents, [request, poll]));
+            .push(Job::Import(table, contents, request, polls));
         Some(())
     }
 

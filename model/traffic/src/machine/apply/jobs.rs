@@ -50,12 +50,12 @@ impl Machine {
                 Job::Backup(number) => self.await_backup(number),
                 Job::Export(number) => {
                     self.state.pass(0, JOB_S_MAX);
-                    self.read_export(number, false);
+                    self.read_export(number);
                 }
                 Job::Restore(table, snapshot) => self.receive(table, self.state.contents(snapshot)),
-                Job::Import(table, contents, [request, poll]) => {
+                Job::Import(table, contents, request, polls) => {
                     let name = table.name;
-                    self.push(poll);
+                    polls.into_iter().for_each(|it| self.push(it));
                     self.receive(table, contents);
                     if let Some(table) = name.and_then(|it| self.state.table_mut(it)) {
                         table.import = Some(request);

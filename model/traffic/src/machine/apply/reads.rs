@@ -17,7 +17,9 @@ impl Machine {
     pub(super) fn compare(&mut self, step: Value, may_be_empty: bool) {
         self.origin.compares_items = self.origin.is_needed_for_recovery;
         self.origin.may_be_empty = may_be_empty;
+        let position = self.script.origins().len();
         self.push(step);
+        self.origin.first_read = Some(position);
         (
             self.origin.compares_items,
             self.origin.is_needed_for_recovery,
@@ -38,7 +40,6 @@ impl Machine {
         );
         let is_copy = self.origin.path.is_some();
         self.read_by_key(table, definition, contents);
-        self.origin.subject = format!("{}, by an index", self.origin.subject);
         self.origin.clause = if is_copy {
             "CONSISTENCY-008"
         } else {

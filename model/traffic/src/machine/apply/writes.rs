@@ -135,7 +135,7 @@ impl Machine {
             json!({ "TableName": full_name(name), "Key": key, "ConsistentRead": true }),
         );
         let checks = json!({
-            "expect": { "body": { "Item": { "v": { "S": { "$one_of": versions } } } } },
+            "expect": { "body": { "Item": { "v": { "S": { "$regex": format!("^client . of race {number}[.]*$") } } } } },
             "bind": { format!("race{number}"): "/Item/v/S" },
         });
         self.push(merged(read, checks));

@@ -7,11 +7,13 @@ use super::values::{large_text, numbered_key, plain};
 use crate::machine::definition::Attribute;
 use crate::machine::object::{Encoding, Object};
 use crate::machine::operation::Operation::{self, CreateBackup, Wait};
-use crate::machine::operation::{Export, Files, Name, Scope};
-use crate::machine::state::BAND_S;
+use crate::machine::operation::{Export, Files, Name, Scope, Writers};
+use crate::machine::state::{BAND_S, DAY_S};
 use crate::machine::write::{Action, Write};
 use crate::machine::{Feature, Item};
 use crate::recovery::Format;
+
+const LARGE: &str = "large";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Burst {
@@ -31,8 +33,8 @@ impl Burst {
             1 | 25 => Some(Self::Bytes(7)),
             3 | 35 => Some(Self::Items(1_100)),
             5 | 45 => Some(Self::Versions(270)),
-            10 => Some(Self::Objects),
-            13 | 29 => Some(Self::Items(270)),
+            8 => Some(Self::Objects),
+            14 | 29 => Some(Self::Items(270)),
             50 => Some(Self::Bytes(30)),
             _ => None,
         }
@@ -91,10 +93,7 @@ impl Draw {
                     };
                     // An item of nearly 400 KB leaves no room for an entry in a local index.
                     item.retain(|name, _| number != 1 || name != "g");
-                    item.insert(
-                        "large".to_owned(),
-                        json!({ "S": large_text(number, bytes) }),
-                    );
+                    item.insert(LARGE.to_owned(), json!({ "S": large_text(number, bytes) }));
                 }
                 items
             }
@@ -106,14 +105,13 @@ impl Draw {
         self.apply_all(Operation::quiet_instant(BAND_S));
         // A job that takes several pages gives other clients time.
         if self.machine.has(Feature::Backups) {
-            self.amid_writes(table, 100, CreateBackup(table));
+            self.amid_deletions(table, CreateBackup(table));
             self.apply(Wait(BAND_S));
         }
         if self.machine.has(Feature::Exports) {
             let is_ion = self.machine.has(Feature::IonExports);
-            self.amid_writes(
+            self.amid_deletions(
                 table,
-                100,
                 Operation::Export(Export {
                     is_ion,
                     ..Export::plain(table, Scope::Present)
@@ -122,11 +120,7 @@ impl Draw {
             self.apply(Wait(BAND_S));
             self.apply(Operation::Export(Export::plain(table, Scope::Present)));
         }
-        let seed = self.rng.below(u64::MAX);
-        self.apply(Operation::Check {
-            seed,
-            instant_count: 0,
-        });
+        self.check_past(table, 0);
         let count = if matches!(burst, Burst::Bytes(_)) {
             3
         } else {
@@ -142,6 +136,23 @@ impl Draw {
             );
         }
         Some(())
+    }
+
+    /// Deletions move the later items of a table to earlier pages. The large ones stay.
+    fn amid_deletions(&mut self, table: Name, operation: Operation) -> Option<()> {
+        let contents = self.machine.state.table(table)?.history.present();
+        let small = contents
+            .0
+            .iter()
+            .filter(|it| it.1.iter().flatten().any(|it| !it.contains_key(LARGE)));
+        let deletions =
+            Vec::from_iter(small.map(|it| Write::single(table, Action::Delete((*it.0).clone()))));
+        let count = (deletions.len() / 2).min(9);
+        let writers = Writers {
+            writes: self.rng.sample(deletions, count),
+            at_once: false,
+        };
+        self.apply(Operation::Overlap(Box::new(operation), writers))
     }
 
     fn numbered_items(&mut self, schema: &[Attribute], count: u64, width: u64) -> Vec<Item> {
@@ -194,9 +205,9 @@ impl Draw {
                 );
             }
         }
-        self.wait_between_instants(25 * crate::machine::state::HOUR_S);
+        self.wait_between_instants(DAY_S + BAND_S);
         self.single_writes(table);
-        self.check(5);
+        self.check_past(table, 4);
         Some(())
     }
 }

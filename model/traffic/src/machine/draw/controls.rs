@@ -1,86 +1,19 @@
-//! Draws waits, and the operations on tables, backups and exports.
+//! Draws the operations on tables, backups and exports.
 
 use super::values::numbered_key;
 use super::{Choice, Draw};
 use crate::machine::Feature;
 use crate::machine::definition::{Attribute, CAPACITY_UNITS, Definition, Index};
 use crate::machine::invariant::{GLOBAL_INDEXES, LOCAL_INDEX};
-use crate::machine::operation::Operation::{self, Configure, SaveInstant, Wait};
+use crate::machine::operation::Operation::{self, Configure, Wait};
 use crate::machine::operation::{Name, Scope, Setting, Source};
-use crate::machine::state::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S, INSTANT_S, PERIOD_S_MIN};
+use crate::machine::state::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S, INSTANT_S};
 use crate::recovery::Place;
 
-/// The longest that a program waits in all.
-const WAITS_S_MAX: i64 = 80 * DAY_S;
 /// Each check restores every backup, so one is deleted when there are more.
 const BACKUPS_MAX: usize = 4;
 
 impl Draw {
-    pub(super) fn pause(&mut self, table: Name) -> Option<()> {
-        match self.rng.below(10) {
-            0 => self.apply(Wait(1))?,
-            // The edge between two periods, in the midst of writes.
-            1 => {
-                self.apply(Wait(PERIOD_S_MIN));
-                self.single_writes(table);
-                self.apply(SaveInstant);
-                self.single_writes(table);
-            }
-            _ => {
-                let margin_s = self.rng.pick(
-                    INSTANT_S,
-                    &[INSTANT_S, BAND_S, BAND_S, BAND_S, PERIOD_S_MIN],
-                );
-                self.apply_all(Operation::quiet_instant(margin_s));
-            }
-        }
-        Some(())
-    }
-
-    pub(super) fn long_pause(&mut self, _: Name) -> Option<()> {
-        let hours = self.rng.pick(
-            1,
-            &[9, 14, 14, 25, 25, 3 * 24, 8 * 24, 20 * 24, 33 * 24, 37 * 24],
-        );
-        self.wait_between_instants(hours * HOUR_S)
-    }
-
-    pub(super) fn wait_between_instants(&mut self, seconds: i64) -> Option<()> {
-        (self.machine.state.now.s_min + seconds < WAITS_S_MAX).then_some(())?;
-        self.apply_all([Wait(BAND_S), SaveInstant, Wait(seconds)]);
-        self.apply_all(Operation::quiet_instant(BAND_S));
-        Some(())
-    }
-
-    /// Lets the present become nearly as old as the recovery period, and brings it back.
-    pub(super) fn end_of_window(&mut self, table: Name) -> Option<()> {
-        let days = self
-            .machine
-            .state
-            .table(table)?
-            .recovery
-            .as_ref()?
-            .period_days;
-        let instant = self.machine.state.instants.len();
-        self.apply_all(Operation::quiet_instant(BAND_S));
-        self.single_writes(table);
-        self.wait_between_instants(days * DAY_S - 3 * HOUR_S)?;
-        // A service may trim its log only when it is written to.
-        self.single_writes(table);
-        if self.maybe(Feature::Exports, 50) {
-            let export = self
-                .machine
-                .any_export(&mut self.rng, table, Scope::Instant(instant));
-            self.apply(Operation::Export(export));
-        }
-        self.require(Feature::PointInTime)?;
-        self.apply(Operation::Restore(
-            Source::Instant(table, instant),
-            None,
-            Default::default(),
-        ))
-    }
-
     fn any_index(&mut self, name: &'static str, schema: &[Attribute]) -> Option<Index> {
         let ([g, h], hash) = (self.world.index_keys, *schema.first()?);
         let keys = match name {
@@ -128,7 +61,8 @@ impl Draw {
         let free = names.iter().find(|it| !taken.contains(it)).copied();
         names.retain(|it| Some(*it) != spared);
         free.or_else(|| {
-            let name = self.rng.choose(&names).filter(|_| self.chance(60))?;
+            let name = self.rng.choose(&names).filter(|_| self.chance(45))?;
+            self.before_history_ends(name);
             self.unprotect(name);
             self.apply(Operation::DeleteTable(name)).map(|()| name)
         })
@@ -169,7 +103,7 @@ impl Draw {
             self.enable_recovery(name);
         }
         self.fill(name, &later);
-        if self.chance(60) {
+        if self.chance(45) {
             self.focus = Some(name);
         }
         Some(())
@@ -188,6 +122,7 @@ impl Draw {
 
     pub(super) fn delete_table(&mut self, table: Name) -> Option<()> {
         let table = self.rng.pick(table, &self.tables());
+        self.before_history_ends(table);
         let percent = if self.world.has_table_races { 70 } else { 0 };
         self.amid_writes(table, percent, Operation::DeleteTable(table))?;
         let successor =
@@ -214,23 +149,26 @@ impl Draw {
         Some(())
     }
 
-    pub(super) fn recovery(&mut self, table: Name) -> Option<()> {
-        let is_on = self.machine.state.table(table)?.recovery.is_some();
-        if is_on && self.maybe(Feature::RecoveryPeriods, 60) {
-            let days = self
-                .rng
-                .pick(1, &[1, 2, 7, 35, 35 + i64::from(self.world.has_rejections)]);
-            // A period matters only to a history that is longer.
-            if days < 35 && self.chance(50) {
-                self.wait_between_instants((days + 1) * DAY_S);
-            }
-            return self.apply(Configure(table, Setting::Recovery(Some(days))));
+    pub(super) fn recovery_period(&mut self, table: Name) -> Option<()> {
+        self.require(Feature::RecoveryPeriods)?;
+        self.machine.state.table(table)?.recovery.as_ref()?;
+        if self.world.has_rejections && self.chance(30) {
+            self.apply(Configure(table, Setting::Recovery(Some(36))));
         }
-        if is_on && self.chance(60) {
-            self.apply(Configure(table, Setting::NoRecovery));
+        let days = self.rng.pick(1, &[2, 2, 7, 35]);
+        // A period matters only to a history that is longer.
+        if days < 35 && self.chance(70) {
             self.batch(table);
-            self.chance(70).then_some(())?;
+            self.wait_between_instants((days + 1) * DAY_S);
         }
+        self.apply(Configure(table, Setting::Recovery(Some(days))))
+    }
+
+    pub(super) fn interrupt_recovery(&mut self, table: Name) -> Option<()> {
+        self.before_history_ends(table);
+        self.apply(Configure(table, Setting::NoRecovery))?;
+        self.batch(table);
+        self.chance(85).then_some(())?;
         self.enable_recovery(table)
     }
 

@@ -93,7 +93,7 @@ impl Draw {
         let prefix = format!("in{folder}/{}", self.rng.choose(&PREFIXES)?);
         let mut keys = self.world.keys(&schema).to_vec();
         keys.extend((0..4).map(|_| numbered_key(&schema, self.rng.between(100, 100_000), 1)));
-        if self.chance(25) {
+        if self.chance(35) {
             keys.extend(self.rng.sample(keys.clone(), 6));
         }
         let (keys, count) = (
@@ -170,8 +170,8 @@ impl Draw {
     /// One import, or two that run side by side.
     pub(super) fn import(&mut self, _: Name) -> Option<()> {
         self.require(Feature::Imports)?;
-        let mut target = self.chance(60).then(|| self.target(None)).flatten();
-        let sources = Vec::from_iter((0..self.rng.between(1, 2)).filter_map(|_| {
+        let mut target = self.chance(45).then(|| self.target(None)).flatten();
+        let sources = Vec::from_iter((0..self.rng.pick(1, &[2, 2])).filter_map(|_| {
             self.exported_files()
                 .filter(|_| self.chance(30))
                 .or_else(|| self.upload())

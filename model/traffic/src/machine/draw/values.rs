@@ -130,7 +130,7 @@ fn key_pool(rng: &mut SeededRng, schema: &[Attribute], is_hard: bool) -> Vec<Ite
 impl World {
     pub fn new(rng: &mut SeededRng, plan: &Plan) -> Self {
         // A service that rejects some key or value must still get through some programs.
-        let has_hard_keys = plan.burst.is_none() && rng.below(4) > 0;
+        let has_hard_keys = plan.burst.is_none() && rng.below(6) > 0;
         let names = rng.pick(
             ["pk", "sk"],
             &[
@@ -144,7 +144,7 @@ impl World {
         let types = KEY_TYPES.iter().cycle().skip(first).step_by(3);
         let types =
             types.filter(|it| plan.burst.is_none() || (it.len() == 2 && !it.contains(&"B")));
-        let schemas = types.take(rng.pick(1, &[1, 2])).map(|types| {
+        let schemas = types.take(rng.pick(1, &[2])).map(|types| {
             let schema = Vec::from_iter(
                 names
                     .into_iter()
@@ -170,7 +170,7 @@ impl World {
             folders: Vec::new(),
             has_small_data: plan.has_small_data,
             has_hard_values: rng.below(5) > 0,
-            has_rejections: plan.burst.is_none() && rng.below(3) > 0,
+            has_rejections: plan.burst.is_none() && rng.below(4) > 0,
             has_table_races: plan.number % 8 == 7,
         }
     }

@@ -1,0 +1,54 @@
+//! Words the differences of a program with literal items as those of generated data are worded, and leaves out repetitions.
+
+use std::collections::BTreeSet;
+
+use lookback_cases::finding::{Finding, Findings, Kind, StepKind};
+use lookback_cases::released::outline::{StepDifference, by_step};
+use lookback_traffic::recovery::Script;
+
+/// One difference for each step and culprit. A further read of items that were wrong at first says nothing new.
+pub(super) fn of_literal_items(failure: &Findings, script: &Script) -> Vec<StepDifference> {
+    let wrong = Vec::from_iter(
+        failure
+            .counted()
+            .into_iter()
+            .filter(|it| it.shows_wrong_items()),
+    );
+    let wrong_steps = BTreeSet::from_iter(wrong.iter().filter_map(|it| it.step.index));
+    let (mut differences, mut seen) = (by_step(failure), BTreeSet::new());
+    differences.retain_mut(|difference| {
+        let (step, blamed) = (difference.step, difference.blamed);
+        if let Some(finding) = wrong
+            .iter()
+            .find(|it| (it.step.index, it.blamed) == (step, blamed))
+        {
+            (difference.is_about_items, difference.cause) = (true, symptom(finding));
+        }
+        let first_read = step.and_then(|it| script.origins().get(it)?.first_read);
+        first_read.is_none_or(|it| !wrong_steps.contains(&it))
+            && seen.insert((step, blamed, difference.cause.clone()))
+    });
+    differences
+}
+
+fn symptom(finding: &Finding) -> String {
+    let how = match &finding.kind {
+        Kind::Listed {
+            counts: Some(it), ..
+        } if it.missing > 0 => "missing",
+        Kind::Listed {
+            counts: Some(it), ..
+        } if it.extra > 0 => "extra",
+        Kind::Listed { .. } => "changed",
+        _ => "wrong",
+    };
+    match &finding.step.kind {
+        StepKind::Items { reads_index: true } => format!("{how} items in an index"),
+        StepKind::Call(read) | StepKind::Pages(read)
+            if ["GetItem", "Query"].contains(&read.as_str()) =>
+        {
+            format!("{how} items in a {read}")
+        }
+        _ => format!("{how} items"),
+    }
+}
