@@ -89,7 +89,7 @@ impl Plan {
             let is_drawn = match (rng.below(100) < *percent, feature) {
                 (is_drawn, _) if number % 3 == 2 => is_drawn,
                 // A service may take a minute of real time to delete expired items.
-                (_, Feature::TimeToLive) => number.is_multiple_of(3),
+                (_, Feature::TimeToLive) => matches!(number % 8, 0 | 4),
                 _ => true,
             };
             burst.and_then(|it| it.uses(*feature)).unwrap_or(is_drawn)

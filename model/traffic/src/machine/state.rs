@@ -70,6 +70,8 @@ pub(super) struct Table {
     pub time_to_live_changed_s: Option<i64>,
     pub has_stream: bool,
     pub is_protected: bool,
+    /// Whether it began with items, from a restore or an import.
+    pub is_copy: bool,
     /// The request that has imported it.
     pub import: Option<Value>,
     pub deleted_s: Option<i64>,
@@ -164,7 +166,7 @@ impl State {
     }
 
     pub fn add_table(&mut self, name: Name, shape: Shape, contents: Contents) {
-        let mut history = History::default();
+        let (mut history, is_copy) = (History::default(), !contents.0.is_empty());
         for (key, candidates) in contents.0 {
             history.record(&key, self.now.s_min, candidates);
         }
@@ -179,6 +181,7 @@ impl State {
             time_to_live_changed_s: None,
             has_stream: false,
             is_protected: false,
+            is_copy,
             import: None,
             deleted_s: None,
         });

@@ -1,10 +1,13 @@
 //! Programs of size. They cost much, and chance would rarely take one through every path, so they follow a schedule.
 
+use std::collections::BTreeSet;
+
 use serde_json::json;
 
 use super::Draw;
 use super::values::{large_text, numbered_key, plain};
 use crate::machine::definition::Attribute;
+use crate::machine::history::key_id;
 use crate::machine::object::{Encoding, Object};
 use crate::machine::operation::Operation::{self, CreateBackup, Wait};
 use crate::machine::operation::{Export, Files, Name, Scope, Writers};
@@ -25,6 +28,8 @@ pub(super) enum Burst {
     Versions(u64),
     /// An import of more objects than one page of a listing has.
     Objects,
+    /// Every hard key of each type.
+    Keys,
 }
 
 impl Burst {
@@ -33,7 +38,8 @@ impl Burst {
             1 | 25 => Some(Self::Bytes(7)),
             3 | 35 => Some(Self::Items(1_100)),
             5 | 45 => Some(Self::Versions(270)),
-            8 => Some(Self::Objects),
+            6 | 38 => Some(Self::Keys),
+            10 => Some(Self::Objects),
             14 | 29 => Some(Self::Items(270)),
             50 => Some(Self::Bytes(30)),
             _ => None,
@@ -56,48 +62,61 @@ impl Burst {
 
 impl Draw {
     pub(super) fn burst(&mut self, burst: Burst, length: usize) {
-        self.draw_burst(burst);
+        match burst {
+            Burst::Bytes(count) => self.large_items(count),
+            Burst::Items(count) => self.many_items(count),
+            Burst::Versions(count) => self.many_versions(count),
+            Burst::Objects => self.many_objects(),
+            Burst::Keys => self.every_key(),
+        };
         // Without a path that takes it, a burst has hardly any operation.
         self.operations_until(length);
     }
 
-    fn draw_burst(&mut self, burst: Burst) -> Option<()> {
+    /// A table whose next writes every path can bring back, and its key schema.
+    fn recoverable_table(&mut self) -> Option<(Name, Vec<Attribute>)> {
         let table = self.table()?;
-        let schema = self
-            .machine
-            .state
-            .table(table)?
-            .shape
-            .definition
-            .keys
-            .clone();
         self.enable_recovery(table);
         self.apply_all(Operation::quiet_instant(BAND_S));
-        let items = match burst {
-            Burst::Objects => {
-                let items = self.numbered_items(&schema, 1_010, 1);
-                return self.import_items(&schema, Encoding::of(Format::Json, None), &items, 1);
+        let shape = &self.machine.state.table(table)?.shape;
+        Some((table, shape.definition.keys.clone()))
+    }
+
+    fn large_items(&mut self, count: u64) -> Option<()> {
+        let (table, schema) = self.recoverable_table()?;
+        let mut items = self.numbered_items(&schema, count, 3);
+        for (number, item) in items.iter_mut().enumerate() {
+            let mut bytes = self.rng.between(140, 180) as usize * 1000;
+            if number == 1 {
+                bytes = 402_000;
+                // An item of nearly 400 KB leaves no room for an entry in a local index.
+                item.remove("g");
             }
-            Burst::Versions(count) => return self.rewrite(table, &schema, count),
-            Burst::Items(count) => {
-                let width = self.rng.pick(7, &[150]);
-                self.numbered_items(&schema, count, width)
-            }
-            Burst::Bytes(count) => {
-                let mut items = self.numbered_items(&schema, count, 3);
-                for (number, item) in items.iter_mut().enumerate() {
-                    let bytes = if number == 1 {
-                        402_000
-                    } else {
-                        self.rng.between(140, 180) as usize * 1000
-                    };
-                    // An item of nearly 400 KB leaves no room for an entry in a local index.
-                    item.retain(|name, _| number != 1 || name != "g");
-                    item.insert(LARGE.to_owned(), json!({ "S": large_text(number, bytes) }));
-                }
-                items
-            }
-        };
+            item.insert(LARGE.to_owned(), json!({ "S": large_text(number, bytes) }));
+        }
+        self.through_each_path(table, &schema, &items, usize::MAX)
+    }
+
+    fn many_items(&mut self, count: u64) -> Option<()> {
+        let ((table, schema), width) = (self.recoverable_table()?, self.rng.pick(7, &[150]));
+        let items = self.numbered_items(&schema, count, width);
+        self.through_each_path(table, &schema, &items, 1)
+    }
+
+    fn many_objects(&mut self) -> Option<()> {
+        let (schema, _) = self.rng.choose(&self.world.schemas)?;
+        let items = self.numbered_items(&schema, 1_010, 1);
+        self.import_items(&schema, Encoding::of(Format::Json, None), &items, 1)
+    }
+
+    /// The backups come back in the last check of the program.
+    fn through_each_path(
+        &mut self,
+        table: Name,
+        schema: &[Attribute],
+        items: &[Item],
+        format_count: usize,
+    ) -> Option<()> {
         self.send_batches(
             table,
             &Vec::from_iter(items.iter().cloned().map(Action::Put)),
@@ -121,19 +140,9 @@ impl Draw {
             self.apply(Operation::Export(Export::plain(table, Scope::Present)));
         }
         self.check_past(table, 0);
-        let count = if matches!(burst, Burst::Bytes(_)) {
-            3
-        } else {
-            1
-        };
-        for format in self.rng.sample(self.formats(&schema), count) {
+        for format in self.rng.sample(self.formats(schema), format_count) {
             let compression = self.compression().filter(|_| format != Format::Csv);
-            self.import_items(
-                &schema,
-                Encoding::of(format, compression),
-                &items,
-                usize::MAX,
-            );
+            self.import_items(schema, Encoding::of(format, compression), items, usize::MAX);
         }
         Some(())
     }
@@ -188,9 +197,37 @@ impl Draw {
         self.apply(Operation::Await)
     }
 
-    fn rewrite(&mut self, table: Name, schema: &[Attribute], count: u64) -> Option<()> {
+    fn every_key(&mut self) -> Option<()> {
+        let tables = Vec::from_iter(
+            self.world
+                .names
+                .iter()
+                .copied()
+                .zip(self.world.schemas.clone()),
+        );
+        for (table, (schema, keys)) in &tables {
+            let definition = self.definition(schema);
+            self.apply(Operation::CreateTable(table, definition))?;
+            self.fill(table, keys);
+            self.enable_recovery(table);
+            self.apply_all(Operation::quiet_instant(BAND_S));
+            self.fill(table, keys);
+            self.batch(table);
+            self.check_past(table, 0);
+            self.backup(table);
+            let (format, mut seen) = (self.rng.choose(&self.formats(schema))?, BTreeSet::new());
+            let keys = keys.iter().filter(|it| seen.insert(key_id(it)));
+            let items = Vec::from_iter(keys.map(|it| self.row(it, format)));
+            self.import_items(schema, Encoding::of(format, None), &items, usize::MAX);
+        }
+        self.known_tables = tables.len();
+        Some(())
+    }
+
+    fn many_versions(&mut self, count: u64) -> Option<()> {
+        let (table, schema) = self.recoverable_table()?;
         for version in 0..count {
-            let mut item = numbered_key(schema, 0, 1);
+            let mut item = numbered_key(&schema, 0, 1);
             item.insert("n".to_owned(), plain("N", version));
             self.machine
                 .perform(&Operation::Write(Write::single(table, Action::Put(item))));

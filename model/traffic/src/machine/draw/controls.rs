@@ -123,8 +123,14 @@ impl Draw {
     pub(super) fn delete_table(&mut self, table: Name) -> Option<()> {
         let table = self.rng.pick(table, &self.tables());
         self.before_history_ends(table);
-        let percent = if self.world.has_table_races { 70 } else { 0 };
-        self.amid_writes(table, percent, Operation::DeleteTable(table))?;
+        // An item that outlives its table would seem to come from the path that has made the next one.
+        if self.world.has_table_races {
+            let definition = self.machine.state.table(table)?.shape.definition.clone();
+            self.unprotect(table);
+            self.amid_writes(table, 100, Operation::DeleteTable(table))?;
+            return self.apply(Operation::CreateTable(table, definition));
+        }
+        self.apply(Operation::DeleteTable(table))?;
         let successor =
             self.rng
                 .choose::<Choice>(&[Self::create_table, Self::restore, Self::import])?;
@@ -197,11 +203,9 @@ impl Draw {
             .clone();
         let name = self.rng.choose(&GLOBAL_INDEXES)?;
         let change = Configure(table, Setting::ToggleIndex(self.any_index(name, &schema)?));
-        self.amid_writes(
-            table,
-            if self.world.has_table_races { 80 } else { 0 },
-            change,
-        )
+        // No twin repeats a race, so on a copy its path would be blamed.
+        let races = self.world.has_table_races && !self.machine.state.table(table)?.is_copy;
+        self.amid_writes(table, if races { 100 } else { 0 }, change)
     }
 
     pub(super) fn setting(&mut self, table: Name) -> Option<()> {

@@ -72,7 +72,7 @@ impl Draw {
         Some(count)
     }
 
-    fn row(&mut self, key: &Item, format: Format) -> Item {
+    pub(super) fn row(&mut self, key: &Item, format: Format) -> Item {
         let mut item = self.item(key);
         if format == Format::Csv {
             item.retain(|name, _| {

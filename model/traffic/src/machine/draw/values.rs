@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{Draw, Plan};
+use super::{Burst, Draw, Plan};
 use crate::machine::definition::Attribute;
 use crate::machine::history::canonical;
 use crate::machine::object::Encoding;
@@ -104,11 +104,13 @@ pub(super) fn numbered_key(schema: &[Attribute], number: u64, width: u64) -> Ite
         .collect()
 }
 
-fn key_pool(rng: &mut SeededRng, schema: &[Attribute], is_hard: bool) -> Vec<Item> {
+/// Some plain keys, and for each part of the key so many pairs of hard ones.
+fn key_pool(rng: &mut SeededRng, schema: &[Attribute], pair_count: usize) -> Vec<Item> {
+    let is_hard = pair_count > 0;
     let mut keys =
         Vec::from_iter((0..if is_hard { 2 } else { 8 }).map(|it| numbered_key(schema, it, 2)));
-    for Attribute(name, kind) in schema.iter().filter(|_| is_hard) {
-        for text in rng.sample(pairs(kind).to_vec(), 4).concat() {
+    for Attribute(name, kind) in schema {
+        for text in rng.sample(pairs(kind).to_vec(), pair_count).concat() {
             let mut key = numbered_key(schema, 1, 1);
             key.insert((*name).to_owned(), json!({ *kind: text }));
             keys.push(key);
@@ -116,7 +118,7 @@ fn key_pool(rng: &mut SeededRng, schema: &[Attribute], is_hard: bool) -> Vec<Ite
     }
     if let ([Attribute(_, "S"), Attribute(_, "S")], true) = (schema, is_hard) {
         let (common, rare) = SEPARATORS.split_at(3);
-        for it in [common, &rng.sample(rare.to_vec(), 2)].concat() {
+        for it in [common, &rng.sample(rare.to_vec(), pair_count / 2)].concat() {
             let parts = [
                 [format!("a{it}b"), "c".to_owned()],
                 ["a".to_owned(), format!("b{it}c")],
@@ -129,8 +131,6 @@ fn key_pool(rng: &mut SeededRng, schema: &[Attribute], is_hard: bool) -> Vec<Ite
 
 impl World {
     pub fn new(rng: &mut SeededRng, plan: &Plan) -> Self {
-        // A service that rejects some key or value must still get through some programs.
-        let has_hard_keys = plan.burst.is_none() && rng.below(6) > 0;
         let names = rng.pick(
             ["pk", "sk"],
             &[
@@ -141,21 +141,27 @@ impl World {
             ],
         );
         let first = (plan.seed % 7 + plan.number) as usize % KEY_TYPES.len();
-        let types = KEY_TYPES.iter().cycle().skip(first).step_by(3);
-        let types =
-            types.filter(|it| plan.burst.is_none() || (it.len() == 2 && !it.contains(&"B")));
-        let schemas = types.take(rng.pick(1, &[2])).map(|types| {
-            let schema = Vec::from_iter(
-                names
-                    .into_iter()
-                    .zip(*types)
-                    .map(|(name, it)| Attribute(name, it)),
-            );
-            let keys = key_pool(rng, &schema, has_hard_keys);
+        let mut types = KEY_TYPES.into_iter().cycle().skip(first).step_by(3);
+        let (types, pair_count) = match plan.burst {
+            Some(Burst::Keys) => (vec![&["S", "S"][..], &["B", "N"], &["N", "B"]], usize::MAX),
+            // Its items have to fit into CSV.
+            Some(_) => (
+                Vec::from_iter(types.find(|it| it.len() == 2 && !it.contains(&"B"))),
+                0,
+            ),
+            // A service that rejects some key must still get through some programs.
+            None => (
+                types.take(rng.pick(1, &[2])).collect(),
+                rng.pick(0, &[3, 3, 3]),
+            ),
+        };
+        let schemas = Vec::from_iter(types.into_iter().map(|types| {
+            let attributes = names.into_iter().zip(types);
+            let schema = Vec::from_iter(attributes.map(|(name, it)| Attribute(name, it)));
+            let keys = key_pool(rng, &schema, pair_count);
             (schema, keys)
-        });
-        let schemas = schemas.collect();
-        let others = rng.pick(1, &[1, 2]);
+        }));
+        let others = rng.pick(1, &[1, 2]).max(schemas.len() - 1);
         Self {
             names: [
                 vec!["t"],
@@ -169,7 +175,7 @@ impl World {
             ],
             folders: Vec::new(),
             has_small_data: plan.has_small_data,
-            has_hard_values: rng.below(5) > 0,
+            has_hard_values: rng.below(5) > 0 || plan.burst == Some(Burst::Keys),
             has_rejections: plan.burst.is_none() && rng.below(4) > 0,
             has_table_races: plan.number % 8 == 7,
         }
@@ -180,6 +186,35 @@ impl World {
             .iter()
             .find(|it| it.0 == schema)
             .map_or(&[], |it| &it.1)
+    }
+}
+
+/// Values that a cheap test for a change takes for this one: they have its size, its text, its elements or its 64-bit float.
+fn lookalikes(value: &Value) -> Vec<Value> {
+    let Some((kind, inner)) = value.as_object().and_then(|it| it.iter().next()) else {
+        return Vec::new();
+    };
+    match (kind.as_str(), inner) {
+        (_, Value::Bool(flag)) => vec![json!({ "BOOL": !flag })],
+        ("L", Value::Array(list)) => vec![json!({ "L": Vec::from_iter(list.iter().rev()) })],
+        ("M", Value::Object(map)) => {
+            let entries = map
+                .iter()
+                .map(|(name, it)| (name, lookalikes(it).pop().unwrap_or(it.clone())));
+            vec![json!({ "M": Value::from_iter(entries) })]
+        }
+        (kind, Value::String(text)) => {
+            let pair = pairs(kind).iter().find(|it| it.contains(&text.as_str()));
+            let others = pair.into_iter().flatten().filter(|it| *it != text);
+            // Another spelling of a number is no change.
+            let others = others
+                .map(|it| json!({ kind: it }))
+                .filter(|it| canonical(it) != canonical(value));
+            others
+                .chain((kind != "S").then(|| json!({ "S": text })))
+                .collect()
+        }
+        _ => Vec::new(),
     }
 }
 
@@ -278,17 +313,20 @@ impl Draw {
         })
     }
 
-    /// An item for a table: a new one, or one that the key has had before, perhaps with a change that keeps its size.
+    /// An item for a table: a new one, or one that the key has had before, perhaps with one slight change.
     pub(super) fn item_for(&mut self, table: Name, key: &Item) -> Option<Item> {
         let table = self.machine.state.table(table)?;
         let (mut earlier, indexed) = (table.history.items_of(key), table.shape.indexed.clone());
         earlier.extend(earlier.last().cloned());
-        if let Some(item) = self.rng.choose(&earlier).filter(|_| self.chance(25)) {
+        if let Some(item) = self.rng.choose(&earlier).filter(|_| self.chance(35)) {
             let mut item = (*item).clone();
-            item.extend(
-                self.chance(60)
-                    .then(|| ("n".to_owned(), plain("N", self.rng.between(1, 8)))),
-            );
+            let is_free =
+                |name: &str| !key.contains_key(name) && !["g", "h", "n", EXPIRES].contains(&name);
+            let mut changes = vec![("n".to_owned(), plain("N", self.rng.between(1, 8)))];
+            for (name, value) in item.iter().filter(|it| is_free(it.0)) {
+                changes.extend(lookalikes(value).into_iter().map(|it| (name.clone(), it)));
+            }
+            item.extend(self.rng.choose(&changes).filter(|_| self.chance(80)));
             return Some(item);
         }
         let mut item = self.item(key);
