@@ -358,13 +358,9 @@ fn lints_report_untyped_attribute_values() {
 }
 
 #[test]
-fn a_case_without_a_clause_is_rejected() {
-    let error = load::parse(
-        "g/n",
-        "n.json",
-        r#"{"title": "t", "clauses": [], "steps": [{"call": "ListTables"}]}"#,
-    );
-    assert!(error.unwrap_err().to_string().contains("cites no clause"));
+fn a_case_of_the_catalogue_needs_a_clause() {
+    let case = r#"{"title": "t", "steps": [{"call": "ListTables"}]}"#;
+    assert!(format_findings(&lint::cases(&corpus_with_case(case))).contains("cites no clause"));
 }
 
 /// With a case that no emulator has run, too: its author needs none.

@@ -23,7 +23,7 @@ use serde_json::{Map, Value};
 use crate::bind::mentions;
 use crate::case::paths::flattened;
 use crate::case::step::OtherCaller;
-use crate::case::{Case, Step, TableSpec, load, plain_data};
+use crate::case::{Case, Step, TableSpec};
 use crate::check::{SelectionError, add_case_file, case_file_id, find_case};
 use crate::corpus::Corpus;
 use crate::run::{generated_objects, relies_on_transient_status};
@@ -94,11 +94,9 @@ fn script_of_case_in(
     endpoint: Option<&str>,
     is_verbose: bool,
 ) -> String {
-    let plain = case
-        .has_generated_data()
-        .then(|| plain_data::text(case))
-        .flatten();
-    let plain = plain.and_then(|text| load::parse(&case.id, &case.id, &text).ok());
+    #[cfg(feature = "embedded")]
+    let plain = without_generated_data(case);
+    #[cfg(feature = "embedded")]
     let case = plain.as_ref().unwrap_or(case);
     let mut script = Script::default();
     script.line("#!/usr/bin/env bash");
@@ -113,7 +111,8 @@ fn script_of_case_in(
     let default = quote(endpoint.unwrap_or("http://127.0.0.1:8000"));
     if case.has_generated_data() {
         script.comment(
-            "The data of this case is generated, so the AWS CLI cannot repeat it. Its steps:",
+            "The generated data of this case is too large for the AWS CLI, so this script runs Lookback.\n\
+             If the case fails, give the script `--pytest DIR`, which writes a short standalone test. Its steps:",
         );
         let steps = case.source.get("steps").and_then(Value::as_array);
         for step in steps.into_iter().flatten() {
@@ -140,6 +139,26 @@ fn script_of_case_in(
     script.line("");
     script.line(&body);
     script.text()
+}
+
+/// The case with its generated data spelled out, if a shell can hold that.
+#[cfg(feature = "embedded")]
+fn without_generated_data(case: &Case) -> Option<Case> {
+    /// Linux limits one argument to 128 KiB.
+    const REQUEST_BYTES_MAX: usize = 100 << 10;
+    (case.has_generated_data() && !case.has_bulk_data()).then_some(())?;
+    let plain = lookback_reproduce::spelled_out(case)?;
+    let fits = |step: &Step| match step {
+        Step::Call(call) => call.input.to_string().len() <= REQUEST_BYTES_MAX,
+        Step::Put(put) => {
+            let lines = put.lines.iter().flatten().map(Value::as_str);
+            lines
+                .chain(put.text.as_deref().map(Some))
+                .all(|it| it.is_some_and(|it| !it.contains('\0')))
+        }
+        _ => true,
+    };
+    plain.steps.iter().all(fits).then_some(plain)
 }
 
 /// The commands that save the source objects of the case's imports as files. They may have megabytes.

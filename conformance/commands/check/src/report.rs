@@ -23,7 +23,6 @@ pub mod json;
 mod judged;
 pub mod junit;
 pub mod levels;
-mod links;
 pub mod outcome;
 pub mod page;
 pub mod paths;
@@ -31,6 +30,7 @@ mod released;
 pub mod table;
 pub mod terminal;
 
+use crate::corpus::links;
 pub use crate::run::TargetReport;
 pub(crate) use evidence::citation_lines;
 use schemars::JsonSchema;
@@ -245,6 +245,11 @@ impl Judged {
 }
 
 impl CaseReport {
+    /// Whether a failure rests on weak evidence. A user's own case needs none.
+    fn is_weak(&self) -> bool {
+        self.strength.is_weak() && !self.id.starts_with(crate::expectations::OWN)
+    }
+
     /// Whether the verdict differs from the expectations, but the case is newer than they are.
     fn is_new(&self) -> bool {
         self.expected.as_deref() == Some(NEW_CASE)

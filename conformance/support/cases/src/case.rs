@@ -13,6 +13,8 @@ pub mod error;
 pub mod expectation;
 mod expressions;
 pub mod files;
+#[doc(hidden)]
+pub mod found;
 pub(crate) mod generated;
 pub mod lint;
 pub mod load;
@@ -21,8 +23,6 @@ pub mod names;
 pub mod operations;
 #[doc(hidden)]
 pub mod paths;
-#[doc(hidden)]
-pub mod plain_data;
 mod programs;
 pub mod schema;
 pub mod step;
@@ -59,12 +59,12 @@ pub struct Case {
     pub schema: Option<String>,
     /// One sentence that states the expected behaviour.
     pub title: String,
-    /// Ids of the clauses that this case checks. A failure is reported under the first.
+    /// Ids of the clauses that this case checks. A failure is reported under the first. Your own cases need none.
     ///
-    /// If that clause is unknown or has weak evidence, the failure is weak, unless the case cites a record of class `W`, which
+    /// In the catalogue, a failure is weak if that clause has weak evidence, unless the case cites a record of class `W`, which
     /// AWS has verified. So cite a clause from a single source first if the case relies on it. A relation whose clause has weak
     /// evidence is checked only if that clause is the first, and cases with generated data check no relations.
-    #[schemars(length(min = 1))]
+    #[serde(default)]
     pub clauses: Vec<String>,
     /// Ids of the recorded observations of DynamoDB that support the expected responses.
     #[serde(default)]
@@ -93,7 +93,7 @@ impl Case {
         cases.iter().map(|it| it.id.as_str()).collect()
     }
 
-    /// The id of the clause that a failure is reported under; empty only if the case was not validated.
+    /// The id of the clause that a failure is reported under; empty if the case cites none.
     pub fn clause(&self) -> &str {
         self.clauses.first().map_or("", String::as_str)
     }
@@ -122,6 +122,9 @@ impl Case {
             && (self.waits_s() >= EXPIRY_WAIT_S_MIN || text.contains("every_s"))
     }
 }
+
+/// How the ids of a user's own cases begin.
+pub(crate) const OWN: &str = "file/";
 
 /// What `"wait_s": "lag"` lasts: a minute more than the longest lag of the latest restorable time that counts as valid.
 pub(crate) const LAG_WAIT_S: f64 = 660.0;

@@ -8,6 +8,8 @@ pub mod clause;
 pub mod coverage;
 #[doc(hidden)]
 pub mod index;
+#[doc(hidden)]
+pub mod links;
 pub mod record;
 pub mod source;
 

@@ -47,7 +47,7 @@ pub use standing::Standing;
 pub use crate::compat::Known;
 
 /// The id prefix of cases that users supply with `--case-file`, as opposed to built-in ones.
-pub const OWN: &str = "file/";
+pub const OWN: &str = crate::case::OWN;
 
 /// An expectation file: the cases that one target is known not to pass.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

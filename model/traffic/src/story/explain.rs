@@ -131,6 +131,12 @@ fn explain_in(
         )),
     });
 
+    clauses.extend(
+        foreign
+            .is_empty()
+            .then(|| known_state(teller, comparison, [&missing, &changed, &extra]))
+            .flatten(),
+    );
     let writes = teller.log.iter().take(comparison.position);
     let calls = writes.filter(|it| it.key == example).flat_map(|write| {
         let steps = match write.way.route {
@@ -146,6 +152,42 @@ fn explain_in(
         example: teller.keys.get(example)?.attributes.clone(),
         calls: calls.collect(),
     })
+}
+
+/// What the result as a whole looks like, given its missing, changed and extra keys. A wrong source explains those better than
+/// anything that the keys have in common.
+fn known_state(
+    teller: &Teller,
+    comparison: &Comparison,
+    wrong: [&BTreeSet<usize>; 3],
+) -> Option<String> {
+    let own = &comparison.expected;
+    let mut others = teller
+        .comparisons
+        .iter()
+        .filter(|it| it.start.is_some() == comparison.start.is_some());
+    if wrong.map(BTreeSet::len) == [own.len(), 0, 0] {
+        let earlier = others
+            .take_while(|it| !std::ptr::eq(*it, comparison))
+            .find(|it| it.expected == *own)?;
+        return Some(format!(
+            "the same ones were asked for before, in {}",
+            earlier.subject
+        ));
+    }
+    let other = others.find(
+        |Comparison {
+             expected: other, ..
+         }| {
+            let missing = own.keys().filter(|it| !other.contains_key(it));
+            let changed = own
+                .keys()
+                .filter(|it| other.get(it).is_some_and(|item| Some(item) != own.get(it)));
+            let extra = other.keys().filter(|it| !own.contains_key(it));
+            missing.eq(wrong[0]) && changed.eq(wrong[1]) && extra.eq(wrong[2])
+        },
+    )?;
+    Some(format!("{} would differ in exactly these", other.subject))
 }
 
 /// The end of "the items that ...", in two parts, so that several facts can share their first.

@@ -119,6 +119,13 @@ pub struct CheckArgs {
     /// Print a case, by its id or its file, as an AWS CLI script, or a clause with its cases and sources; run nothing
     #[arg(long, value_name = "CASE")]
     pub explain: Option<String>,
+    /// Shrink each failure, and write it into this folder as a test that needs only pytest and boto3
+    ///
+    /// There is one test for each cause: of each case that is named, or else of the whole run. Each is shrunk for up to two
+    /// minutes. No file is replaced (docs/cases.md).
+    #[arg(long, value_name = "DIR")]
+    #[arg(conflicts_with_all = ["baseline_build", "aws", "resume", "replay", "persistent", "explain"])]
+    pub pytest: Option<PathBuf>,
     /// Print expected failures and recorded responses in full, too
     #[arg(long, short)]
     pub verbose: bool,

@@ -6,6 +6,8 @@ mod clock;
 mod execute;
 mod options;
 pub(super) mod output;
+mod own_cases;
+mod pytest;
 mod recount;
 mod replay;
 mod rerun;
@@ -327,6 +329,7 @@ impl<'a> Check<'a> {
             false => String::new(),
         };
         let unsteady = self.recount(setup, &mut results).await?;
+        own_cases::note_doubts(self.corpus, &mut results.runs).await;
         let report = self.report_of(&results.runs, Some(setup), results.took_s);
         let mut report = report.edited(|it| {
             let cases = it.cases.iter_mut().filter(|it| unsteady.contains(&it.id));
@@ -412,7 +415,17 @@ impl<'a> Check<'a> {
                 self.replaced_count(&results.runs),
             ));
         }
-        Ok(outcome.status)
+        match self
+            .args
+            .pytest
+            .as_deref()
+            .filter(|_| results.completion.is_complete())
+        {
+            Some(folder) => {
+                Box::pin(self.write_tests(folder, setup, &report, outcome.status)).await
+            }
+            None => Ok(outcome.status),
+        }
     }
 
     fn print_hints(&self, report: &Judged, results: &Results) {
@@ -420,6 +433,7 @@ impl<'a> Check<'a> {
             print(&clock::unseen(self.args, &self.cases, &results.runs));
         }
         if report.exit_status() != 0 {
+            print(&pytest::hint(self.args, report).unwrap_or_default());
             // Suggests `--lacks` for capabilities that the target rejected in two cases or more, or in the only case.
             let lacks = results.options.shared.lacks();
             for suggestion in lacks.suggestions(results.case_count.min(2)).values() {

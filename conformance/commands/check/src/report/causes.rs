@@ -117,7 +117,7 @@ pub(super) fn group_by<'a>(
             false => cause.cases.len(),
         };
         cause.lead = cause.lead.min(lead);
-        cause.is_weak &= case.strength.is_weak();
+        cause.is_weak &= case.is_weak();
         cause.cases.insert(position, case.id.clone());
         // `gained` counts the cases that fixing this cause alone would make pass. If items are missing because a request
         // failed, their title ends with the title of that error, so `ends_with` counts the two as one difference.
@@ -147,7 +147,7 @@ pub(super) fn group_by<'a>(
 
 /// All cases of a report: the failing ones in the order of their causes, where a known failure that has changed counts
 /// by what is new, then the others by id.
-pub(super) fn cases_in_fix_order(report: &Judged) -> Vec<&JudgedCase> {
+pub(crate) fn cases_in_fix_order(report: &Judged) -> Vec<&JudgedCase> {
     let ids = group_by(&report.cases, JudgedCase::new_findings)
         .into_iter()
         .flat_map(|cause| cause.cases);
@@ -160,7 +160,7 @@ pub(super) fn cases_in_fix_order(report: &Judged) -> Vec<&JudgedCase> {
 /// Counts the failing cases by their most severe difference, as in `3 data, 5 behaviour`. Excludes cases whose expected behaviour
 /// is only weakly supported by documentation or observation.
 pub(super) fn failure_counts_by_tier(report: &Judged) -> String {
-    let well_supported = report.cases.iter().filter(|case| !case.strength.is_weak());
+    let well_supported = report.cases.iter().filter(|case| !case.is_weak());
     let tiers: Vec<Tier> = well_supported.filter_map(JudgedCase::tier).collect();
     let counts = tiers.iter().collect::<BTreeSet<_>>().into_iter();
     let counts = counts.map(|tier| {

@@ -44,17 +44,25 @@ pub struct Figures {
 impl Figures {
     /// Counts these cases.
     pub fn of<'a>(cases: impl IntoIterator<Item = &'a CaseReport>) -> Self {
-        Self::count(cases.into_iter().map(|case| (case.verdict, case.strength)))
+        Self::tally(cases.into_iter().map(|case| (case.verdict, case.is_weak())))
     }
 
     /// Counts verdicts, each with the strength of its evidence.
     pub fn count(verdicts: impl IntoIterator<Item = (Verdict, Strength)>) -> Self {
+        Self::tally(
+            verdicts
+                .into_iter()
+                .map(|(verdict, strength)| (verdict, strength.is_weak())),
+        )
+    }
+
+    fn tally(verdicts: impl Iterator<Item = (Verdict, bool)>) -> Self {
         let mut figures = Self::default();
-        for (verdict, strength) in verdicts {
+        for (verdict, is_weak) in verdicts {
             figures.cases += 1;
             *match verdict {
                 Verdict::Pass => &mut figures.pass,
-                Verdict::Fail if strength.is_weak() => &mut figures.fail_weak,
+                Verdict::Fail if is_weak => &mut figures.fail_weak,
                 Verdict::Fail => &mut figures.fail,
                 Verdict::Unsupported => &mut figures.unsupported,
                 Verdict::Indeterminate => &mut figures.indeterminate,

@@ -10,7 +10,9 @@
 use crate::case::Case;
 use crate::case::paths::is_data_case_id;
 use crate::corpus::{Corpus, Strength};
-use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepKind, Tier, Wanted};
+use crate::finding::{
+    Blamed, Finding, Findings, Got, Insight, Kind, RecoveryPath, StepKind, Tier, Wanted,
+};
 use crate::released::entry::Entry;
 
 /// The clause by which reads return what was written.
@@ -125,6 +127,9 @@ impl CaseEvidence {
                 .as_deref()
                 .or_else(|| clause_of_preparing_write(case, first));
         }
+        if let Some(clause) = clause_of_files(first).filter(|_| is_data_case_id(&case.id)) {
+            return Some(clause);
+        }
         let unjudged = || {
             RecoveryPath::of_comparison(case, &first.step)
                 .filter(|_| first.blamed == Blamed::Unjudged)
@@ -162,6 +167,15 @@ impl CaseEvidence {
         let stronger = self.stronger_clause_for_failure(failure).map(|it| it.0);
         let own = findings.into_iter().map(of_finding).min();
         stronger.or(own).unwrap_or(self.case_strength)
+    }
+}
+
+/// The clause about the files of an export, if they are wrong before any item is.
+pub fn clause_of_files(finding: &Finding) -> Option<&'static str> {
+    match (&finding.got, &finding.insight) {
+        (Got::OtherFormat, _) => Some("EXPORT-FORMAT-023"),
+        (_, Some(Insight::UnreadableManifest(_))) => Some("EXPORT-FORMAT-008"),
+        _ => None,
     }
 }
 

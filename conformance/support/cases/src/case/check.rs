@@ -25,14 +25,6 @@ pub fn problems(case: &Case) -> Vec<Problem> {
             "say the behaviour in one sentence",
         ));
     }
-    if case.clauses.is_empty() {
-        problems.push(Problem::new(
-            "/clauses",
-            "this case cites no clause",
-            "a clause is a documented promise that the case tests; add the id of one from corpus/clauses to `clauses`, \
-             as in \"clauses\": [\"BACKUP-CREATE-001\"]",
-        ));
-    }
     if case.steps.is_empty() {
         problems.push(Problem::new(
             "/steps",

@@ -34,6 +34,10 @@ impl Finding {
 pub fn cases(corpus: &Corpus) -> Vec<Finding> {
     let mut findings = Vec::new();
     for case in &corpus.cases {
+        if case.clauses.is_empty() && !case.id.starts_with(super::OWN) {
+            let text = "cites no clause; a case of the catalogue needs the id of one from corpus/clauses in `clauses`";
+            findings.push(Finding::new(&case.id, text.to_owned()));
+        }
         for clause in case
             .clauses
             .iter()
@@ -41,7 +45,7 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
         {
             findings.push(Finding::new(
                 &case.id,
-                format!("cites {clause}, which is no clause of corpus/clauses; if that is its first clause, a failure counts only with --strict"),
+                format!("cites {clause}, which is no clause of corpus/clauses; correct the id, or move it to `why`"),
             ));
         }
         for record in case

@@ -6,6 +6,7 @@ use serde_json::error::Category;
 
 use super::dimension::{DIMENSION, Dimension, REPLACES};
 use super::error::CaseError;
+use super::found::{FOUND, Found};
 use super::locate::{JsonSpans, has_duplicates};
 use super::walk::{Problem, deserialize_at, steps_at};
 use super::{Case, check, datasets};
@@ -112,6 +113,9 @@ fn deserialize_case(value: &Value) -> Result<Case, Problem> {
     if let Some(dimension) = members.get(DIMENSION) {
         deserialize_at::<Option<Dimension>>(&format!("/{DIMENSION}"), dimension)?;
     }
+    if let Some(found) = members.get(FOUND) {
+        deserialize_at::<Found>(&format!("/{FOUND}"), found)?;
+    }
     let steps = match members.get("steps") {
         Some(Value::Array(steps)) => steps,
         Some(_) => {
@@ -130,7 +134,14 @@ fn deserialize_case(value: &Value) -> Result<Case, Problem> {
         }
     };
     // Steps are read one by one, so that an error can point into them. The other members are read from the source.
-    let others = ["steps", datasets::QUICK, REPLACES, MEANWHILE, DIMENSION];
+    let others = [
+        "steps",
+        datasets::QUICK,
+        REPLACES,
+        MEANWHILE,
+        DIMENSION,
+        FOUND,
+    ];
     let fields = members
         .iter()
         .filter(|(name, _)| !others.contains(&name.as_str()));

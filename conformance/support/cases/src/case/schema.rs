@@ -9,6 +9,7 @@ pub fn text() -> String {
     let mut schema = schemars::schema_for!(Case);
     super::datasets::add_to_schema(&mut schema);
     super::dimension::add_to_schema(&mut schema);
+    super::found::add_to_schema(&mut schema);
     super::programs::add_to_schema(&mut schema);
     super::stories::add_to_schema(&mut schema);
     super::expressions::add_to_schema(&mut schema);

@@ -177,7 +177,9 @@ impl Policy {
 
     fn standing_even_if_new(&self, run: &CaseResult) -> Standing {
         let case_evidence = self.case_evidence.get(&run.id);
-        let is_weak = case_evidence.is_some_and(|it| it.strength(run.failure.as_ref()).is_weak());
+        // A user's own case needs no evidence.
+        let is_weak = !run.id.starts_with(super::OWN)
+            && case_evidence.is_some_and(|it| it.strength(run.failure.as_ref()).is_weak());
         if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {
             return self.rules.standing_up_to_tier(
                 self.tier,

@@ -65,6 +65,9 @@ fn in_folder(folder: &Path) -> Result<Vec<PathBuf>, CommandError> {
     }
     let others = contents.json_files.extract_if(.., |it| is_other_json(it));
     contents.other_files.extend(others);
+    for paths in [&mut contents.other_files, &mut contents.set_aside] {
+        paths.retain(|it| !lookback_reproduce::files::accompanies_cases(it));
+    }
     contents.print_left_out(OPTION, folder);
     match contents.json_files.is_empty() {
         true => Err(error(folder, "this folder has no JSON file with a case")),
@@ -104,5 +107,5 @@ fn is_misnamed_case(path: &Path) -> bool {
         true => text.contains(member),
         false => lines().any(|it| it.split_once(':').is_some_and(|(name, _)| name == *member)),
     };
-    read.is_ok() && ["steps", "clauses"].iter().all(has)
+    read.is_ok() && has(&"steps") && ["title", "clauses"].iter().any(has)
 }

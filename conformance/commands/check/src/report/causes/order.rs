@@ -16,7 +16,7 @@ pub(in crate::report) fn size(case: &JudgedCase) -> impl Ord + '_ {
     let judged = findings.iter().filter(|it| it.tier().is_some());
     let cause_count = BTreeSet::from_iter(judged.map(|it| words::cause(it))).len();
     (
-        case.strength.is_weak(),
+        case.is_weak(),
         Lead::of(case, &findings),
         is_data_case_id(&case.id),
         cause_count,

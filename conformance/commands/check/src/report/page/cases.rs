@@ -97,7 +97,7 @@ fn filter_select(label: &str, name: &str, values: &[&str]) -> Markup {
 /// The name of the verdict category under which the case is counted.
 fn verdict_label(case: &JudgedCase) -> &'static str {
     match case.verdict {
-        Verdict::Fail if case.strength.is_weak() => "weak fail",
+        Verdict::Fail if case.is_weak() => "weak fail",
         verdict => verdict.word(),
     }
 }
@@ -133,6 +133,7 @@ fn case_entry(
                 }
             }
             (copyable("Repeat it", &format!("Copy the command that repeats {}", case.id), &case.repeat))
+            @if case.failure.is_some() { p.quiet { "Add " code { "--pytest tests/" } " for a short standalone test, and leave out any baseline." } }
             @if let Some(reason) = &case.expected { p { b { "Known as " } (reason) } }
             @if let Some(reason) = case.why() { p { b { "Because " } (reason) } }
             @for change in case.change_lines() { p { b { "Changed " } (change) } }
@@ -173,7 +174,7 @@ fn differences(findings: &[&Finding]) -> Markup {
         @for step in findings.chunk_by(|a, b| (&a.step, a.blamed) == (&b.step, b.blamed)) {
             @if let Some(first) = step.first() {
                 h3 { "Difference in " (words::step(first)) }
-                @if let Some(why) = words::insight(first) { p { b { "Why " } (why) } }
+                @if let Some(why) = words::insight(first) { p { b { "Seen " } (why) } }
                 @for write in words::writes(first) { p.quiet { "Written " code { (words::plain_names(write)) } } }
             }
             @for finding in step {

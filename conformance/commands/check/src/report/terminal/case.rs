@@ -1,7 +1,7 @@
 //! The details of one case: its differences, evidence and repeat command.
 
 use crate::expectations::Standing;
-use crate::finding::{Finding, Kind, RecoveryPath};
+use crate::finding::{Finding, Insight, Kind, RecoveryPath};
 use crate::pattern::difference::shortened;
 use crate::report::{JudgedCase, causes, links};
 use crate::run::Verdict;
@@ -48,8 +48,10 @@ pub fn render(case: &JudgedCase, chars_max: usize, columns: Option<usize>) -> St
     if is_changed {
         changes(&mut lines, case);
     }
-    lines.line("clause", &format!("{}: {}", case.clause, case.statement));
-    lines.line("evidence", case.strength.words());
+    lines.line("clause", &clause(case));
+    if !case.statement.is_empty() {
+        lines.line("evidence", case.strength.words());
+    }
     for source in &case.evidence {
         match links::is_link(source) {
             true => lines.command("", source),
@@ -83,11 +85,19 @@ pub fn render(case: &JudgedCase, chars_max: usize, columns: Option<usize>) -> St
     lines.text()
 }
 
-/// A sentence that only counts the wrong items of a story is no reason.
+/// A user's own case may cite no clause, or an id of their own.
+fn clause(case: &JudgedCase) -> String {
+    match case.statement.is_empty() {
+        true => case.clause.clone(),
+        false => format!("{}: {}", case.clause, case.statement),
+    }
+}
+
+/// What wrong items have in common is an observation. Only shrinking shows which events they need.
 fn label_of_insight(finding: &Finding) -> &'static str {
-    match finding.insight.is_some() && !words::names_cause(finding) {
-        true => "where",
-        false => "why",
+    match finding.insight {
+        None | Some(Insight::Story { .. } | Insight::Generated(_)) => "seen",
+        Some(_) => "why",
     }
 }
 
@@ -99,7 +109,7 @@ fn source_hint(lines: &mut Lines, case: &JudgedCase) {
     };
     if case.findings().into_iter().any(is_imported) {
         let text = format!(
-            "--explain {} --verbose prints a script that saves the imported objects, and runs the case at $ENDPOINT",
+            "--explain {} --verbose prints a script that has the imported objects",
             case.id
         );
         lines.line("source", &text);
@@ -148,7 +158,7 @@ pub fn example(case: &JudgedCase, columns: Option<usize>) -> String {
         match case.changes.is_empty() {
             false => line("new at", &words::step(finding)),
             true => {
-                line("clause", &format!("{}: {}", case.clause, case.statement));
+                line("clause", &clause(case));
                 let records = case.records.iter().take(EXAMPLE_RECORDS_MAX);
                 records.for_each(|it| line("record", it));
                 if let Some(more @ 1..) = case.records.len().checked_sub(EXAMPLE_RECORDS_MAX) {

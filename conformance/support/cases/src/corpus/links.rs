@@ -59,13 +59,13 @@ const REPOSITORIES: [(&[&str], &str, &str, &str); 10] = [
     (&["dynalite"], "mhart/dynalite", "HEAD", "test"),
 ];
 
-pub(super) fn is_link(line: &str) -> bool {
+pub fn is_link(line: &str) -> bool {
     line.starts_with("https://") && !line.contains(char::is_whitespace)
 }
 
 /// The URL of the first source in a text such as `DG Restore.Tutorial "Restores"`: its page or file where the text determines
 /// one, else its folder.
-pub(super) fn source_url(source: &str) -> Option<String> {
+pub fn source_url(source: &str) -> Option<String> {
     let first = source.split(';').next()?;
     let mut words = first.split([' ', ',']).filter(|word| !word.is_empty());
     let tag = words.next()?;

@@ -1,0 +1,47 @@
+//! Tells a mistake in a user's own case from a defect of the service.
+
+use crate::corpus::Corpus;
+use crate::expectations::OWN;
+use crate::finding::{Got, Kind};
+use crate::run::CaseResult;
+use crate::words;
+
+/// Gives a reason to each failure of an own case at a step which the reference model fails too.
+pub async fn note_doubts(corpus: &Corpus, runs: &mut [CaseResult]) {
+    for run in runs.iter_mut().filter(|it| it.id.starts_with(OWN)) {
+        let Some((case, failure)) = corpus
+            .cases
+            .iter()
+            .find(|it| it.id == run.id)
+            .zip(run.failure.as_mut())
+        else {
+            continue;
+        };
+        let on_model = lookback_reproduce::on_model(case)
+            .await
+            .and_then(|it| it.failure)
+            .unwrap_or_default();
+        let mut wrong = on_model
+            .counted()
+            .into_iter()
+            .filter(|it| it.tier().is_some() && it.kind != Kind::NotReturned);
+        let Some(shared) = wrong.find(|it| failure.0.iter().any(|own| own.step == it.step)) else {
+            continue;
+        };
+        let doubt = format!(
+            "the reference model fails this case too, so the case is probably wrong; check {}, where the model returns {}",
+            words::step(shared),
+            words::got(shared)
+        );
+        run.reason = Some(Vec::from_iter(run.reason.take().into_iter().chain([doubt])).join("; "));
+        // Their words would call the request valid.
+        let is_unreturned = |it: &crate::finding::Finding| it.kind == Kind::NotReturned;
+        for finding in failure
+            .0
+            .iter_mut()
+            .filter(|it| is_unreturned(it) && on_model.0.iter().any(is_unreturned))
+        {
+            finding.got = Got::words(format!("{} has failed", shared.operation()));
+        }
+    }
+}

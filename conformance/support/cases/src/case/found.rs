@@ -1,0 +1,44 @@
+//! The field `found`, in which `explore` notes what a saved case stands for.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::Case;
+use crate::finding::Tier;
+
+pub const FOUND: &str = "found";
+
+/// What `explore` notes in a case that it saves.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Found {
+    /// The causes that have shrunk to these calls. A replay reports the first.
+    pub causes: Vec<String>,
+    pub tier: Tier,
+    /// `false`: a later run with this folder may replace the case by a shorter one.
+    pub shrunk: bool,
+    /// The CRC-32 of the pytest file beside the case. If that file has changed, it is never replaced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pytest_crc: Option<u32>,
+}
+
+impl Case {
+    #[doc(hidden)]
+    pub fn found(&self) -> Option<Found> {
+        Found::deserialize(self.source.get(FOUND)?).ok()
+    }
+}
+
+pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
+    let settings =
+        schemars::generate::SchemaSettings::default().with(|it| it.inline_subschemas = true);
+    if let Some(serde_json::Value::Object(properties)) = schema.get_mut("properties") {
+        properties.insert(
+            FOUND.to_owned(),
+            settings
+                .into_generator()
+                .subschema_for::<Found>()
+                .to_value(),
+        );
+    }
+}

@@ -1,0 +1,122 @@
+//! The ways in which a sequence can become simpler. An edit need not be valid: the model and the service decide.
+
+mod attributes;
+mod calls;
+mod expressions;
+mod names;
+mod quantity;
+mod requests;
+mod values;
+mod waits;
+
+use serde_json::Value;
+
+use crate::json::Json;
+use crate::sequence::Sequence;
+use crate::symptom::Failure;
+use crate::tidy::tidied;
+
+pub type Edit = Box<dyn Fn(&mut Sequence) + Send + Sync>;
+
+/// One kind of edit.
+#[derive(Clone, Copy)]
+pub enum Pass {
+    /// Edits that can be combined, in the order of their places.
+    Chunks(fn(&Sequence) -> Vec<Edit>),
+    /// Alternatives, the best first.
+    Each(fn(&Sequence) -> Vec<Edit>),
+}
+
+/// Those that make a try cheaper come first.
+pub const PASSES: [Pass; 23] = [
+    Pass::Chunks(calls::without_overlap),
+    Pass::Each(calls::sliced),
+    Pass::Chunks(requests::decoded_sources),
+    Pass::Each(quantity::numbered),
+    Pass::Chunks(calls::without_writes),
+    Pass::Each(calls::without_ancestors),
+    Pass::Chunks(calls::without_steps),
+    Pass::Each(calls::without_branches),
+    Pass::Chunks(waits::polling_for_lag),
+    Pass::Each(waits::shortest),
+    Pass::Chunks(requests::without_indexes),
+    Pass::Chunks(requests::single_writes),
+    Pass::Chunks(requests::without_options),
+    Pass::Chunks(attributes::without_attributes),
+    Pass::Chunks(requests::plain_puts),
+    Pass::Each(expressions::shorter),
+    Pass::Each(attributes::plain_keys),
+    Pass::Chunks(values::plain),
+    Pass::Each(values::smaller),
+    Pass::Each(waits::shorter),
+    Pass::Chunks(attributes::plain_names),
+    Pass::Chunks(expressions::without_name_placeholders),
+    Pass::Chunks(names::canonical),
+];
+
+impl Pass {
+    /// The shrinker begins with the last.
+    pub fn edits(self, sequence: &Sequence) -> Vec<Edit> {
+        match self {
+            Self::Chunks(edits) => edits(sequence),
+            Self::Each(edits) => edits(sequence).into_iter().rev().collect(),
+        }
+    }
+}
+
+/// Applies the last edit first, so that the places of the others stay where they are.
+pub fn applied(sequence: &Sequence, edits: &[Edit]) -> Option<Sequence> {
+    let mut edited = sequence.clone();
+    edits.iter().rev().for_each(|edit| edit(&mut edited));
+    tidied(edited, &sequence.tables())
+}
+
+/// Small parts of a sequence that most bugs need no more than: what its check depends on, at first for one wrong key alone.
+pub fn guesses(sequence: &Sequence, failure: &Failure) -> Vec<Sequence> {
+    let sliced = applied(sequence, &calls::sliced(sequence));
+    let of_key = sliced.as_ref().and_then(|it| {
+        let decoded = applied(it, &requests::decoded_sources(it))?;
+        let key = failure
+            .key()
+            .or_else(|| it.check().pointer("/in/Key").cloned())?;
+        applied(&decoded, &calls::without_other_keys(&decoded, &key))
+    });
+    of_key.into_iter().chain(sliced).collect()
+}
+
+fn edit(change: impl Fn(&mut Sequence) + Send + Sync + 'static) -> Edit {
+    Box::new(change)
+}
+
+fn edit_step(position: usize, change: impl Fn(&mut Value) + Send + Sync + 'static) -> Edit {
+    edit(move |it| {
+        it.steps
+            .get_mut(position)
+            .filter(|it| !it.is_null())
+            .into_iter()
+            .for_each(&change)
+    })
+}
+
+fn replace(position: usize, step: Value) -> Edit {
+    edit_step(position, move |it| it.clone_from(&step))
+}
+
+/// Removes a step or a part of it, and with that whatever becomes empty.
+pub fn remove(position: usize, pointer: &str) -> Edit {
+    let pointer = pointer.to_owned();
+    edit_step(position, move |step| {
+        let mut pointer = pointer.as_str();
+        while let Some((parent, _)) = pointer
+            .rsplit_once('/')
+            .filter(|_| !["/in", "/lines"].contains(&pointer))
+        {
+            step.unset(pointer);
+            if step.at(parent).get(0).is_some() || step.fields(parent).next().is_some() {
+                return;
+            }
+            pointer = parent;
+        }
+        *step = Value::Null;
+    })
+}

@@ -1,0 +1,273 @@
+//! Makes single requests plainer.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::{Edit, edit, edit_step, expressions, remove, replace};
+use crate::json::{Json, child, only_field, segments};
+use crate::sequence::{Sequence, WINNER};
+use crate::{source, step};
+
+/// The fields without which a response is as well specified as with them.
+const OPTIONS: [&str; 28] = [
+    "AttributesToGet",
+    "ClientRequestToken",
+    "ClientToken",
+    "ConditionExpression",
+    "ConditionalOperator",
+    "DeletionProtectionEnabled",
+    "ExportFormat",
+    "FilterExpression",
+    "FilterSpecification",
+    "GlobalSecondaryIndexOverride",
+    "IncrementalExportSpecification/ExportViewType",
+    "Limit",
+    "LocalSecondaryIndexOverride",
+    "OnDemandThroughput",
+    "PointInTimeRecoverySpecification/RecoveryPeriodInDays",
+    "ProjectionExpression",
+    "ReturnConsumedCapacity",
+    "ReturnItemCollectionMetrics",
+    "ReturnValues",
+    "ReturnValuesOnConditionCheckFailure",
+    "SSESpecification",
+    "ScanIndexForward",
+    "Select",
+    "StreamSpecification",
+    "TableClass",
+    "Tags",
+    "UpdateExpression",
+    "ExclusiveStartKey",
+];
+/// The legacy fields that have an entry for each attribute.
+const LEGACY_MAPS: [&str; 4] = ["AttributeUpdates", "Expected", "QueryFilter", "ScanFilter"];
+const INDEX_LISTS: [&str; 2] = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"];
+
+/// Reads the objects of imports as items.
+pub fn decoded_sources(sequence: &Sequence) -> Vec<Edit> {
+    let puts = sequence
+        .steps
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| it.has("lines") && !sequence.is_scenario);
+    let decoded = puts.filter_map(|(position, put)| {
+        let reads_it = |it: &&Value| {
+            it.has("/in/InputFormat")
+                && put
+                    .text("put")
+                    .starts_with(it.text("/in/S3BucketSource/S3KeyPrefix"))
+        };
+        let import = sequence
+            .steps
+            .iter()
+            .skip(position)
+            .find(reads_it)
+            .filter(|it| !it.has("/in/InputFormatOptions"))?;
+        Some(replace(
+            position,
+            source::decoded(put, import.text("/in/InputFormat"))?,
+        ))
+    });
+    decoded.collect()
+}
+
+/// Removes the definitions of attributes that are in no key.
+pub fn prune_definitions(definition: &mut Value) {
+    let owners = INDEX_LISTS
+        .iter()
+        .flat_map(|it| definition.list(it))
+        .chain([&*definition]);
+    let used = BTreeSet::from_iter(owners.flat_map(step::key_names).map(str::to_owned));
+    if let Some(Value::Array(attributes)) = definition.get_mut("AttributeDefinitions") {
+        attributes.retain(|it| used.contains(it.text("AttributeName")));
+    }
+}
+
+pub fn without_indexes(sequence: &Sequence) -> Vec<Edit> {
+    let mut edits = Vec::new();
+    for (position, step) in sequence.steps.iter().enumerate() {
+        let Some(pointer) = step::definition_pointer(step) else {
+            continue;
+        };
+        for list in INDEX_LISTS.map(|it| child(pointer, it)) {
+            edits.extend((0..step.list(&list).len()).map(|index| {
+                let removal = remove(position, &format!("{list}/{index}"));
+                edit(move |it| {
+                    removal(it);
+                    it.steps
+                        .get_mut(position)
+                        .and_then(|it| it.pointer_mut(pointer))
+                        .into_iter()
+                        .for_each(prune_definitions);
+                })
+            }));
+        }
+    }
+    edits
+}
+
+/// The pointers to the request of a step, and to those within its transaction or its batch of reads.
+pub fn requests(step: &Value) -> Vec<String> {
+    let actions = step.list("/in/TransactItems").iter().enumerate();
+    let actions = actions
+        .filter_map(|(index, it)| Some(format!("/in/TransactItems/{index}/{}", only_field(it)?.0)));
+    let reads = step
+        .fields("/in/RequestItems")
+        .map(|(table, _)| child("/in/RequestItems", table));
+    actions.chain(reads).chain(["/in".to_owned()]).collect()
+}
+
+pub fn without_options(sequence: &Sequence) -> Vec<Edit> {
+    let mut edits = Vec::new();
+    for (position, step) in sequence.steps.iter().enumerate() {
+        for list in ["contain", "lack"] {
+            edits.extend(
+                (0..step.list(list).len()).map(|it| remove(position, &format!("/{list}/{it}"))),
+            );
+        }
+        if sequence.is_scenario {
+            continue;
+        }
+        for request in requests(step) {
+            let options = OPTIONS
+                .iter()
+                .map(|it| format!("{request}/{it}"))
+                .filter(|it| step.has(it));
+            let maps = LEGACY_MAPS.map(|it| child(&request, it));
+            let entries = maps
+                .iter()
+                .flat_map(|map| step.fields(map).map(move |(name, _)| child(map, name)));
+            edits.extend(options.chain(entries).map(|pointer| {
+                let removal = remove(position, &pointer);
+                edit(move |it| {
+                    removal(it);
+                    edit_step(position, expressions::prune_placeholders)(it);
+                })
+            }));
+        }
+        edits.extend(
+            step.has(source::OPEN_END)
+                .then(|| remove(position, &child("", source::OPEN_END))),
+        );
+        edits.extend(
+            (step.text(source::FORMAT) == "DYNAMODB_JSON")
+                .then(|| remove(position, &child("", source::FORMAT))),
+        );
+        edits.extend(
+            step.has("/in/InputCompressionType")
+                .then(|| edit(|it| it.steps.iter_mut().for_each(decompress))),
+        );
+        edits.extend(step.has("/in/BillingModeOverride").then(|| {
+            edit_step(position, |step| {
+                step.unset("/in/BillingModeOverride");
+                step.unset("/in/ProvisionedThroughputOverride");
+            })
+        }));
+        edits.extend(
+            (step::operation(step) == "CreateTable" && step.has("/in/ProvisionedThroughput")).then(
+                || {
+                    edit_step(position, |step| {
+                        step.unset("/in/ProvisionedThroughput");
+                        step.get_mut("in")
+                            .into_iter()
+                            .for_each(|it| it.set("BillingMode", "PAY_PER_REQUEST"));
+                    })
+                },
+            ),
+        );
+        edits.extend(by_name(sequence, position, step));
+    }
+    edits
+}
+
+fn decompress(step: &mut Value) {
+    step.unset("compress");
+    step.unset("/in/InputCompressionType");
+}
+
+/// Addresses a table by its name instead of its ARN.
+fn by_name(sequence: &Sequence, position: usize, step: &Value) -> Option<Edit> {
+    let (old, new) = [
+        ("TableName", "TableName"),
+        ("SourceTableArn", "SourceTableName"),
+    ]
+    .into_iter()
+    .find(|it| step.at("in").has(it.0))?;
+    let variable = step::variables(step.at("in").at(old)).pop_first()?;
+    let origin = sequence
+        .steps
+        .iter()
+        .take(position)
+        .rfind(|it| it.at("bind").get(&variable).is_some())?;
+    let mut step = step.clone();
+    let input = step.get_mut("in")?;
+    input.unset(old);
+    input.set(
+        new,
+        step::created_table(origin).or(origin.at("/in/TableName").as_str())?,
+    );
+    Some(replace(position, step))
+}
+
+fn with_request(step: &Value, operation: &str, input: Value) -> Value {
+    let mut step = step.clone();
+    if !step::wants_error(&step) {
+        step::remove_checks(&mut step);
+    }
+    step.set("call", operation);
+    step.set("in", input);
+    step
+}
+
+/// Sends the writes of a small batch or transaction one by one.
+pub fn single_writes(sequence: &Sequence) -> Vec<Edit> {
+    const ACTIONS_MAX: usize = 3;
+    let steps =
+        sequence.steps.iter().enumerate().filter(|(_, it)| {
+            matches!(step::operation(it), "BatchWriteItem" | "TransactWriteItems")
+        });
+    let edits = steps.filter_map(|(position, step)| {
+        let actions =
+            Some(step::actions(step)).filter(|it| (1..=ACTIONS_MAX).contains(&it.len()))?;
+        let writes = actions.iter().map(|pointer| {
+            let (verb, input) = only_field(step.at(pointer))?;
+            let mut input = input.clone();
+            if !input.has("TableName") {
+                input.set("TableName", segments(pointer).get(2)?.as_str());
+            }
+            Some(with_request(
+                step,
+                &format!("{}Item", verb.trim_end_matches("Request")),
+                input,
+            ))
+        });
+        let writes = writes.collect::<Option<Vec<_>>>()?;
+        Some(edit(move |it| {
+            drop(it.steps.splice(position..=position, writes.clone()))
+        }))
+    });
+    edits.collect()
+}
+
+/// Replaces an update by a put of its key, with an attribute that tells it from other versions.
+pub fn plain_puts(sequence: &Sequence) -> Vec<Edit> {
+    let updates = sequence
+        .setup()
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| step::operation(it) == "UpdateItem" && !it.has(WINNER));
+    let edits = updates.map(|(position, step)| {
+        let mut item = step.at("/in/Key").clone();
+        item.set("version", json!({ "S": format!("version {position}") }));
+        replace(
+            position,
+            with_request(
+                step,
+                "PutItem",
+                json!({ "TableName": step.at("/in/TableName"), "Item": item }),
+            ),
+        )
+    });
+    edits.collect()
+}

@@ -1,0 +1,39 @@
+//! Turns a failure of `check` or `explore` into a short test.
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `literal` | spells a case out as a `sequence` of plain steps |
+//! | `start` | ends that with the one check that has failed |
+//! | `shrink` | applies each `edit` after which the service still shows the `symptom` |
+//! | `oracle`, `margins` | compute what an edited sequence has to return, and reject it if that is not promised |
+//! | `promise`, `pytest` | name what is broken, and write the test |
+
+mod edit;
+#[doc(hidden)]
+pub mod files;
+#[doc(hidden)]
+pub mod json;
+mod literal;
+mod margins;
+mod oracle;
+mod promise;
+mod pytest;
+mod reproduction;
+mod sequence;
+mod shrink;
+mod source;
+mod start;
+mod step;
+mod symptom;
+mod tidy;
+
+#[doc(hidden)]
+pub use {
+    literal::spelled_out,
+    oracle::on_model,
+    pytest::test_of_whole_case,
+    reproduction::Reproduction,
+    sequence::case_text,
+    shrink::{Limits, NotReproduced, reproduce},
+    symptom::Failure,
+};

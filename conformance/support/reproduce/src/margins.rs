@@ -1,0 +1,131 @@
+//! The time that has to remain between a change and a step that captures a table's state.
+//!
+//! The model is exact where DynamoDB is not, so it would accept a sequence whose result nobody promises. No gap therefore
+//! becomes shorter than its documented margin, unless it was so in the original case.
+
+use serde_json::Value;
+
+use crate::json::Json;
+use crate::sequence::{AT_S, Sequence};
+use crate::step;
+
+/// A point in time has the resolution of a second, and clocks differ.
+pub const INSTANT_S: f64 = 5.0;
+/// Backups and exports are accurate to a minute (CONSISTENCY-001).
+pub const BAND_S: f64 = 61.0;
+/// The longest lag of the latest restorable time.
+pub const LAG_S: f64 = 660.0;
+/// Expired items are deleted within a few days (TTL-006).
+const EXPIRY_S: f64 = 7.0 * 86_400.0;
+
+/// Whether a restore or an export names the time that it reads.
+pub fn names_time(step: &Value) -> bool {
+    [
+        "/in/RestoreDateTime",
+        "/in/ExportTime",
+        "/in/IncrementalExportSpecification/ExportToTime",
+    ]
+    .iter()
+    .any(|it| step.has(it))
+}
+
+/// The seconds that a step needs after a write, and before the next one.
+fn margins(sequence: &Sequence, step: &Value) -> Option<[f64; 2]> {
+    let notes_time = step::variables(step.at("let")).contains("now")
+        || step
+            .fields("bind")
+            .any(|(_, it)| it.text("").ends_with("Time"));
+    match step::operation(step) {
+        "CreateBackup" => Some([BAND_S; 2]),
+        "DeleteTable" if sequence.calls("ListBackups") => Some([BAND_S, 0.0]),
+        "RestoreTableToPointInTime" | "ExportTableToPointInTime" if !names_time(step) => {
+            Some([LAG_S, BAND_S])
+        }
+        _ if notes_time && sequence.calls("ExportTableToPointInTime") => Some([BAND_S; 2]),
+        _ => notes_time.then_some([INSTANT_S; 2]),
+    }
+}
+
+/// The seconds that the check needs after any change.
+fn margin_of_check(sequence: &Sequence) -> f64 {
+    let check = sequence.check();
+    match check {
+        _ if step::wants_only_success(check)
+            || step::writes_items(check)
+            || check.at("/in/ConsistentRead") == true =>
+        {
+            0.0
+        }
+        // Only the author of the case knows how long a description may be stale.
+        _ if sequence.is_scenario && step::is_read(check) => f64::INFINITY,
+        _ => BAND_S,
+    }
+}
+
+/// Whether every margin is kept.
+pub fn are_kept(sequence: &Sequence) -> bool {
+    let mut now_s = 0.0;
+    let timed = Vec::from_iter(sequence.steps.iter().map(|step| {
+        now_s += step::wait_s(step);
+        (step, now_s, step.at(AT_S).as_f64().unwrap_or(now_s))
+    }));
+    let has_items = sequence
+        .steps
+        .iter()
+        .any(|it| step::writes_items(it) || it.has("put"));
+    let has_expiry = has_items && sequence.calls("UpdateTimeToLive");
+    // An instant that is computed from another one is at no step, so nothing near it may move.
+    let has_offset = sequence
+        .steps
+        .iter()
+        .flat_map(|it| it.fields("let"))
+        .any(|(_, it)| it.has("$add"))
+        && sequence.steps.iter().any(names_time);
+    let changes = timed
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| it.0.has("call") && !step::is_read(it.0));
+    let changes = Vec::from_iter(changes);
+    timed
+        .iter()
+        .enumerate()
+        .all(|(position, (step, at_s, was_at_s))| {
+            let is_check = position + 1 == timed.len();
+            let Some([before_s, after_s]) =
+                margins(sequence, step).or(is_check.then_some([0.0; 2]))
+            else {
+                return true;
+            };
+            changes
+                .iter()
+                .all(|(other, (change, changed_s, was_changed_s))| {
+                    let is_earlier = *other < position;
+                    let fills_table = has_items
+                        && step::created_table(change).is_some()
+                        && step::operation(change) != "CreateTable";
+                    let is_write = step::writes_items(change) || (is_earlier && fills_table);
+                    let margin_s = match (is_write, is_earlier) {
+                        (true, _) if has_offset => f64::INFINITY,
+                        (_, true)
+                            if has_expiry
+                                && (is_write || step::operation(change) == "UpdateTimeToLive") =>
+                        {
+                            EXPIRY_S
+                        }
+                        (true, true) => before_s,
+                        (true, false) => after_s,
+                        (false, _) if step.has("let") || step::is_read(step) => {
+                            before_s.min(INSTANT_S)
+                        }
+                        (false, _) => 0.0,
+                    };
+                    let margin_s = margin_s.max(if is_check {
+                        margin_of_check(sequence)
+                    } else {
+                        0.0
+                    });
+                    (at_s - changed_s).abs() + 1e-6
+                        >= margin_s.min((was_at_s - was_changed_s).abs())
+                })
+        })
+}

@@ -1,0 +1,243 @@
+//! Asks the reference model what an edited sequence has to return, and whether every legal service returns that.
+
+mod expected;
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use lookback_cases::case::Case;
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
+use lookback_cases::target::model::Model;
+use lookback_cases::target::{Identities, RawAnswer, Request, Target, reference};
+use lookback_client::wrapper::{Pending, Wrapper};
+use lookback_reference::{Choices, Settings};
+use serde_json::{Value, json};
+
+use crate::json::{Json, each_string};
+use crate::sequence::{GROUP, Sequence};
+use crate::{step, tidy};
+
+pub use expected::FROM_MODEL;
+
+/// The call by which a case hands its variables to the [`Listener`], and the field that has them.
+const REPORT: (&str, &str) = ("DescribeEndpoints", "Variables");
+/// How many steps that the model rejects are removed from one candidate.
+const REPAIRS_MAX: usize = 2;
+/// The legal services: 0 is exact, 1 is typical, and the others are adversarial.
+pub const VARIANTS: std::ops::Range<u64> = 0..6;
+
+/// What the model has to keep doing, lest a request become invalid for another reason.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Rejections {
+    message_of_check: String,
+    has_failed_job: bool,
+}
+
+impl Rejections {
+    pub fn are_among(&self, earlier: &Self) -> bool {
+        self.message_of_check == earlier.message_of_check
+            && (earlier.has_failed_job || !self.has_failed_job)
+    }
+}
+
+struct Listener {
+    model: Arc<dyn Target>,
+    report: OnceLock<Value>,
+    has_failed_job: AtomicBool,
+}
+
+impl Wrapper for Listener {
+    fn inner(&self) -> &dyn Target {
+        &*self.model
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> Pending<'a, RawAnswer> {
+        let parsed = |bytes: &[u8]| serde_json::from_slice::<Value>(bytes).unwrap_or_default();
+        Box::pin(async move {
+            if request.operation == REPORT.0
+                && let Some(report) = parsed(&request.body).unset(REPORT.1)
+            {
+                self.report.get_or_init(|| report);
+                return Ok(RawAnswer {
+                    status: 200,
+                    body: b"{}".to_vec(),
+                    ..RawAnswer::default()
+                });
+            }
+            let answer = self.model.call(request).await?;
+            if request.operation == "DescribeImport"
+                && parsed(&answer.body).text("/ImportTableDescription/ImportStatus") == "FAILED"
+            {
+                self.has_failed_job.store(true, Ordering::Relaxed);
+            }
+            Ok(answer)
+        })
+    }
+}
+
+lookback_client::target_from_wrapper!(Listener);
+
+/// Runs a case on a fresh model. Each `era` has its own names and times, which shows an expectation that depends on them.
+async fn run(case: Case, choices: Choices, era: u64) -> Option<(CaseResult, Listener)> {
+    let work = async move {
+        let settings = Settings {
+            choices,
+            ..Settings::default()
+        };
+        let needs_http = case.source.list("steps").iter().any(|it| {
+            ["raw", "/expect/headers", "/expect/crc"]
+                .iter()
+                .any(|field| it.has(field))
+        });
+        let (model, server): (Arc<dyn Target>, _) = match needs_http {
+            true => {
+                let started = reference::start(settings, Identities::default())
+                    .await
+                    .ok()?;
+                (Arc::new(started.endpoint), Some(started.running))
+            }
+            false => (Arc::new(Model::new(settings)), None),
+        };
+        model
+            .wait(Duration::from_secs(era * 1_000_003))
+            .await
+            .ok()?;
+        let listener = Listener {
+            model,
+            report: OnceLock::new(),
+            has_failed_job: AtomicBool::new(false),
+        };
+        static PREFIX: OnceLock<String> = OnceLock::new();
+        let options = Options {
+            prefix: PREFIX.get_or_init(|| Options::new().prefix).clone(),
+            ..Options::new()
+        };
+        let result = Box::pin(judge_case(&listener, &case, era as usize, &options)).await;
+        if let Some(server) = server {
+            server.shutdown().await;
+        }
+        Some((result.ok()?, listener))
+    };
+    // The model never yields, so in the caller's task it would hold up signals and the progress display.
+    tokio::spawn(work).await.ok()?
+}
+
+/// The result of a case on the reference model.
+pub async fn on_model(case: &Case) -> Option<CaseResult> {
+    Some(run(case.clone(), Choices::exact(), 0).await?.0)
+}
+
+/// Whether one of the [`VARIANTS`] has no objection to a case.
+pub async fn allows(variant: u64, case: &Case) -> bool {
+    let choices = match variant {
+        0 => Choices::exact(),
+        1 => Choices::typical(),
+        seed => Choices::adversarial(seed),
+    };
+    let verdict = run(case.clone(), choices, variant + 1)
+        .await
+        .map(|it| it.0.verdict);
+    verdict.is_some_and(|it| it == Verdict::Pass || (variant > 0 && it != Verdict::Fail))
+}
+
+/// The sequence with the outcomes that its writes now have, and the items that its check now finds.
+pub async fn completed(mut sequence: Sequence) -> Option<(Sequence, Rejections)> {
+    for _ in 0..=REPAIRS_MAX {
+        let templates = templates(&sequence);
+        let (result, listener) = run(
+            question(&sequence, &templates).case("")?,
+            Choices::exact(),
+            0,
+        )
+        .await?;
+        let tables = sequence.tables();
+        if let Some(findings) = &result.failure {
+            let first = findings.0.iter().filter_map(|it| it.step.index).min()?;
+            *sequence.steps.get_mut(first)? = Value::Null;
+            sequence = tidy::tidied(sequence, &tables)?;
+            continue;
+        }
+        let report = listener.report.get()?;
+        for (position, error) in report.fields("errors") {
+            settle(
+                sequence.steps.get_mut(position.parse::<usize>().ok()?)?,
+                error.as_str(),
+            );
+        }
+        let values = Vec::from_iter(report.list("templates").iter().zip(&templates));
+        expected::update(sequence.steps.last_mut()?, report.at("found"), &values)?;
+        let message = report.text("/found/message").to_owned() + report.text("/found/Message");
+        // Names of tables and times may change.
+        let words = message
+            .split(' ')
+            .filter(|it| !it.contains(|it: char| it.is_ascii_digit() || "[],".contains(it)));
+        let rejections = Rejections {
+            message_of_check: words.collect(),
+            has_failed_job: listener.has_failed_job.into_inner(),
+        };
+        return Some((tidy::tidied(sequence, &tables)?, rejections));
+    }
+    None
+}
+
+/// Makes a write expect the outcome that it has on the model. One that has only now become invalid is removed.
+fn settle(write: &mut Value, error: Option<&str>) {
+    match error {
+        None => step::expect_success(write),
+        Some(_) if step::wants_error(write) || write.has("observe") => {
+            step::remove_checks(write);
+            write.set("expect", json!({ "status": 400 }));
+        }
+        Some(_) => *write = Value::Null,
+    }
+}
+
+/// The strings with variables whose values may come back.
+fn templates(sequence: &Sequence) -> Vec<String> {
+    let mut templates = BTreeSet::new();
+    let is_about_items = !sequence.mentions(FROM_MODEL);
+    for step in sequence
+        .setup()
+        .iter()
+        .chain([&json!({ "in": sequence.check().at("in") })])
+    {
+        if !is_about_items || step::operation(step) == "GetItem" {
+            templates.extend(step::defined_variables(step).map(|it| format!("${{{it}}}")));
+        }
+        for field in ["in", "lines"] {
+            each_string(step.at(field), &mut |text| {
+                templates.extend(text.contains("${").then(|| text.to_owned()))
+            });
+        }
+    }
+    // Lines of text hide their values, but the check has listed them.
+    each_string(sequence.check(), &mut |text| {
+        let is_constant = text.contains("${") && step::variables(&text.into()).is_empty();
+        templates.extend(is_constant.then(|| text.to_owned()));
+    });
+    templates.into_iter().collect()
+}
+
+/// A sequence that reports, and does not check, the outcomes of its writes, the values of `templates` and what its check finds.
+fn question(sequence: &Sequence, templates: &[String]) -> Sequence {
+    let (mut steps, mut errors) = (sequence.setup().to_vec(), json!({}));
+    for (position, step) in steps.iter_mut().enumerate() {
+        let is_open = step.unset(GROUP).is_some() && !step::wants_only_success(step)
+            || step.has("/expect/any_of");
+        if step::writes_items(step) && !step.has("bind") && !is_open {
+            step::remove_checks(step);
+            step.set("observe", true);
+            step.set("bind", json!({ format!("error {position}"): "/__type" }));
+            errors.set(&position.to_string(), format!("${{error {position}}}"));
+        }
+    }
+    let read = expected::read_of(sequence.check(), "the result");
+    let report = json!({ "errors": errors, "templates": templates, "found": read.has("bind").then_some("${the result}") });
+    steps.extend([
+        read,
+        json!({ "call": REPORT.0, "in": { REPORT.1: report } }),
+    ]);
+    sequence.with_steps(steps)
+}

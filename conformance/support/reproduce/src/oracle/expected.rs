@@ -1,0 +1,168 @@
+//! Updates the items that a check expects. It never demands a kind of thing that the original check has left open.
+
+use lookback_cases::pattern::item;
+use serde_json::{Value, json};
+
+use crate::json::{Json, any_string, escaped, operator};
+use crate::step::{self, LISTS};
+
+/// In a pattern, this string stands for whatever the model returns there.
+pub const FROM_MODEL: &str = "$model";
+
+/// Values on the model, each with the template that stands for it.
+type Templates<'t> = [(&'t Value, &'t String)];
+
+fn has_lists(check: &Value) -> bool {
+    LISTS.iter().any(|it| check.at(it).is_array()) && !check.has("/are/0/$itself")
+}
+
+fn has_items_in_body(check: &Value) -> bool {
+    let body = step::expectation(check).at("body");
+    let is_about_items = (step::reads_items(check) || step::writes_items(check)) && !body.is_null();
+    (is_about_items && !step::wants_error(check)) || any_string(body, |it| it == FROM_MODEL)
+}
+
+/// The step that binds to `name` what a check looks at. A check that cannot be updated stays a check.
+pub fn read_of(check: &Value, name: &str) -> Value {
+    let (mut read, mut pointer) = (check.clone(), "");
+    if has_lists(check) && check.has("items") {
+        read = step::scan_of(check);
+    } else if has_lists(check) {
+        read = json!({ "export": check.at("export") });
+        pointer = if check.has("changes") {
+            "/records"
+        } else {
+            "/items"
+        };
+    } else if has_items_in_body(check) {
+        step::remove_checks(&mut read);
+    } else if !step::wants_error(check) || !check.has("call") || check.has("raw") {
+        return read;
+    }
+    read.set("bind", json!({ name: pointer }));
+    read
+}
+
+/// `found` is the result of [`read_of`]. `None` if the check has nothing left to look at.
+pub fn update(check: &mut Value, found: &Value, templates: &Templates<'_>) -> Option<()> {
+    if has_lists(check) {
+        let found = templated(found, templates);
+        let is_found = |part: &Value| found.list("").iter().any(|it| item::has(part, it));
+        for field in LISTS {
+            let Some(Value::Array(list)) = check.get_mut(field) else {
+                continue;
+            };
+            match field {
+                "contain" => list.retain(is_found),
+                "lack" => list.retain(|it| !is_found(it)),
+                "are" => *list = sorted(found.list("").to_vec()),
+                _ => *list = sorted(found.list("").iter().map(without_times).collect()),
+            }
+        }
+    } else if has_items_in_body(check) {
+        let is_ordered = step::operation(check) == "Query" && !check.has("/in/IndexName");
+        let body = check
+            .get_mut(step::expectation_field(check))?
+            .get_mut("body")?;
+        refill(body, &templated(found, templates), is_ordered)?;
+    }
+    Some(())
+}
+
+fn without_times(record: &Value) -> Value {
+    record
+        .fields("")
+        .filter(|(name, _)| !name.starts_with("at_"))
+        .map(|(name, it)| (name, it.clone()))
+        .collect()
+}
+
+/// Numbered items get into their order, so that a test can list them in a loop.
+fn sorted(mut items: Vec<Value>) -> Vec<Value> {
+    items.sort_by_cached_key(|it| {
+        let text = it.to_string();
+        (text.len(), text)
+    });
+    items
+}
+
+fn templated(value: &Value, templates: &Templates<'_>) -> Value {
+    match (templates.iter().find(|it| it.0 == value), value) {
+        (Some((_, template)), _) => template.as_str().into(),
+        (_, Value::String(text)) => escaped(text).into(),
+        (_, Value::Array(list)) => list.iter().map(|it| templated(it, templates)).collect(),
+        (_, Value::Object(fields)) => {
+            let name = |name: &str| templated(&name.into(), templates).text("").to_owned();
+            fields
+                .iter()
+                .map(|(it, inner)| (name(it), templated(inner, templates)))
+                .collect()
+        }
+        _ => value.clone(),
+    }
+}
+
+/// `is_ordered` says that a list of any length has a specified order.
+fn refill(pattern: &mut Value, found: &Value, is_ordered: bool) -> Option<()> {
+    let are_items = |list: &Value| {
+        list.as_array()
+            .is_some_and(|it| it.iter().all(|it| it.has("$item")))
+    };
+    let items = || {
+        Some(Vec::from_iter(
+            found.as_array()?.iter().map(|it| json!({ "$item": it })),
+        ))
+    };
+    let may_list = is_ordered || found.list("").len() <= pattern.list("").len();
+    match operator(pattern) {
+        Some(("$item", _)) => pattern.set("$item", Some(found).filter(|it| !it.is_null())?.clone()),
+        Some(("$unordered", list)) if are_items(list) => {
+            pattern.set("$unordered", sorted(items()?))
+        }
+        Some(("$all", _)) => pattern
+            .get_mut("$all")?
+            .as_array_mut()?
+            .iter_mut()
+            .try_for_each(|it| refill(it, found, is_ordered))?,
+        Some(_) => {}
+        None if pattern == FROM_MODEL => *pattern = Some(found).filter(|it| !it.is_null())?.clone(),
+        None if are_items(pattern) => *pattern = items().filter(|_| may_list)?.into(),
+        None => match pattern {
+            Value::Object(fields) => {
+                for (name, inner) in fields {
+                    let found = found.get(name).unwrap_or(&Value::Null);
+                    match name.ends_with("Count") && inner.is_number() {
+                        true => inner.clone_from(found),
+                        false => refill(inner, found, is_ordered)?,
+                    }
+                }
+            }
+            // A list of sort keys.
+            Value::Array(list)
+                if list.iter().all(|it| {
+                    it.is_object()
+                        && !any_string(it, |it| it.starts_with('$') && !it.starts_with("${"))
+                }) =>
+            {
+                let first = list.first().filter(|_| may_list)?.clone();
+                let project = |item: &Value| {
+                    first
+                        .fields("")
+                        .map(|(name, _)| Some((name, item.get(name)?.clone())))
+                        .collect()
+                };
+                *list = found
+                    .as_array()?
+                    .iter()
+                    .map(project)
+                    .collect::<Option<_>>()?;
+            }
+            Value::Array(list) => list
+                .iter_mut()
+                .zip(found.list(""))
+                .try_for_each(|(it, found)| refill(it, found, is_ordered))?,
+            _ => {}
+        },
+    }
+    Some(())
+}

@@ -1,0 +1,171 @@
+//! Writes a sequence as a pytest file that needs only boto3: the test first, and then the helpers that it uses.
+
+mod calls;
+mod conditions;
+mod helpers;
+mod layout;
+mod loops;
+mod shapes;
+mod steps;
+mod values;
+
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{Corpus, links};
+use lookback_cases::run::relies_on_transient_status;
+
+use crate::reproduction::Reproduction;
+use crate::step;
+
+pub use loops::is_one_loop;
+pub use steps::body;
+
+pub const ENDPOINT_VARIABLE: &str = "DYNAMODB_ENDPOINT";
+/// A longer wait skips the test on a real clock, as `wait` in `helpers.py` does.
+const SLEEP_S_MAX: f64 = 3600.0;
+/// How often a test runs whose failure depends on chance.
+const FLAKY_RUNS: usize = 20;
+
+/// `BackupArn` and `backup-arn` become `backup_arn`.
+pub fn snake_case(text: &str) -> String {
+    let (mut spaced, mut previous) = (String::new(), ' ');
+    for letter in text.chars() {
+        spaced
+            .extend((letter.is_ascii_uppercase() && previous.is_ascii_lowercase()).then_some(' '));
+        spaced.push(if letter.is_ascii_alphanumeric() {
+            letter.to_ascii_lowercase()
+        } else {
+            ' '
+        });
+        previous = letter;
+    }
+    Vec::from_iter(spaced.split_whitespace()).join("_")
+}
+
+/// A test with every step and check of a case. It serves to check this module against the catalogue.
+pub fn test_of_whole_case(case: &Case) -> Option<String> {
+    let body = body(&crate::literal::sequence(case, None)?, None);
+    Some(file(
+        &case.id,
+        std::slice::from_ref(&case.title),
+        &body,
+        false,
+    ))
+}
+
+fn file(name: &str, paragraphs: &[String], body: &steps::Body, is_flaky: bool) -> String {
+    let used = helpers::identifiers(&body.text);
+    let fixtures = [("ddb", "Client"), ("s3", "Client"), ("prefix", "str")]
+        .into_iter()
+        .filter(|it| used.contains(it.0));
+    let fixtures = Vec::from_iter(
+        fixtures
+            .chain(is_flaky.then_some(("run", "int")))
+            .map(|(name, kind)| format!("{name}: {kind}")),
+    );
+    let repeat = if is_flaky {
+        format!("@pytest.mark.parametrize(\"run\", range({FLAKY_RUNS}))\n")
+    } else {
+        String::new()
+    };
+    let signature = layout::wrapped(
+        &format!(
+            "def test_{}({}) -> None:",
+            snake_case(name),
+            fixtures.join(", ")
+        ),
+        0,
+    );
+    let test = format!(
+        "{repeat}{signature}{}{}",
+        layout::docstring(paragraphs),
+        body.text
+    );
+    let (imports, helpers) = helpers::used_by(&test, &body.constants);
+    format!(
+        "\"\"\"A regression test that Lookback has written. It needs pytest and boto3.\n\n\
+         Run it with {ENDPOINT_VARIABLE} set to the URL of an emulator. It deletes what it creates.\n\"\"\"\n\n\
+         {imports}\n\n{test}\n\n{helpers}"
+    )
+}
+
+impl Reproduction {
+    /// The text of its pytest file. `clause` is empty if only the reference model says what is right. `origin` says what has found it.
+    pub fn pytest(&self, name: &str, corpus: &Corpus, clause: &str, origin: &str) -> String {
+        let promise = match corpus.clauses.get(clause) {
+            Some(it) => {
+                let lead = if it.strength.is_weak() {
+                    "Probable behaviour"
+                } else {
+                    "Promise"
+                };
+                format!(
+                    "{lead} ({clause}, {}): {}\n{}",
+                    it.strength.words(),
+                    it.statement,
+                    self.link(&it.sources)
+                )
+            }
+            None => format!(
+                "No documented promise is cited. Lookback's reference model passes this test.\n{}",
+                self.link(&[])
+            ),
+        };
+        let mut paragraphs = vec![
+            promise,
+            format!(
+                "Failure: {}.\nObserved: {}\nFound by {origin}.",
+                self.title(),
+                self.observation()
+            ),
+        ];
+        let longest_s = self
+            .sequence
+            .steps
+            .iter()
+            .map(step::wait_s)
+            .fold(0.0, f64::max);
+        if longest_s > SLEEP_S_MAX {
+            let time = match self.sequence.waits_s() / 3600.0 {
+                hours if hours < 48.0 => format!("{hours:.0} hours"),
+                hours => format!("{:.0} days", hours / 24.0),
+            };
+            paragraphs.push(format!("This test needs {time} to pass, and is skipped unless `wait` can move the service's clock."));
+        }
+        if self.is_flaky {
+            paragraphs.push("The failure is flaky, so the test runs several times.".to_owned());
+        }
+        if self
+            .sequence
+            .case(clause)
+            .is_some_and(|it| relies_on_transient_status(&it.steps))
+        {
+            paragraphs.push(
+                "It relies on a short-lived status, such as CREATING, lasting until its last call."
+                    .to_owned(),
+            );
+        }
+        file(
+            name,
+            &paragraphs,
+            &body(&self.sequence, Some(&self.failure.0)),
+            self.is_flaky,
+        )
+    }
+
+    /// AWS's page among these sources, or else its page about the last operation.
+    fn link(&self, sources: &[String]) -> String {
+        let operation = self
+            .sequence
+            .steps
+            .iter()
+            .map(step::operation)
+            .rfind(|it| !it.is_empty());
+        let sources = sources
+            .iter()
+            .cloned()
+            .chain(operation.map(|it| format!("DOC {it}")));
+        let mut urls = sources.filter_map(|it| links::source_url(&it));
+        urls.find(|it| it.contains("docs.aws.amazon.com") || it.contains("/awsdocs/"))
+            .unwrap_or_default()
+    }
+}

@@ -1,0 +1,421 @@
+//! The statements of a `call` or `pages` step.
+//!
+//! A request is a plain call of boto3 wherever that sends and shows what the case needs. The others go through `send`.
+
+use lookback_cases::finding::{Got, Wanted};
+use serde_json::{Value, json};
+
+use super::conditions::{Subject, texts};
+use super::snake_case;
+use super::steps::Writer;
+use super::values::{joined, quoted};
+use crate::json::{Json, any_string, operator};
+use crate::step;
+
+/// The errors by which a correct service asks for patience after a change, and for how many seconds.
+const DELAYS: [(&str, &str, u64); 8] = [
+    ("CreateBackup", "ContinuousBackupsUnavailableException", 90),
+    (
+        "UpdateContinuousBackups",
+        "ContinuousBackupsUnavailableException",
+        90,
+    ),
+    (
+        "RestoreTableToPointInTime",
+        "PointInTimeRecoveryUnavailableException",
+        90,
+    ),
+    (
+        "RestoreTableToPointInTime",
+        "InvalidRestoreTimeException",
+        90,
+    ),
+    (
+        "ExportTableToPointInTime",
+        "PointInTimeRecoveryUnavailableException",
+        90,
+    ),
+    ("ExportTableToPointInTime", "InvalidExportTimeException", 90),
+    ("TagResource", "LimitExceededException", 60),
+    ("UntagResource", "LimitExceededException", 60),
+];
+/// These reads may be stale for so many seconds.
+const STALE_READS: ([&str; 4], f64) = (
+    [
+        "DescribeContinuousBackups",
+        "ListBackups",
+        "ListExports",
+        "ListImports",
+    ],
+    10.0,
+);
+/// For each kind of job: its operation, the field with its ARN, the pointer to its status, and the helper that waits for it.
+const JOBS: [[&str; 4]; 3] = [
+    [
+        "DescribeBackup",
+        "BackupArn",
+        "/BackupDescription/BackupDetails/BackupStatus",
+        "wait_for_backup",
+    ],
+    [
+        "DescribeExport",
+        "ExportArn",
+        "/ExportDescription/ExportStatus",
+        "wait_for_export",
+    ],
+    [
+        "DescribeImport",
+        "ImportArn",
+        "/ImportTableDescription/ImportStatus",
+        "wait_for_import",
+    ],
+];
+
+impl Writer<'_> {
+    pub(super) fn client(&self, step: &Value) -> String {
+        step.at("as").as_str().map_or("ddb".to_owned(), |it| {
+            format!("client(\"dynamodb\", {})", quoted(it))
+        })
+    }
+
+    fn needs_wire(&self, step: &Value) -> bool {
+        let expectation = step::expectation(step);
+        let input = step.get("in").cloned().unwrap_or(json!({}));
+        let looks_at_wire = ["any_of", "headers", "crc", "empty"]
+            .iter()
+            .any(|it| expectation.has(it))
+            || expectation
+                .get("status")
+                .is_some_and(|it| it != 200 && it != 400)
+            || (step::wants_error(step)
+                && (expectation.has("body") || expectation.has("absent") || step.has("bind")))
+            || matches!(
+                operator(expectation.at("body")),
+                Some(("$exactly" | "$members", _))
+            )
+            || any_string(expectation, |it| it == "SerializationException");
+        // boto3 hides unknown fields, nulls, wrong types and the HTTP status of an error.
+        let is_hidden =
+            self.finding
+                .filter(|_| self.is_check)
+                .is_some_and(|it| match (&it.wanted, &it.got) {
+                    (Wanted::NoSuchMember, _) => true,
+                    (Wanted::Operator(name, _), Got::Value(_)) if name == "$type" => true,
+                    (_, Got::Value(it)) => it.json == "null",
+                    (_, got) => {
+                        step::wants_error(step) && got.reply().is_some_and(|it| it.status > 400)
+                    }
+                });
+        // It may also cut the fraction off a time.
+        let has_exact_time = self.reads_times
+            && any_string(&input, |it| {
+                (it.ends_with("Time") && !it.starts_with("Use")) || it.starts_with("TimeRange")
+            });
+        let is_unknown =
+            !input.is_object() || !super::shapes::is_known(step::operation(step), &input);
+        let is_open = (step.has("observe") && step.has("bind"))
+            || (step::excuse(step).is_some() && step::wants_error(step));
+        step.has("raw") || looks_at_wire || is_hidden || has_exact_time || is_unknown || is_open
+    }
+
+    /// The call of the helper `definition` that gives these fields of CreateTable.
+    fn definition(&self, fields: &Value) -> Option<String> {
+        let mut others = fields.clone();
+        let (name, schema) = (others.unset("TableName")?, others.unset("KeySchema")?);
+        others
+            .unset("BillingMode")
+            .filter(|it| it == "PAY_PER_REQUEST")?;
+        let roles = Vec::from_iter(schema.list("").iter().map(|it| it.text("KeyType")));
+        matches!(roles[..], ["HASH"] | ["HASH", "RANGE"]).then_some(())?;
+        let attributes = fields.list("AttributeDefinitions");
+        let keys = step::key_names(fields).into_iter().map(|name| {
+            let attribute = attributes
+                .iter()
+                .find(|it| it.text("AttributeName") == name)?;
+            Some(format!(
+                "{}: {}",
+                self.names.text(name),
+                self.names.value(attribute.get("AttributeType")?)
+            ))
+        });
+        let keys = keys
+            .collect::<Option<Vec<_>>>()
+            .filter(|it| it.first() != it.get(1))?;
+        if attributes.len() == keys.len() {
+            others.unset("AttributeDefinitions");
+        }
+        let arguments = [self.names.value(&name), format!("{{{}}}", joined(keys))];
+        Some(format!(
+            "definition({})",
+            joined(arguments.into_iter().chain(self.keywords(&others)))
+        ))
+    }
+
+    /// The fields of a request as keyword arguments, with what it addresses first.
+    fn keywords(&self, input: &Value) -> Vec<String> {
+        let mut fields = Vec::from_iter(input.fields(""));
+        fields.sort_by_key(|(name, _)| {
+            (
+                !name.ends_with("TableName") && !name.ends_with("Arn"),
+                *name != "Key",
+                name.starts_with("Expression"),
+            )
+        });
+        let value = |name: &str, value| {
+            self.definition(value)
+                .filter(|_| name == "TableCreationParameters")
+                .unwrap_or_else(|| self.names.value(value))
+        };
+        fields
+            .into_iter()
+            .map(|(name, it)| format!("{name}={}", value(name, it)))
+            .collect()
+    }
+
+    /// The function that sends a step's request by boto3, and its arguments.
+    fn invocation(&self, step: &Value) -> (String, Vec<String>) {
+        let (operation, input, client) = (step::operation(step), step.at("in"), self.client(step));
+        let method = format!("{client}.{}", snake_case(operation));
+        match self
+            .definition(input)
+            .filter(|_| operation == "CreateTable")
+        {
+            Some(definition) => (method, vec![format!("**{definition}")]),
+            None if step.has("pages") => {
+                let mut arguments = vec![method];
+                if step.text("collect") != "/Items" {
+                    arguments.extend(
+                        ["collect", "cursor", "as_input"]
+                            .map(|it| quoted(step.text(it).trim_start_matches('/'))),
+                    );
+                }
+                (
+                    "all_pages".to_owned(),
+                    [arguments, self.keywords(input)].concat(),
+                )
+            }
+            None if self.is_repeated_batch(step) => (
+                "write_batch".to_owned(),
+                vec![client, self.names.value(input.at("RequestItems"))],
+            ),
+            None => (method, self.keywords(input)),
+        }
+    }
+
+    fn is_repeated_batch(&self, step: &Value) -> bool {
+        step::operation(step) == "BatchWriteItem"
+            && step.has("until")
+            && !step.has("bind")
+            && !step::wants_error(step)
+            && !self.is_check
+    }
+
+    pub(super) fn request(&self, step: &Value) -> String {
+        let (function, arguments) = self.invocation(step);
+        format!("{function}({})", joined(arguments))
+    }
+
+    /// Notes the errors after which the client repeats this step's request. Returns whether the step polls for nothing else.
+    pub(super) fn note_delays(&mut self, step: &Value) -> bool {
+        let is_retry = step.has("/always/error") && step::wants_only_success(step);
+        let own = texts(step.at("/always/error"))
+            .iter()
+            .filter(|_| is_retry)
+            .map(|it| (it.text(""), step.at("within_s").as_u64().unwrap_or(60)));
+        let usual = DELAYS
+            .iter()
+            .filter(|it| it.0 == step::operation(step))
+            .map(|it| (it.1, it.2));
+        for (error, seconds) in own.chain(usual) {
+            let is_expected = self.sequence.steps.iter().any(|it| {
+                let is_open = step::operation(it) == step::operation(step)
+                    && (it.at("/expect/status") == 400 || it.has("observe"));
+                any_string(step::expectation(it), |it| it == error)
+                    || (is_open && !error.starts_with("ContinuousBackups"))
+            });
+            if is_expected && is_retry {
+                return false;
+            } else if !is_expected {
+                self.delays
+                    .entry(error.to_owned())
+                    .and_modify(|it| *it = seconds.max(*it))
+                    .or_insert(seconds);
+            }
+        }
+        is_retry
+    }
+
+    pub(super) fn call(&mut self, step: &Value) {
+        let (operation, mut expectation) = (step::operation(step), step::expectation(step));
+        let is_retry = self.note_delays(step);
+        let has_ended = |status: &Value| {
+            !status.is_null()
+                && !any_string(status, |it| {
+                    matches!(it, "CREATING" | "IN_PROGRESS" | "DELETED")
+                })
+        };
+        let breaks_invariant = self.is_check
+            && step.has("always")
+            && self.finding.is_some_and(|it| {
+                !it.pointer()
+                    .is_some_and(|it| expectation.at("body").has(it))
+            });
+        let job = JOBS.iter().find(|it| {
+            it[0] == operation && has_ended(step.at("/until/body").at(it[2])) && !breaks_invariant
+        });
+        if let Some([_, field, _, helper]) = job {
+            let request = format!(
+                "{helper}({}, {})",
+                self.client(step),
+                self.names.value(step.at("in").at(field))
+            );
+            return self.check_body(
+                step,
+                &request,
+                if self.is_check {
+                    expectation
+                } else {
+                    &Value::Null
+                },
+            );
+        } else if breaks_invariant && !is_retry {
+            return self.watch(step);
+        } else if self.is_repeated_batch(step) {
+            expectation = &Value::Null;
+        }
+        let within_s = match step.has("until") && !is_retry && !expectation.is_null() {
+            true => Some(step.at("within_s").as_f64().unwrap_or(60.0)),
+            false => (STALE_READS.0.contains(&operation)
+                && expectation.has("body")
+                && step::excuse(step).is_none())
+            .then_some(STALE_READS.1),
+        };
+        self.polling(within_s, |writer| writer.call_once(step, expectation));
+    }
+
+    fn call_once(&mut self, step: &Value, expectation: &Value) {
+        if step.has("call") && self.needs_wire(step) {
+            self.send(step);
+            if !step.has("observe") {
+                self.require(
+                    step,
+                    &self
+                        .names
+                        .of_reply(expectation, step::excuse(step).is_some(), false),
+                );
+            }
+            self.names.is_wire = false;
+            return self.bind(step, "reply.body");
+        }
+        let (function, arguments) = self.invocation(step);
+        let error = format!(
+            "error_of({})",
+            joined([function].into_iter().chain(arguments))
+        );
+        let conditions = self.names.of_error(
+            ["error.get(\"Code\")", "error.get(\"Message\", \"\")"],
+            expectation,
+        );
+        let is_rejected = self.is_check && self.finding.is_some_and(|it| it.is_wrong_rejection());
+        if step.has("observe") {
+            self.line(&error);
+        } else if step::wants_error(step) && conditions.is_empty() {
+            self.line(&format!("assert {error}"));
+        } else if step::wants_error(step) {
+            self.line(&format!("error = {error}"));
+            self.require(step, &conditions);
+        } else if is_rejected {
+            self.line(&format!("error = {error}"));
+            self.line("assert not error");
+        } else {
+            self.check_body(step, &self.request(step), expectation);
+        }
+    }
+
+    /// Evaluates `request`, checks its result, and binds the step's variables.
+    pub(super) fn check_body(&mut self, step: &Value, request: &str, expectation: &Value) {
+        let name = if step.has("call") {
+            "response"
+        } else {
+            "found"
+        };
+        let subject = Subject::named(name);
+        let conditions = self.names.of_body(
+            &if step::excuse(step).is_some() {
+                subject.lenient()
+            } else {
+                subject
+            },
+            expectation,
+        );
+        match (conditions.len(), self.used_bindings(step).len()) {
+            (0, 0) => self.line(request),
+            (0, 1) if request.len() < 64 => self.bind(step, request),
+            _ => {
+                self.line(&format!("{name} = {request}"));
+                self.require(step, &conditions);
+                self.bind(step, name);
+            }
+        }
+    }
+
+    /// Leaves the names in the mode of the wire.
+    fn send(&mut self, step: &Value) {
+        self.names.is_wire = true;
+        let body = step
+            .pointer("/raw/body")
+            .or(step.get("in"))
+            .map_or("{}".to_owned(), |it| self.names.value(it));
+        let mut headers = step.at("/raw/headers").clone();
+        step.pointer("/raw/target")
+            .into_iter()
+            .for_each(|it| headers.set("X-Amz-Target", it.clone()));
+        let options = [
+            ("caller", step.at("as")),
+            ("headers", &headers),
+            ("method", step.at("/raw/method")),
+            ("path", step.at("/raw/path")),
+        ];
+        let options = options
+            .into_iter()
+            .filter(|it| !it.1.is_null())
+            .map(|(name, it)| format!("{name}={}", self.names.value(it)));
+        let assignment = if step.has("observe") && self.used_bindings(step).is_empty() {
+            ""
+        } else {
+            "reply = "
+        };
+        self.line(&format!(
+            "{assignment}send({})",
+            joined(
+                [quoted(step::operation(step)), body]
+                    .into_iter()
+                    .chain(options)
+            )
+        ));
+    }
+
+    /// A poll that is about the responses before its last one.
+    fn watch(&mut self, step: &Value) {
+        self.line(&format!(
+            "for _ in polls({}):",
+            step.at("within_s").as_f64().unwrap_or(60.0)
+        ));
+        self.level += 1;
+        self.send(step);
+        self.line(&format!(
+            "if {}:",
+            super::conditions::all(&self.names.of_reply(step.at("until"), true, false))
+        ));
+        self.line("    break");
+        self.require(
+            &Value::Null,
+            &self.names.of_reply(step.at("always"), false, false),
+        );
+        self.level -= 1;
+        self.require(
+            &Value::Null,
+            &self.names.of_reply(step.at("until"), false, false),
+        );
+    }
+}

@@ -1,0 +1,59 @@
+//! Whether boto3 can send a request as it is written.
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use lookback_protocol::shape::{Kind, Shape, api};
+use serde_json::Value;
+
+use crate::json::Json;
+
+/// The API model lacks the operations of PartiQL, whose requests are only ever valid ones.
+pub fn is_known(operation: &str, input: &Value) -> bool {
+    match api().ok().and_then(|it| it.operations.get(operation)) {
+        Some(operation) => fits(&operation.input, input),
+        None => input.fields("").all(|(name, _)| {
+            name.starts_with(char::is_uppercase) && name.chars().all(|it| it.is_ascii_alphabetic())
+        }),
+    }
+}
+
+fn is_variable(value: &Value) -> bool {
+    value.text("").starts_with("${")
+}
+
+fn fits(shape: &Shape, value: &Value) -> bool {
+    match (&shape.kind, value) {
+        _ if is_variable(value) => true,
+        (Kind::Structure(members), Value::Object(fields)) => fields.iter().all(|(name, value)| {
+            members
+                .iter()
+                .any(|it| it.name == *name && fits(&it.shape, value))
+        }),
+        (Kind::List { element, .. }, Value::Array(list)) => list.iter().all(|it| fits(element, it)),
+        (Kind::Map { value, .. }, Value::Object(fields)) => {
+            fields.values().all(|it| fits(value, it))
+        }
+        (Kind::AttributeValue, _) => is_attribute_value(value),
+        (Kind::String { .. }, _) => value.is_string(),
+        (Kind::Boolean, _) => value.is_boolean(),
+        (Kind::Integer(_) | Kind::Long(_) | Kind::Double, _) => value.is_number(),
+        (Kind::Timestamp, _) => value.as_u64().is_some_and(|it| u32::try_from(it).is_ok()),
+        _ => false,
+    }
+}
+
+fn is_attribute_value(value: &Value) -> bool {
+    let is_binary = |value: &Value| {
+        value
+            .as_str()
+            .is_some_and(|it| it.contains("${") || BASE64_STANDARD.decode(it).is_ok())
+    };
+    match crate::json::only_field(value) {
+        Some(("S" | "N", Value::String(_)) | ("BOOL" | "NULL", Value::Bool(_))) => true,
+        Some(("B", bytes)) => is_binary(bytes),
+        Some(("BS", Value::Array(set))) => set.iter().all(is_binary),
+        Some(("SS" | "NS", Value::Array(set))) => set.iter().all(Value::is_string),
+        Some(("L", Value::Array(list))) => list.iter().all(is_attribute_value),
+        Some(("M", Value::Object(fields))) => fields.values().all(is_attribute_value),
+        _ => is_variable(value),
+    }
+}

@@ -1,0 +1,144 @@
+//! Reads the lines of an import's source as items, and writes them again, so that every edit of items applies to each format.
+
+use lookback_formats::Format;
+use lookback_protocol::export::ExportRecord;
+use lookback_protocol::wire::AnswerItem;
+use serde::Deserialize as _;
+use serde_json::{Value, json};
+
+use crate::json::{Json, as_text};
+
+/// On a `put` whose lines are items: the InputFormat in which they are written. JSON then has only ASCII.
+pub const FORMAT: &str = "#format";
+/// The order of the columns of CSV.
+const COLUMNS: &str = "#columns";
+/// On a `put` whose last line has no line feed.
+pub const OPEN_END: &str = "#open_end";
+/// The line that starts a new gzip member or Zstandard frame.
+pub const FLUSH: &str = "$flush";
+
+/// The lines of a text. A line break within the quotes of CSV ends none.
+pub fn rows(text: &str, is_csv: bool) -> Vec<&str> {
+    let mut is_quoted = false;
+    let rows = text.split_terminator(|it| {
+        is_quoted ^= is_csv && it == '"';
+        it == '\n' && !is_quoted
+    });
+    rows.collect()
+}
+
+fn cells(row: &str) -> Option<Vec<String>> {
+    let mut reader = csv::ReaderBuilder::new()
+        .has_headers(false)
+        .from_reader(row.as_bytes());
+    Some(
+        reader
+            .records()
+            .next()?
+            .ok()?
+            .iter()
+            .map(str::to_owned)
+            .collect(),
+    )
+}
+
+/// A `put` with items in place of its text, if all of that is in this format.
+pub fn decoded(step: &Value, format: &str) -> Option<Value> {
+    let (mut lines, mut decoded) = (step.list("lines"), step.clone());
+    lines.iter().find(|it| it.is_string())?;
+    let mut columns = Vec::new();
+    if format == "CSV" {
+        let (header, rows) = lines
+            .split_first()
+            .filter(|(it, rows)| !rows.is_empty() && !it.text("").contains('{'))?;
+        (columns, lines) = (cells(header.as_str()?)?, rows);
+        decoded.set(COLUMNS, columns.clone());
+    }
+    let items = lines.iter().map(|line| match (line.as_str(), format) {
+        (None, _) => Some(line.clone()),
+        (Some(row), "CSV") => {
+            let cells = columns
+                .iter()
+                .zip(cells(row).filter(|it| it.len() == columns.len())?);
+            let attributes = cells
+                .filter(|(_, it)| !it.is_empty())
+                .map(|(name, it)| (name, json!({ "S": it })));
+            Some(json!({ "Item": Value::from_iter(attributes) }))
+        }
+        (Some(text), "ION") if !text.starts_with("{\"") => {
+            match Format::Ion.read_record(text.as_bytes()).ok()? {
+                ExportRecord::Item(item) => Some(json!({ "Item": AnswerItem(item) })),
+                ExportRecord::Change(_) => None,
+            }
+        }
+        (Some(text), "DYNAMODB_JSON") => text.parse::<Value>().ok().filter(|it| it.has("Item")),
+        _ => None,
+    });
+    decoded.set("lines", items.collect::<Option<Value>>()?);
+    if format != "DYNAMODB_JSON" || lines.iter().all(|it| it.text("").is_ascii()) {
+        decoded.set(FORMAT, format);
+    }
+    Some(decoded)
+}
+
+/// A step with the text that its marks stand for.
+pub fn encoded(step: &Value) -> Value {
+    let mut encoded = step.clone();
+    if !step.has(FORMAT) && !step.has(OPEN_END) {
+        return encoded;
+    }
+    let names = step.list("lines").iter().flat_map(|it| it.fields("Item"));
+    let mut columns = Vec::from_iter(names.map(|(name, _)| name.as_str()));
+    columns.sort_by_cached_key(|name| (step.list(COLUMNS).iter().position(|it| it == name), *name));
+    columns.dedup();
+    let lines = step
+        .list("lines")
+        .iter()
+        .map(|line| match (line.get("Item"), step.text(FORMAT)) {
+            (None, _) | (_, "") => line.clone(),
+            (Some(item), "CSV") => csv_row(
+                columns
+                    .iter()
+                    .map(|name| item.get(name).map_or("", |it| it.text("S"))),
+            ),
+            (Some(item), "ION") => ion_line(item),
+            _ => ascii_line(line),
+        });
+    let header = (step.text(FORMAT) == "CSV").then(|| csv_row(columns.iter().copied()));
+    let lines = Vec::from_iter(header.into_iter().chain(lines));
+    if step.has(OPEN_END) {
+        encoded.unset("lines");
+        encoded.set("text", Vec::from_iter(lines.iter().map(as_text)).join("\n"));
+    } else {
+        encoded.set("lines", lines);
+    }
+    encoded
+}
+
+fn csv_row<'c>(cells: impl Iterator<Item = &'c str>) -> Value {
+    let quoted = cells.map(|it| match it.contains([',', '"', '\r', '\n']) {
+        true => format!("\"{}\"", it.replace('"', "\"\"")),
+        false => it.to_owned(),
+    });
+    Vec::from_iter(quoted).join(",").into()
+}
+
+fn ion_line(item: &Value) -> Value {
+    let (AnswerItem(item), mut line) = (
+        AnswerItem::deserialize(item).unwrap_or_default(),
+        Vec::new(),
+    );
+    Format::Ion.write_record(&ExportRecord::Item(item), &mut line);
+    String::from_utf8_lossy(line.trim_ascii_end()).into()
+}
+
+fn ascii_line(line: &Value) -> Value {
+    let mut text = String::new();
+    for unit in line.to_string().encode_utf16() {
+        match u8::try_from(unit).ok().filter(u8::is_ascii) {
+            Some(byte) => text.push(byte.into()),
+            None => text += &format!("\\u{unit:04x}"),
+        }
+    }
+    text.into()
+}
