@@ -1,127 +1,314 @@
-//! Converts a shrunk item program into a test case that asserts the model's response.
+//! Converts an item program into a case that asserts the model's response where the service has differed from it.
 //!
-//! This is done only for differences in the returned items or in the outcome of a condition, which clauses determine. For
-//! other differences the model may be the one that is wrong, so [`case_file`] only records the response.
+//! Clauses determine the returned items and the outcome of a condition. In any other difference, the model may be the one that is wrong.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use lookback_cases::case::load;
-use lookback_cases::run::{Options, Verdict, run_case};
-use lookback_cases::target::Target;
+use lookback_cases::case::found::{FOUND, Found};
+use lookback_cases::case::{Case, load};
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
 use lookback_cases::target::model::Model;
 use lookback_cases::tier::Tier;
+use lookback_reproduce::json::Json as _;
+use lookback_reproduce::{Failure, case_text, on_model};
+use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Value, json};
 
 use crate::campaign::Pair;
-use crate::case_file;
-use crate::difference::{Cause, Kind};
-use crate::execute::{READ_BACK_PREFIX, read_backs};
+use crate::case_file::{call_step, requirement_id, with_case_prefix};
+use crate::difference::{Cause, Kind, body};
+use crate::execute::{READ_BACK_PREFIX, is_write, read_backs};
 use crate::shrink::Shrunk;
 use crate::side::{Outcome, Side};
 
 const CONDITION_FAILED: &str = "ConditionalCheckFailedException";
+/// How long an eventually consistent read may lag, in seconds.
+const LAG_S: u32 = 5;
+
+impl Cause {
+    /// Whether a clause says which of the two responses is right.
+    pub(crate) fn is_documented(&self) -> bool {
+        let is_of_condition = [&self.expected, &self.found]
+            .iter()
+            .any(|it| it.starts_with(CONDITION_FAILED));
+        self.tier() == Tier::Data
+            || (is_of_condition && matches!(self.kind, Kind::Accepted | Kind::Refused))
+    }
+}
+
+impl Pair {
+    /// Runs a case on the target.
+    pub(crate) async fn run_case(&self, case: &Case) -> Option<CaseResult> {
+        static NUMBER: AtomicUsize = AtomicUsize::new(0);
+        let (target, options) = (
+            (self.target)(),
+            Options {
+                prefix: format!("{}-c", self.prefix),
+                ..Options::new()
+            },
+        );
+        Box::pin(judge_case(
+            &*target,
+            case,
+            NUMBER.fetch_add(1, Ordering::Relaxed),
+            &options,
+        ))
+        .await
+        .ok()
+    }
+}
 
 /// The text of a case that passes on the model and fails on the target. `None` if no clause supports the assertion, or
 /// if running the case does not give those two results.
 pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Option<String> {
-    // `cause` describes the difference. Its kind is `Accepted` or `Refused` if only one service rejected the request, `at` is
-    // its path in the response, and `Tier::Data` is the severity of wrong or lost items.
-    let cause = &shrunk.difference.cause;
-    let differs_in_condition_check = matches!(cause.kind, Kind::Accepted | Kind::Refused)
-        && [&cause.expected, &cause.found]
-            .iter()
-            .any(|it| it.starts_with(CONDITION_FAILED));
-    if cause.tier() != Tier::Data && !differs_in_condition_check {
-        return None;
-    }
-    let mut shrunk = shrunk.clone();
-    let steps = &mut shrunk.program.steps;
-    let reads = if cause.at.starts_with(READ_BACK_PREFIX) {
-        read_backs(steps.last()?)
-    } else {
-        Vec::new()
-    };
-    let asserted_step_count = reads.len().max(1);
-    steps.extend(reads);
-    let new_model = || -> Arc<dyn Target> { Arc::new(Model::new(Default::default())) };
-    let mut model_side = Side::new(new_model(), "model");
-    model_side.prepare(&shrunk.program).await;
-    let mut outcomes = Vec::new();
-    for step in &shrunk.program.steps {
-        outcomes.push(model_side.call(step).await);
-    }
-    let mut case: Value =
-        serde_json::from_str(&case_file::text(&shrunk, "The service", command)).ok()?;
-    let members = case.as_object_mut()?;
-    // `unspecified` marks a case that asserts nothing.
-    members.remove("unspecified");
-    members.insert("title".to_owned(), json!(cause.to_string()));
-    for (step, outcome) in members
-        .get_mut("steps")?
-        .as_array_mut()?
-        .iter_mut()
-        .rev()
-        .zip(outcomes.iter().rev())
-        .take(asserted_step_count)
-    {
-        let step = step.as_object_mut()?;
-        let expectation = expectation(cause, outcome, step.contains_key("pages"))?;
-        // An eventually consistent read may lag.
-        let may_lag = step
-            .get("call")
-            .is_some_and(|it| it == "GetItem" || it == "Query" || it == "Scan")
-            && step.get("in")?.get("ConsistentRead") != Some(&json!(true));
-        step.remove("observe");
-        step.insert(
-            if may_lag { "until" } else { "expect" }.to_owned(),
-            expectation,
-        );
-        step.extend(may_lag.then(|| ("within_s".to_owned(), json!(5))));
-    }
-    let text = serde_json::to_string_pretty(&case).ok()? + "\n";
-    let case = load::parse("traces/found", "found.json", &text).ok()?;
-    for (target, verdict) in [
-        (new_model(), Verdict::Pass),
-        ((pair.target)(), Verdict::Fail),
-    ] {
-        run_case(&*target, &case, 0, &Options::new())
-            .await
-            .ok()
-            .filter(|run| run.verdict == verdict)?;
-    }
-    Some(text)
+    shrunk.difference.cause.is_documented().then_some(())?;
+    Some(case_text(
+        &failing_case(pair, shrunk, command, true).await?.0.source,
+    ))
 }
 
-/// The `expect` object of a case step that asserts the model's `outcome`.
-fn expectation(cause: &Cause, outcome: &Outcome, is_paged: bool) -> Option<Value> {
-    let body = match outcome {
-        _ if outcome.error() == Some(CONDITION_FAILED) => {
-            return Some(json!({ "error": CONDITION_FAILED }));
-        }
-        Outcome::Answer(answer) if answer.is_ok() => answer.json.as_ref()?,
-        Outcome::Pages(body) => body,
-        _ => return None,
-    };
-    if cause.kind != Kind::Body {
-        return Some(json!({ "status": 200 }));
-    }
-    if let Some(items) = body.get("Items").and_then(Value::as_array) {
-        let items: Value = items.iter().map(|item| json!({ "$item": item })).collect();
-        // The order is asserted only for a Query that was read in a single call.
-        let items = if cause.operation == "Query" && !is_paged {
-            items
-        } else {
-            json!({ "$unordered": items })
+/// Such a case for any difference, with its failure. Unless it `may_wait`, it has no gaps, which would move the clock of other programs.
+pub(crate) async fn failing_case(
+    pair: &Pair,
+    shrunk: &Shrunk,
+    command: &str,
+    may_wait: bool,
+) -> Option<(Case, Failure)> {
+    let (difference, cause) = (&shrunk.difference, &shrunk.difference.cause);
+    let (mut steps, checks) = steps(shrunk, may_wait).await?;
+    let first_check = steps.len();
+    steps.extend(checks);
+    let file = json!({
+        "title": format!("{} differs from the reference model", cause.operation),
+        "clauses": Vec::from_iter(cause.is_documented().then(|| requirement_id(&cause.operation))),
+        "why": format!("Found by `{command}`: expected {}, got {}", difference.expected, difference.found),
+        FOUND: Found { causes: vec![cause.to_string()], tier: cause.tier(), shrunk: false, pytest_crc: None },
+        "steps": with_case_prefix(&steps.into()),
+    });
+    let case = load::parse("traces/found", "found.json", &file.to_string()).ok()?;
+    on_model(&case)
+        .await
+        .filter(|it| it.verdict == Verdict::Pass)?;
+    let run = pair.run_case(&case).await?;
+    let failure = Failure::all_of(&run.failure?)
+        .into_iter()
+        .find(|it| it.0.step.index >= Some(first_check))?;
+    Some((case, failure))
+}
+
+/// The steps before the difference, and those that check it.
+async fn steps(shrunk: &Shrunk, may_wait: bool) -> Option<(Vec<Value>, Vec<Value>)> {
+    let (program, cause) = (&shrunk.program, &shrunk.difference.cause);
+    let mut model = Side::new(Arc::new(Model::new(Default::default())), "model");
+    let creations = program.tables.iter().map(|it| ProgramStep {
+        gap_s: 0,
+        operation: "CreateTable".to_owned(),
+        body: Body::Json(it.clone()),
+        reading: Reading::Whole,
+    });
+    let mut calls = Vec::from_iter(
+        creations
+            .zip(model.prepare(program).await)
+            .take(shrunk.difference.step + 1),
+    );
+    let reads = program
+        .steps
+        .last()
+        .filter(|_| cause.at.starts_with(READ_BACK_PREFIX))
+        .map(read_backs)
+        .unwrap_or_default();
+    for step in program.steps.iter().chain(&reads) {
+        let step = ProgramStep {
+            gap_s: if may_wait { step.gap_s } else { 0 },
+            ..step.clone()
         };
-        return Some(json!({ "body": if is_paged { items } else { json!({ "Items": items }) } }));
+        let outcome = model.call(&step).await;
+        calls.push((step, outcome));
     }
-    let member = if cause.at.starts_with("/Attributes") {
-        "Attributes"
-    } else {
-        "Item"
-    };
-    Some(match body.get(member) {
-        Some(item) => json!({ "body": { member: { "$item": item } } }),
-        None => json!({ "absent": [format!("/{member}")] }),
-    })
+    let first_check = calls.len().checked_sub(reads.len().max(1))?;
+    let (mut setup, mut checks) = (Vec::new(), Vec::new());
+    for (position, (step, outcome)) in calls.iter().enumerate() {
+        setup.extend((step.gap_s > 0).then(|| json!({ "wait_s": step.gap_s })));
+        if position < first_check {
+            setup.extend(unchecked(step, outcome));
+        } else {
+            let response = serde_json::from_str(&model.unnamed(&body(outcome).to_string())).ok()?;
+            checks.extend(checked(shrunk, step, outcome.error(), &response)?);
+        }
+    }
+    Some((setup, checks))
+}
+
+/// A step before the difference. Of the calls that have no effect on the model, only writes of items are suspects.
+fn unchecked(step: &ProgramStep, outcome: &Outcome) -> Vec<Value> {
+    let mut call = call_step(step);
+    if !is_write(&step.operation)
+        || call.has("raw")
+        || !(outcome.is_ok() || step.operation.contains("Item"))
+    {
+        return Vec::new();
+    } else if outcome.is_ok() {
+        call.unset("observe");
+    }
+    let table = call.at("/in/TableName").clone();
+    if step.operation == "CreateTable" {
+        call.set("bind", json!({ format!("{}.arn", table.text("").trim_matches(['$', '{', '}'])): "/TableDescription/TableArn" }));
+    }
+    let is_busy = json!({ "GlobalSecondaryIndexes": { "$contains": [{ "IndexStatus": { "$not": "ACTIVE" } }] } });
+    let indexes = json!({ "call": "DescribeTable", "in": { "TableName": table }, "until": { "body": { "Table": { "$not": is_busy } } }, "within_s": 1800 });
+    let polls = [
+        matches!(&*step.operation, "CreateTable" | "UpdateTable")
+            .then(|| json!({ "table": table, "becomes": "ACTIVE", "within_s": 1800 })),
+        call.has("/in/GlobalSecondaryIndexUpdates")
+            .then_some(indexes),
+    ];
+    [call]
+        .into_iter()
+        .chain(polls.into_iter().flatten())
+        .collect()
+}
+
+/// The steps that assert the model's `error` or `response`.
+fn checked(
+    shrunk: &Shrunk,
+    step: &ProgramStep,
+    error: Option<&str>,
+    response: &Value,
+) -> Option<Vec<Value>> {
+    let (cause, mut check) = (&shrunk.difference.cause, call_step(step));
+    check.unset("observe");
+    let path = Vec::from_iter(cause.at.split('/').skip(1));
+    let is_of_list = matches!(path.first(), Some(&("Items" | "(order of the index)")));
+    if check.has("pages") && cause.kind == Kind::Body {
+        // A case cannot join segments, and only the items of pages.
+        check.unset("/in/TotalSegments");
+        if !(is_of_list && check.has("/in/Limit")) {
+            check.unset("/in/Limit");
+            check = json!({ "call": step.operation, "in": check.at("in") });
+        }
+    }
+    let mut expectation = json!({});
+    error
+        .into_iter()
+        .for_each(|it| expectation.set("error", it));
+    match cause.kind {
+        Kind::Message => {
+            let message = response
+                .get("message")
+                .or(response.get("Message"))?
+                .as_str()?;
+            expectation.set("message", regex::escape(message.split("${").next()?));
+        }
+        Kind::Body if is_of_list => {
+            let items = items_pattern(shrunk, &check, response);
+            expectation.set(
+                "body",
+                if check.has("pages") {
+                    items
+                } else {
+                    json!({ "Items": items })
+                },
+            );
+        }
+        Kind::Body if let Some(field) = path.first().filter(|it| !response.has(it)) => {
+            expectation.set("absent", json!([format!("/{field}")]))
+        }
+        Kind::Body => expectation.set("body", pattern(response, &path, cause)),
+        _ => {}
+    }
+    let may_lag = cause.tier() == Tier::Data && !make_consistent(shrunk, &mut check);
+    if may_lag && check.has("call") {
+        check.set("until", expectation);
+        check.set("within_s", LAG_S);
+        return Some(vec![check]);
+    }
+    check.set("expect", expectation);
+    Some(
+        may_lag
+            .then(|| json!({ "wait_s": LAG_S }))
+            .into_iter()
+            .chain([check])
+            .collect(),
+    )
+}
+
+/// Makes a read strongly consistent. Returns whether one response is then certain to be complete and current.
+fn make_consistent(shrunk: &Shrunk, check: &mut Value) -> bool {
+    let is_read = ["GetItem", "Query", "Scan"]
+        .iter()
+        .any(|it| check.at("call") == it || check.at("pages") == it);
+    let mut local = shrunk
+        .program
+        .tables
+        .iter()
+        .flat_map(|it| it.list("LocalSecondaryIndexes"));
+    let is_global = check.has("/in/IndexName")
+        && !local.any(|it| it.at("IndexName") == check.at("/in/IndexName"));
+    if let Some(input) = check.get_mut("in").filter(|_| is_read && !is_global) {
+        input.set("ConsistentRead", true);
+    }
+    !is_global && check.at("call") != "BatchGetItem"
+}
+
+fn whole_items(items: &Value) -> Value {
+    items
+        .list("")
+        .iter()
+        .map(|it| json!({ "$item": it }))
+        .collect()
+}
+
+/// Only a Query has an order, and in an index only that of its sort keys.
+fn items_pattern(shrunk: &Shrunk, check: &Value, response: &Value) -> Value {
+    let (cause, items) = (&shrunk.difference.cause, response.at("Items"));
+    let sort_key = crate::normalise::index_sort_key(
+        &shrunk.program,
+        check.at("in"),
+        check.text("/in/IndexName"),
+    );
+    match sort_key.filter(|_| !cause.at.starts_with("/Items")) {
+        Some(name) => items
+            .list("")
+            .iter()
+            .map(|it| json!({ &name: it.get(&name) }))
+            .collect(),
+        None if cause.operation == "Query" && !check.has("/in/IndexName") => whole_items(items),
+        None => json!({ "$unordered": whole_items(items) }),
+    }
+}
+
+/// The pattern for the part of a response at the path of a cause, in which `*` is any element.
+fn pattern(value: &Value, path: &[&str], cause: &Cause) -> Value {
+    match (value, path) {
+        (Value::Null, _) => json!({ "$not": { "$any": true } }),
+        (_, [field @ ("Item" | "Attributes" | "LastEvaluatedKey"), ..]) if value.has(field) => {
+            json!({ *field: { "$item": value.at(field) } })
+        }
+        (_, ["Responses", ..]) => {
+            let responses: Value = match value.at("Responses") {
+                Value::Array(list) => list
+                    .iter()
+                    .map(|it| pattern(it, &["Item"], cause))
+                    .collect(),
+                tables => tables
+                    .fields("")
+                    .map(|(table, it)| (table, json!({ "$unordered": whole_items(it) })))
+                    .collect(),
+            };
+            json!({ "Responses": responses })
+        }
+        (Value::Array(list), ["*", rest @ ..]) => {
+            json!({ "$unordered": Value::from_iter(list.iter().map(|it| pattern(it, rest, cause))) })
+        }
+        (Value::Object(fields), ["*", rest @ ..]) => fields
+            .iter()
+            .map(|(name, it)| (name, pattern(it, rest, cause)))
+            .collect(),
+        (Value::Object(_), [field, rest @ ..]) if *field != ".." => {
+            json!({ *field: pattern(value.at(field), rest, cause) })
+        }
+        (_, []) if cause.found == "nothing" => json!({ "$any": true }),
+        _ => value.clone(),
+    }
 }

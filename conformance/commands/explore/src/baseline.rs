@@ -200,7 +200,7 @@ impl<'a> Builds<'a> {
                 let program = program(plan.programs, plan.seed, number).current();
                 let on_change = self.change.run_items(&program).await?;
                 let run = Run::Items(Box::new(on_change.clone()));
-                self.compare(vec![(Sample::Items { program, number }, run)], None)
+                self.compare(vec![(Sample::Items { program }, run)], None)
                     .await?;
                 Ok::<_, CommandError>((number, on_change))
             })

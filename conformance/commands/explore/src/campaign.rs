@@ -215,9 +215,13 @@ pub async fn explore_shard(
         result.add(pair, number, program_result);
         if let Some(drafts) = &control.drafts {
             let new = result.unjudged().map(|(_, it)| it);
-            for it in new.filter(|it| it.examples.first().is_some_and(|it| it.program == number)) {
+            let new = Vec::from_iter(
+                new.filter(|it| it.examples.first().is_some_and(|it| it.program == number)),
+            );
+            for it in new {
                 let program = program(plan.programs, plan.seed, number).current();
-                drafts.add_items(&crate::shrink::Shrunk::up_to(it.first.clone(), program, 0));
+                let whole = crate::shrink::Shrunk::up_to(it.first.clone(), program, 0);
+                drafts.add_items(pair, &whole).await;
             }
         }
         control.steps.store(result.steps, Ordering::Relaxed);

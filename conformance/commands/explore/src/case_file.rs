@@ -58,7 +58,7 @@ fn insert(case: &mut Value, name: &str, value: Value) {
     }
 }
 
-fn call_step(step: &ProgramStep) -> Value {
+pub(crate) fn call_step(step: &ProgramStep) -> Value {
     match &step.body {
         Body::Raw(text) => {
             json!({ "call": step.operation, "raw": { "body": text }, "observe": true })
@@ -107,7 +107,7 @@ fn table_spec(table: &Value) -> Value {
 }
 
 /// Adds the case's prefix to table names, as required for tables that a step creates.
-fn with_case_prefix(table: &Value) -> Value {
+pub(crate) fn with_case_prefix(table: &Value) -> Value {
     let text = table
         .to_string()
         .replace("${t}", "${case}-t")
@@ -116,10 +116,10 @@ fn with_case_prefix(table: &Value) -> Value {
 }
 
 /// The id of the clause that covers an operation in general.
-fn requirement_id(operation: &str) -> &'static str {
+pub(crate) fn requirement_id(operation: &str) -> &'static str {
     match operation {
         "PutItem" => "ITEM-003",
-        "GetItem" => "ITEM-011",
+        "GetItem" => "ITEM-024",
         "UpdateItem" => "ITEM-015",
         "DeleteItem" => "ITEM-012",
         "BatchWriteItem" => "ITEM-016",

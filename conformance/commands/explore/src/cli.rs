@@ -4,6 +4,7 @@
 pub mod args;
 mod baseline;
 mod monitor;
+mod saved;
 mod services;
 
 use std::path::{Path, PathBuf};
@@ -13,9 +14,9 @@ use std::time::{Duration, Instant};
 
 use futures::future::OptionFuture;
 use lookback_cases::aws::names::now_ms;
-use lookback_cases::case::{Case, Step};
+use lookback_cases::case::Case;
 use lookback_cases::corpus::Source;
-use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, Signals, counted, listen, print};
+use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, Signals, listen, print};
 use lookback_gate::causes;
 use lookback_gate::causes::Gate;
 use lookback_service::aws::Location;
@@ -30,7 +31,7 @@ use crate::known::{KnownCauses, Matchers};
 use crate::message::EquivalentMessages;
 use crate::recovery::{Explorer, Settings, Summary, load_regressions};
 use crate::report::{Report, RunInfo};
-use crate::save::{Drafts, Event, Saver};
+use crate::save::{Drafts, Saver};
 use crate::sdk::SdkCheck;
 use crate::{corpus, table};
 use args::{ExploreArgs, Focus};
@@ -219,10 +220,7 @@ impl Session<'_> {
         let (pair, plan) = self.plan_item_programs(target, reference, matchers, seed)?;
         let (mut settings, mut options) =
             (self.recovery_settings(seed, target)?, args.save_options());
-        let folder = args
-            .regressions
-            .clone()
-            .filter(|_| options.findings_max > 0);
+        let folder = args.regressions.clone();
         let drafts =
             folder.map(|it| Drafts::new(it, args.target.as_deref(), args.repeat_command(seed)));
         options.drafts = drafts.map(Arc::new);
@@ -253,6 +251,10 @@ impl Session<'_> {
         let total = args.shard.share(settings.steps);
         monitor.run_recovery(&explorer, total, recovery_phase).await;
         sdk.report(&mut summary, &settings.gate);
+        // Expectations have to list every cause, whether or not a later run has this folder.
+        if let (Some(drafts), None) = (&options.drafts, &args.expectations) {
+            drafts.merge_findings(&mut summary);
+        }
 
         let started = Instant::now();
         let item_results = if focus != Focus::Recovery && should_continue(&summary) {
@@ -277,35 +279,27 @@ impl Session<'_> {
         let mut run = Exploration::new(Report::new(run_info, item_results), summary);
         let owned = target.owned.as_ref();
         let status = self.report(&mut run, owned.and_then(|it| it.location.as_ref()))?;
+        let saver = Saver::new(&options, &self.corpus_source, &run);
         if !run.items.interrupted {
-            let saver = Saver::new(&options, &self.corpus_source, &run);
-            let saving = saver.save(&explorer, &pair, &plan, &control.ended, |event| {
-                print_save_event(args, event)
+            let saving = saver.save(&explorer, &pair, &plan, &control.ended, |it| {
+                saved::print_event(args, it)
             });
-            monitor
-                .run("findings shrunk", &saver.done, saver.total(), saving)
-                .await?;
+            let progress = || {
+                format!(
+                    "{}/{} findings shrunk, {}",
+                    saver.done.load(Ordering::Relaxed),
+                    saver.total(),
+                    saver.progress.text()
+                )
+            };
+            monitor.watch(progress, saving).await?;
             if saver.total() > 0 && settings.ends_at.is_some_and(|it| Instant::now() >= it) {
                 print(
                     "\nthe time ran out while shrinking; more --minutes may give shorter cases\n",
                 );
             }
-            if let more @ 1.. = saver.unselected_count() {
-                let (causes, all) = (counted(more, "further cause"), more as u64 + saver.total());
-                print(&format!(
-                    "\nnot shrunk: {causes}; --shrink {all} shrinks each\n"
-                ));
-            }
         }
-        if let (Some(count @ 1..), Some(folder)) =
-            (options.drafts.map(|it| it.count()), &args.regressions)
-        {
-            let cases = counted(count, "case");
-            print(&format!(
-                "\nsaved as found, without shrinking: {cases} in {}\n",
-                folder.display()
-            ));
-        }
+        saved::print_rest(args, &saver);
         let first = target
             .setup
             .started
@@ -433,45 +427,4 @@ fn print_agreements(corpus_source: &Source, report_files: &[PathBuf]) -> Result<
         .collect::<Result<_, _>>()?;
     print(&corpus::describe_agreements(corpus_source, reports)?);
     Ok(())
-}
-
-/// The number of steps of a saved case, and a short line for each. Of a long case, the middle is left out.
-fn outline(path: &Path) -> (usize, String) {
-    const LINES_MAX: usize = 24;
-    const LINE_CHARS_MAX: usize = 160;
-    let text = std::fs::read_to_string(path).unwrap_or_default();
-    let case = lookback_cases::case::load::parse("", "", &text);
-    let steps = case.iter().flat_map(|case| &case.steps).enumerate();
-    let mut lines = Vec::from_iter(steps.map(|(index, step)| {
-        let line = match step {
-            Step::Call(call) => format!("{} {}", call.call, call.input),
-            step => step.label(),
-        };
-        format!(
-            "  {index:>3}  {}\n",
-            lookback_client::shortened(&line, LINE_CHARS_MAX)
-        )
-    }));
-    let count = lines.len();
-    if let Some(more @ 2..) = lines.len().checked_sub(LINES_MAX) {
-        let middle = LINES_MAX / 2..LINES_MAX / 2 + more;
-        lines.splice(middle, [format!("       ({more} more)\n")]);
-    }
-    (count, lines.concat())
-}
-
-/// Prints what became of a finding, with the command that runs its saved case.
-fn print_save_event(args: &ExploreArgs, event: Event<'_>) {
-    match event {
-        Event::Saved { cause, path, .. } => {
-            let ((count, outline), command) = (outline(path), args.check_command(path));
-            let count = counted(count, "step");
-            print(&format!(
-                "\nshrunk to {count}: {cause}\n{outline}  {command}\n"
-            ));
-        }
-        Event::NotReproduced { cause, program, .. } => print(&format!(
-            "\nprogram {program} does not show this again: {cause}\n"
-        )),
-    }
 }

@@ -278,7 +278,7 @@ impl ProgramResult {
     }
 }
 
-fn is_write(operation: &str) -> bool {
+pub(crate) fn is_write(operation: &str) -> bool {
     let reads = [
         "GetItem",
         "Query",

@@ -88,7 +88,7 @@ fn sort_page(program: &Program, step: &ProgramStep, json: &mut Value) {
     }
 }
 
-fn index_sort_key(program: &Program, request: &Value, index: &str) -> Option<String> {
+pub(crate) fn index_sort_key(program: &Program, request: &Value, index: &str) -> Option<String> {
     let name = request.get("TableName")?;
     let table = program
         .tables

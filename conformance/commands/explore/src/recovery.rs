@@ -9,7 +9,6 @@
 mod campaign;
 mod execute;
 mod paths;
-mod polish;
 mod regressions;
 mod schedule;
 mod shrink;

@@ -1,26 +1,33 @@
-//! Shrinks the programs that showed new differences, and saves each as a test case.
+//! Shrinks the programs that showed new differences, and saves each as a case and a pytest file.
+//!
+//! A regression fails on the service and passes on the model. Whatever else is saved goes into a subfolder that no run replays.
 
 mod drafts;
+mod entry;
+mod selection;
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use futures::StreamExt as _;
-use lookback_cases::corpus::Source;
-use lookback_command::CommandError;
+use lookback_cases::corpus::{Corpus, Source};
+use lookback_command::{CommandError, counted};
+use lookback_reproduce::files::{UNCONFIRMED, write_new};
+use lookback_reproduce::{NotReproduced, Reproduction, reproduce};
 
-use crate::assertion::asserting_case;
+use crate::assertion::failing_case;
 use crate::campaign::{Pair, Plan};
 use crate::case_file;
 use crate::difference::Cause;
 use crate::exploration::Exploration;
-use crate::recovery::{Explorer, Finding};
+use crate::recovery::Explorer;
 use crate::report::CauseReport;
-use crate::shrink::{Shrunk, shrink_until};
+use crate::shrink::{Shrunk, shrink, shrink_until};
 #[doc(hidden)]
 pub use drafts::Drafts;
+pub(crate) use entry::Entry;
+use selection::Open;
 
 const DEFAULT_TARGET: &str = "explored";
 
@@ -46,6 +53,10 @@ pub struct Options {
 }
 
 impl Options {
+    pub(crate) fn name_of(&self, program: &Shrunk) -> String {
+        case_file::name(self.target.as_deref().unwrap_or(DEFAULT_TARGET), program)
+    }
+
     /// The folder for the cases, if `source` is the corpus.
     #[doc(hidden)]
     pub fn folder_in(&self, source: &Source) -> PathBuf {
@@ -68,8 +79,23 @@ pub enum Event<'a> {
         cause: &'a str,
         /// The file of the case.
         path: &'a Path,
-        /// The number of steps of the shrunk program.
+        /// The number of steps of the case, apart from waits.
         steps: usize,
+        /// What it has shrunk to, and the file of its test.
+        #[doc(hidden)]
+        test: Option<(&'a Reproduction, &'a Path)>,
+        /// Whether later runs replay it.
+        is_regression: bool,
+    },
+    /// It has shrunk to the calls of the case in this file, which now stands for it too.
+    #[non_exhaustive]
+    Merged { cause: &'a str, path: &'a Path },
+    /// Its case is saved as it was found.
+    #[non_exhaustive]
+    NotShrunk {
+        cause: &'a str,
+        path: &'a Path,
+        why: &'a str,
     },
     /// Its item program did not show the difference again, so nothing was saved.
     #[non_exhaustive]
@@ -80,71 +106,98 @@ pub enum Event<'a> {
     },
 }
 
+/// How far the latest shrinking has come.
+#[derive(Default)]
+pub(crate) struct Progress([AtomicU64; 2]);
+
+impl Progress {
+    pub fn note(&self, tries: u32, steps: usize) {
+        self.0[0].store(tries.into(), Ordering::Relaxed);
+        self.0[1].store(steps as u64, Ordering::Relaxed);
+    }
+
+    pub fn text(&self) -> String {
+        let [tries, steps] = self.0.each_ref().map(|it| it.load(Ordering::Relaxed));
+        format!("{} left at try {tries}", counted(steps, "step"))
+    }
+}
+
+/// A corpus without its cases.
+pub(crate) fn clauses(source: &Source) -> Result<Corpus, CommandError> {
+    Ok(Corpus::load_selected(source, &|_| false)?)
+}
+
 /// Shrinks and saves the selected findings of a run.
 #[non_exhaustive]
 pub struct Saver<'a> {
     options: &'a Options,
     run: &'a Exploration,
-    folder: PathBuf,
-    /// The findings of backup and restore programs.
-    recovery: Vec<&'a Finding>,
-    /// The unclassified differences that item programs found.
-    items: Vec<&'a CauseReport>,
+    source: Source,
+    drafts: Arc<Drafts>,
+    selected: Vec<Open<'a>>,
+    others: Vec<Open<'a>>,
     /// How many findings have been saved so far.
     pub done: AtomicU64,
+    pub(crate) progress: Progress,
+}
+
+/// Where the findings are shrunk, and until when.
+#[derive(Clone, Copy)]
+struct Bench<'b> {
+    explorer: &'b Explorer,
+    pair: &'b Pair,
+    plan: &'b Plan,
+    stops: &'b (dyn Fn() -> bool + Sync),
+}
+
+enum Shrinking<'a> {
+    Done(Box<Entry>, Box<Reproduction>),
+    /// With whether its whole case still fails.
+    Failed(Box<Entry>, NotReproduced, bool),
+    /// No case can assert this difference, such as one of the service of `--against`.
+    Observed(&'a CauseReport, Option<Box<Shrunk>>),
 }
 
 impl<'a> Saver<'a> {
     /// Selects the findings of `run` to save. `source` is the corpus, which determines the default folder.
     pub fn new(options: &'a Options, source: &Source, run: &'a Exploration) -> Self {
-        let folder = options.folder_in(source);
-        // One defect often shows as missing, extra and changed items at once, and in each format, so start with one finding
-        // for each path. Other findings are told apart by the part of `cause` before the colon.
-        let mut recovery_kinds = BTreeSet::new();
-        let new_findings = run
-            .recovery
-            .findings
-            .iter()
-            .filter(|it| it.is_new && it.program.is_some());
-        let (mut recovery, same_kind_findings): (Vec<_>, Vec<_>) = new_findings
-            .partition(|it| recovery_kinds.insert(it.path.ok_or(it.cause.split(':').next())));
-        recovery.extend(
-            same_kind_findings
-                .into_iter()
-                .filter(|_| options.repeats_kinds),
-        );
-        recovery.truncate(options.findings_max);
-        let items_max = if options.keeps_going {
-            options.findings_max - recovery.len()
-        } else {
-            1
-        };
+        let drafts = options.drafts.clone().unwrap_or_else(|| {
+            Arc::new(Drafts::new(options.folder_in(source), None, String::new()))
+        });
+        let [selected, others] = selection::select(options, &drafts, run);
         Self {
             options,
             run,
-            folder,
-            recovery,
-            items: run.items.unjudged().take(items_max).collect(),
+            source: source.clone(),
+            drafts,
+            selected,
+            others,
             done: AtomicU64::new(0),
+            progress: Progress::default(),
         }
     }
 
     /// The number of selected findings.
     pub fn total(&self) -> u64 {
-        (self.recovery.len() + self.items.len()) as u64
+        self.selected.len() as u64
     }
 
     /// The number of new causes that a larger `findings_max` would select too.
     #[doc(hidden)]
     pub fn unselected_count(&self) -> usize {
-        let findings = self.run.recovery.findings.iter();
-        let recovery = findings.filter(|it| it.is_new && it.program.is_some());
-        let items = self
-            .run
-            .items
-            .unjudged()
-            .filter(|_| self.options.keeps_going);
-        (recovery.count() + items.count()).saturating_sub(self.total() as usize)
+        self.others.len()
+    }
+
+    /// The number of those that have no case.
+    pub(crate) fn unsaved_count(&self) -> usize {
+        self.others
+            .iter()
+            .filter(|it| self.drafts.name_of(&it.cause()).is_none())
+            .count()
+    }
+
+    pub(crate) fn unshrunk_count(&self) -> usize {
+        self.drafts.count()
     }
 
     /// Shrinks and saves each finding, and reports it to `observe`. `pair` and `plan` rerun item programs; once `stop` is
@@ -160,131 +213,236 @@ impl<'a> Saver<'a> {
         stop: &AtomicBool,
         observe: impl Fn(Event<'_>),
     ) -> Result<(), CommandError> {
-        let (command, tries_max) = (&self.run.items.command, self.options.tries_max);
-        let shrinks = self.recovery.iter().map(|finding| async move {
-            (finding, explorer.shrink(finding, tries_max, command).await)
-        });
-        let mut shrinks =
-            futures::stream::iter(shrinks).buffer_unordered(explorer.concurrent_shrinks());
-        while let Some((finding, shrunk)) = shrinks.next().await {
-            // A finding without a program cannot be saved as a case.
-            let Some(shrunk) = shrunk else { continue };
-            self.write(
-                &finding.cause,
-                &finding.file_name(),
-                &shrunk.case_file,
-                shrunk.program.steps().len(),
-                &observe,
-            )?;
-        }
-        // `first().0` is the number of the first program that showed the difference.
-        for cause_report in self
-            .items
+        let bench = Bench {
+            explorer,
+            pair,
+            plan,
+            stops: &|| stop.load(Ordering::Relaxed) || explorer.is_late(),
+        };
+        // The other regressions get their tests too, unless tries cost money.
+        let lacks_test = |it: &&Open<'_>| {
+            let is_written = self
+                .drafts
+                .entries()
+                .get(&it.cause())
+                .is_some_and(|it| it.found.pytest_crc.is_some());
+            self.options.drafts.is_some()
+                && self.options.tries_max > 0
+                && it.is_documented()
+                && !is_written
+        };
+        let all = self
+            .selected
             .iter()
-            .take_while(|_| !stop.load(Ordering::Relaxed))
+            .map(|it| (*it, true))
+            .chain(self.others.iter().filter(lacks_test).map(|it| (*it, false)));
+        let all = Vec::from_iter(all);
+        if all.is_empty() {
+            return Ok(());
+        }
+        let corpus = clauses(&self.source)?;
+        // Item programs share one process, and so its clock. More shrinkers than cores would only use up each other's time.
+        let width = explorer
+            .concurrent_shrinks()
+            .min(std::thread::available_parallelism().map_or(1, usize::from) + 1);
+        for alike in all
+            .chunk_by(|one, next| matches!((one.0, next.0), (Open::Recovery(_), Open::Recovery(_))))
         {
-            let Some(shrunk) = shrink_until(
-                pair,
-                plan,
-                cause_report.first().0,
-                &cause_report.cause,
-                tries_max,
-                || stop.load(Ordering::Relaxed) || explorer.is_late(),
-            )
-            .await
-            else {
-                observe(Event::NotReproduced {
-                    cause: &cause_report.cause,
-                    program: cause_report.first().0,
-                });
-                continue;
-            };
-            let target = &self.run.items.target;
-            let (name, text, note) = item_case(pair, &shrunk, self.options, target, command).await;
-            self.write(
-                &format!("{}{note}", cause_report.cause),
-                &name,
-                &text,
-                shrunk.program.steps.len(),
-                &observe,
-            )?;
+            let shrinks = Vec::from_iter(alike.iter().map(|&(open, is_selected)| async move {
+                (!stop.load(Ordering::Relaxed) && (is_selected || !explorer.is_late()))
+                    .then_some(())?;
+                Some((
+                    open,
+                    is_selected,
+                    Box::pin(self.shrink(
+                        bench,
+                        open,
+                        if is_selected {
+                            self.options.tries_max
+                        } else {
+                            0
+                        },
+                    ))
+                    .await?,
+                ))
+            }));
+            let mut shrinks = futures::stream::iter(shrinks).buffered(width);
+            while let Some(shrunk) = shrinks.next().await {
+                let Some((open, is_selected, shrinking)) = shrunk else {
+                    continue;
+                };
+                self.done.fetch_add(is_selected.into(), Ordering::Relaxed);
+                self.write(open, shrinking, &corpus, &|event| {
+                    if is_selected || !matches!(event, Event::Saved { .. }) {
+                        observe(event);
+                    }
+                })?;
+            }
         }
         Ok(())
+    }
+
+    async fn shrink(
+        &self,
+        bench: Bench<'_>,
+        open: Open<'a>,
+        tries_max: u32,
+    ) -> Option<Shrinking<'a>> {
+        let (
+            Bench {
+                explorer,
+                pair,
+                plan,
+                stops,
+            },
+            command,
+        ) = (bench, &self.run.items.command);
+        let saved = self.drafts.entries().get(&open.cause()).cloned();
+        let entry = match (open, saved) {
+            // The run may have found a shorter program since its draft.
+            (Open::Recovery(finding), saved)
+                if !saved.as_ref().is_some_and(|it| it.is_replayed) =>
+            {
+                Entry {
+                    path: saved.and_then(|it| it.path),
+                    ..Entry::of_finding(finding, command)?
+                }
+            }
+            (Open::Items(report), None) => {
+                let (number, cause) = (report.first().0, &report.cause);
+                let Some(whole) = shrink(pair, plan, number, cause, 0).await else {
+                    return Some(Shrinking::Observed(report, None));
+                };
+                let Some(failing) = failing_case(pair, &whole, command, true).await else {
+                    return Some(Shrinking::Observed(
+                        report,
+                        shrink_until(pair, plan, number, cause, tries_max, stops)
+                            .await
+                            .map(Box::new),
+                    ));
+                };
+                Entry::new(self.options.name_of(&whole), failing)?
+            }
+            (_, saved) => saved?,
+        };
+        let service = |case| async move {
+            match open {
+                Open::Recovery(_) => explorer.run_case(case).await,
+                Open::Items(_) => pair.run_case(&case).await,
+            }
+        };
+        let note = |tries, steps| self.progress.note(tries, steps);
+        Some(
+            match reproduce(
+                &entry.case,
+                &entry.failure,
+                explorer.limits(tries_max, stops, &note),
+                service,
+            )
+            .await
+            {
+                Ok(shrunk) => Shrinking::Done(entry.into(), shrunk.into()),
+                Err(why) => {
+                    let fails = entry.is_replayed
+                        || stops()
+                        || service(entry.case.clone())
+                            .await
+                            .is_none_or(|it| it.failure.is_some());
+                    Shrinking::Failed(entry.into(), why, fails)
+                }
+            },
+        )
     }
 
     fn write(
         &self,
-        cause: &str,
-        name: &str,
-        text: &str,
-        steps: usize,
-        observe: impl Fn(Event<'_>),
+        open: Open<'_>,
+        shrinking: Shrinking<'_>,
+        corpus: &Corpus,
+        observe: &dyn Fn(Event<'_>),
     ) -> Result<(), CommandError> {
-        let path = match self.options.drafts.as_ref().and_then(|it| it.take(name)) {
-            Some(draft) => lookback_command::write(&draft, text).map(|()| draft)?,
-            None => write_case(&self.folder, name, text)?,
+        let (cause, command) = (&open.cause(), &self.run.items.command);
+        let is_regression = open.is_documented()
+            && matches!(
+                shrinking,
+                Shrinking::Done(..) | Shrinking::Failed(_, _, true)
+            );
+        let mut folder = self.options.folder_in(&self.source);
+        folder.extend((!is_regression).then_some(UNCONFIRMED));
+        self.drafts.entries().remove(cause);
+        let entry = match shrinking {
+            Shrinking::Done(mut entry, shrunk) => {
+                // A case without the field `found` is the user's own.
+                let same = self
+                    .drafts
+                    .entries()
+                    .values()
+                    .find(|it| {
+                        is_regression
+                            && it.case.found().is_some()
+                            && it.found.shrunk
+                            && it.has_calls_of(&shrunk)
+                    })
+                    .cloned();
+                if let Some(mut same) = same {
+                    same.found.causes.append(&mut entry.found.causes);
+                    let path = &same.write_case(&folder)?;
+                    entry.remove_files()?;
+                    observe(Event::Merged { cause, path });
+                    Some(same)
+                } else {
+                    let [path, test] = &entry.write(&shrunk, &folder, corpus, command)?;
+                    observe(Event::Saved {
+                        cause,
+                        path,
+                        steps: shrunk.call_count(),
+                        test: Some((&shrunk, test)),
+                        is_regression,
+                    });
+                    Some(*entry)
+                }
+            }
+            Shrinking::Failed(mut entry, why, _) => {
+                if !is_regression {
+                    entry.remove_files()?;
+                }
+                let path = entry
+                    .path
+                    .clone()
+                    .filter(|_| entry.is_replayed)
+                    .map_or_else(|| entry.write_case(&folder), Ok)?;
+                observe(Event::NotShrunk {
+                    cause,
+                    path: &path,
+                    why: &why.to_string(),
+                });
+                Some(*entry)
+            }
+            Shrinking::Observed(_, Some(shrunk)) => {
+                let text = case_file::text(&shrunk, &self.run.items.target, command);
+                let path =
+                    &write_new(&folder.join(self.options.name_of(&shrunk) + ".json"), &text)?;
+                observe(Event::Saved {
+                    cause,
+                    path,
+                    steps: shrunk.program.steps.len(),
+                    test: None,
+                    is_regression,
+                });
+                None
+            }
+            Shrinking::Observed(report, None) => {
+                observe(Event::NotReproduced {
+                    cause: &report.cause,
+                    program: report.first().0,
+                });
+                None
+            }
         };
-        self.done.fetch_add(1, Ordering::Relaxed);
-        observe(Event::Saved {
-            cause,
-            path: &path,
-            steps,
-        });
+        entry
+            .filter(|_| is_regression)
+            .into_iter()
+            .for_each(|it| self.drafts.note(it));
         Ok(())
-    }
-}
-
-/// The name and the text of the case for a shrunk item program, and a note if it asserts nothing.
-pub(crate) async fn item_case(
-    pair: &Pair,
-    shrunk: &Shrunk,
-    options: &Options,
-    target: &str,
-    command: &str,
-) -> (String, String, &'static str) {
-    let name = case_file::name(options.target.as_deref().unwrap_or(DEFAULT_TARGET), shrunk);
-    match asserting_case(pair, shrunk, command).await {
-        Some(text) => (name, text, ""),
-        None => (
-            name,
-            case_file::text(shrunk, target, command),
-            " (no clause is known to decide this: the case only observes)",
-        ),
-    }
-}
-
-pub(crate) fn write_case(folder: &Path, name: &str, text: &str) -> Result<PathBuf, CommandError> {
-    let path = path_for_case(folder, name, text);
-    lookback_command::write(&path, text).map(|()| path)
-}
-
-/// The first path for `name` that is free or already holds `text`. A saved case is never overwritten, even if it is unreadable
-/// or passes now: it is a regression test.
-fn path_for_case(folder: &Path, name: &str, text: &str) -> PathBuf {
-    let mut path = folder.join(format!("{name}.json"));
-    for number in 2.. {
-        if !path.exists() || lookback_command::read(&path).is_ok_and(|saved| saved == text) {
-            break;
-        }
-        path = folder.join(format!("{name}-{number}.json"));
-    }
-    path
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_unreadable_case_is_not_overwritten() {
-        let folder = std::env::temp_dir().join(format!("lookback-cases-{}", std::process::id()));
-        lookback_command::write(&folder.join("a-2.json"), "saved").unwrap();
-        std::fs::write(folder.join("a.json"), b"caf\xe9").unwrap();
-        assert_eq!(
-            path_for_case(&folder, "a", "saved"),
-            folder.join("a-2.json")
-        );
-        assert_eq!(path_for_case(&folder, "a", "new"), folder.join("a-3.json"));
-        std::fs::remove_dir_all(&folder).unwrap();
     }
 }

@@ -1,4 +1,6 @@
 //! Shrinks a program to the smallest one to which two services still respond differently.
+//!
+//! The command needs this only where no case can assert the difference. All others are shrunk by `lookback_reproduce`.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -59,23 +61,11 @@ pub(crate) async fn shrink_until(
         let table_name_tag = format!("s{}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
         let result = pair.run(&candidate, &table_name_tag).await;
         let mut differences = result.differences.into_iter();
-        Some((differences.find(|it| it.cause == *cause)?, ()))
+        differences.find(|it| it.cause == *cause)
     };
-    let shrunk = shrink_by(plan, program_number, tries_max, stops, reproduce).await;
-    shrunk.map(|(shrunk, ())| shrunk)
-}
-
-/// The smallest program for which `reproduce` returns a difference, with what else it has returned.
-pub(crate) async fn shrink_by<T, F: Future<Output = Option<(Difference, T)>>>(
-    plan: &Plan,
-    program_number: u64,
-    tries_max: u32,
-    stops: impl Fn() -> bool,
-    reproduce: impl Fn(Program) -> F,
-) -> Option<(Shrunk, T)> {
     let mut tree = program(plan.programs, plan.seed, program_number);
     let mut best = tree.current();
-    let (mut difference, mut more) = reproduce(best.clone()).await?;
+    let mut difference = reproduce(best.clone()).await?;
     let mut tries = 0;
     let mut has_candidate = tree.simplify();
     while has_candidate && tries < tries_max && !stops() {
@@ -85,11 +75,11 @@ pub(crate) async fn shrink_by<T, F: Future<Output = Option<(Difference, T)>>>(
         tries += 1;
         has_candidate = match reproduce(candidate.clone()).await {
             Some(found) => {
-                (best, (difference, more)) = (candidate, found);
+                (best, difference) = (candidate, found);
                 tree.simplify()
             }
             None => tree.complicate(),
         };
     }
-    Some((Shrunk::up_to(difference, best, tries), more))
+    Some(Shrunk::up_to(difference, best, tries))
 }

@@ -28,7 +28,7 @@ pub enum Pass {
 }
 
 /// Those that make a try cheaper come first.
-pub const PASSES: [Pass; 23] = [
+pub const PASSES: [Pass; 24] = [
     Pass::Chunks(calls::without_overlap),
     Pass::Each(calls::sliced),
     Pass::Chunks(requests::decoded_sources),
@@ -40,6 +40,7 @@ pub const PASSES: [Pass; 23] = [
     Pass::Chunks(waits::polling_for_lag),
     Pass::Each(waits::shortest),
     Pass::Chunks(requests::without_indexes),
+    Pass::Chunks(requests::without_statements),
     Pass::Chunks(requests::single_writes),
     Pass::Chunks(requests::without_options),
     Pass::Chunks(attributes::without_attributes),
@@ -68,7 +69,11 @@ impl Pass {
 pub fn applied(sequence: &Sequence, edits: &[Edit]) -> Option<Sequence> {
     let mut edited = sequence.clone();
     edits.iter().rev().for_each(|edit| edit(&mut edited));
-    tidied(edited, &sequence.tables())
+    // What an import of nothing does is another question, and one with weaker evidence.
+    let lacks_source = |it: &Sequence| {
+        it.calls("ImportTable") && !it.steps.iter().any(|it| it.has("put") || it.has("export"))
+    };
+    tidied(edited, &sequence.tables()).filter(|it| !lacks_source(it) || lacks_source(sequence))
 }
 
 /// Small parts of a sequence that most bugs need no more than: what its check depends on, at first for one wrong key alone.
@@ -76,6 +81,7 @@ pub fn guesses(sequence: &Sequence, failure: &Failure) -> Vec<Sequence> {
     let sliced = applied(sequence, &calls::sliced(sequence));
     let of_key = sliced.as_ref().and_then(|it| {
         let decoded = applied(it, &requests::decoded_sources(it))?;
+        let decoded = applied(&decoded, &requests::without_statements(&decoded))?;
         let key = failure
             .key()
             .or_else(|| it.check().pointer("/in/Key").cloned())?;

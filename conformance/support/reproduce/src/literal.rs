@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 
 use crate::json::{Json, any_string, as_text, map_strings};
 use crate::sequence::{AT_S, CONCURRENCY, GROUP, ORIGIN, Sequence, WINNER};
+use crate::source;
 use crate::step::{self, OWN};
 
 /// How long a new table may reject backups (PITR-CFG-020), and with which errors.
@@ -186,6 +187,17 @@ impl Speller<'_> {
                 .all(|it| !step.has(it))
         {
             step::retry(&mut step, &NOT_READY.1, NOT_READY.0);
+        }
+        // The lines of an object can be removed one by one.
+        if let Some(text) = step
+            .at("text")
+            .as_str()
+            .filter(|it| !it.is_empty() && !it.ends_with('\n'))
+        {
+            let lines = json!(source::rows(text, !text.starts_with(['{', '$'])));
+            step.set("lines", lines);
+            step.set(source::OPEN_END, true);
+            step.unset("text");
         }
         match step.text("call") {
             "$write" => self.add_writes(&step)?,

@@ -15,8 +15,6 @@ pub const INSTANT_S: f64 = 5.0;
 pub const BAND_S: f64 = 61.0;
 /// The longest lag of the latest restorable time.
 pub const LAG_S: f64 = 660.0;
-/// Expired items are deleted within a few days (TTL-006).
-const EXPIRY_S: f64 = 7.0 * 86_400.0;
 
 /// Whether a restore or an export names the time that it reads.
 pub fn names_time(step: &Value) -> bool {
@@ -38,9 +36,8 @@ fn margins(sequence: &Sequence, step: &Value) -> Option<[f64; 2]> {
     match step::operation(step) {
         "CreateBackup" => Some([BAND_S; 2]),
         "DeleteTable" if sequence.calls("ListBackups") => Some([BAND_S, 0.0]),
-        "RestoreTableToPointInTime" | "ExportTableToPointInTime" if !names_time(step) => {
-            Some([LAG_S, BAND_S])
-        }
+        "ExportTableToPointInTime" if !names_time(step) => Some([BAND_S; 2]),
+        "RestoreTableToPointInTime" if !names_time(step) => Some([LAG_S, BAND_S]),
         _ if notes_time && sequence.calls("ExportTableToPointInTime") => Some([BAND_S; 2]),
         _ => notes_time.then_some([INSTANT_S; 2]),
     }
@@ -73,6 +70,7 @@ pub fn are_kept(sequence: &Sequence) -> bool {
         .steps
         .iter()
         .any(|it| step::writes_items(it) || it.has("put"));
+    // For days after its time, an item may or may not be there (TTL-006).
     let has_expiry = has_items && sequence.calls("UpdateTimeToLive");
     // An instant that is computed from another one is at no step, so nothing near it may move.
     let has_offset = sequence
@@ -110,7 +108,7 @@ pub fn are_kept(sequence: &Sequence) -> bool {
                             if has_expiry
                                 && (is_write || step::operation(change) == "UpdateTimeToLive") =>
                         {
-                            EXPIRY_S
+                            f64::INFINITY
                         }
                         (true, true) => before_s,
                         (true, false) => after_s,

@@ -13,6 +13,7 @@ use lookback_cases::target::model::Model;
 use lookback_cases::target::{Identities, RawAnswer, Request, Target, reference};
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_reference::{Choices, Settings};
+use lookback_traffic::story::without_statements;
 use serde_json::{Value, json};
 
 use crate::json::{Json, each_string};
@@ -66,7 +67,17 @@ impl Wrapper for Listener {
                     ..RawAnswer::default()
                 });
             }
-            let answer = self.model.call(request).await?;
+            // The model has no PartiQL, but generated statements have an equivalent.
+            let statements = request
+                .operation
+                .contains("Execute")
+                .then(|| without_statements(&parsed(&request.body)))
+                .flatten();
+            let transaction = statements.map(|it| Request::of("TransactWriteItems", &it));
+            let answer = self
+                .model
+                .call(transaction.as_ref().unwrap_or(request))
+                .await?;
             if request.operation == "DescribeImport"
                 && parsed(&answer.body).text("/ImportTableDescription/ImportStatus") == "FAILED"
             {

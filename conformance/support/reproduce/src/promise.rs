@@ -1,7 +1,7 @@
 //! Names a shrunk failure, and the clause that it breaks. What has survived shrinking is what the bug is about.
 
 use lookback_cases::blame::strength::clause_of_files;
-use lookback_cases::finding::{Got, Mismatch, RecoveryPath, Tier};
+use lookback_cases::finding::{Got, Insight, Mismatch, RecoveryPath, Tier};
 use lookback_cases::words;
 use serde_json::Value;
 
@@ -121,7 +121,39 @@ impl Reproduction {
             (_, Some("/Count")) => "returns a wrong count".to_owned(),
             _ => "returns wrong items".to_owned(),
         };
-        if self.has_wrong_live_items() {
+        if let Some(Insight::Failure { code, .. } | Insight::FailedImport { code, .. }) =
+            &finding.insight
+        {
+            let job = if check.has("export") || check.has("/in/ExportArn") {
+                "export"
+            } else {
+                "import"
+            };
+            return format!(
+                "an {job} ends as FAILED{}{code}",
+                if code.is_empty() { "" } else { " with " }
+            );
+        } else if finding.insight == Some(Insight::NoDataFile) {
+            return format!(
+                "an {}export is COMPLETED without a data file",
+                if check.has("changes") {
+                    "incremental "
+                } else {
+                    ""
+                }
+            );
+        } else if step::operation(check) == "ListBackups"
+            && matches!(&finding.got, Got::Value(it) if it.json == "[]")
+        {
+            return format!(
+                "ListBackups lists no {}backup",
+                if check.text("/in/BackupType") == "SYSTEM" {
+                    "SYSTEM "
+                } else {
+                    ""
+                }
+            );
+        } else if self.has_wrong_live_items() {
             let read = if check.has("items") {
                 "Scan"
             } else {

@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 use lookback_cases::case::Case;
 use lookback_cases::finding::{Got, Insight, StepKind};
 use lookback_cases::run::CaseResult;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::edit::{self, Edit, Pass};
+use crate::json::Json;
 use crate::oracle::{self, Rejections};
 use crate::reproduction::Reproduction;
 use crate::sequence::Sequence;
@@ -63,6 +64,7 @@ impl std::fmt::Display for NotReproduced {
 }
 
 /// A sequence that passes on the model and fails on the service.
+#[derive(Clone)]
 struct Failing {
     sequence: Sequence,
     failure: Failure,
@@ -82,6 +84,8 @@ struct Shrinker<'a, S> {
     /// The variants of the model that pass the first candidate, and so have to pass all.
     variants: Vec<u64>,
     is_flaky: bool,
+    /// Whether candidates run in their [`hasty`] form.
+    is_hasty: bool,
 }
 
 /// Shrinks a case to the calls that one of its failures needs. `service` runs a case, and returns `None` if it cannot.
@@ -103,19 +107,34 @@ pub async fn reproduce<F: Future<Output = Option<CaseResult>>>(
         tried: BTreeSet::new(),
         variants: Vec::new(),
         is_flaky: false,
+        is_hasty: true,
     };
     let mut best = shrinker.first(case, failure).await?;
     (shrinker.tries, shrinker.started) = (AtomicU32::new(0), Instant::now());
-    while !shrinker.has_ended() {
-        let before = best.sequence.clone();
-        for pass in edit::PASSES {
-            shrinker.apply(pass, &mut best).await;
-        }
-        if best.sequence == before {
-            break;
+    let first = best.clone();
+    let mut is_minimal = shrinker.shrink(&mut best).await;
+    shrinker.is_hasty = false;
+    // With its full time limits, what is saved has to fail again.
+    if limits.tries_max > 0
+        && !(limits.stops)()
+        && shrinker
+            .run(&best.sequence, &best.failure, true)
+            .await
+            .0
+            .is_none()
+    {
+        shrinker.is_flaky = true;
+        if hasty(&best.sequence, false).is_some()
+            && shrinker
+                .run(&best.sequence, &best.failure, true)
+                .await
+                .0
+                .is_none()
+        {
+            (best, shrinker.is_flaky, shrinker.tried) = (first, false, BTreeSet::new());
+            is_minimal = shrinker.shrink(&mut best).await;
         }
     }
-    let is_minimal = !shrinker.has_ended();
     let is_flaky = shrinker.is_flaky || best.sequence.is_concurrent();
     Ok(Reproduction {
         sequence: best.sequence,
@@ -133,6 +152,20 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
             || (self.limits.stops)()
     }
 
+    /// Returns whether no edit is left.
+    async fn shrink(&mut self, best: &mut Failing) -> bool {
+        while !self.has_ended() {
+            let before = best.sequence.clone();
+            for pass in edit::PASSES {
+                self.apply(pass, best).await;
+            }
+            if best.sequence == before {
+                return !self.has_ended();
+            }
+        }
+        false
+    }
+
     /// Runs a sequence on the service. Returns a failure of its check that is `like` the given one, and the other steps that fail.
     async fn run(
         &self,
@@ -140,6 +173,8 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
         like: &Failure,
         is_strict: bool,
     ) -> (Option<Failure>, BTreeSet<usize>) {
+        let hasty = hasty(sequence, self.limits.has_movable_clock).filter(|_| self.is_hasty);
+        let sequence = hasty.as_ref().unwrap_or(sequence);
         let (last, mut others) = (sequence.setup().len(), BTreeSet::new());
         let may_repeat = self.limits.tries_max > 0 && (self.is_flaky || sequence.is_concurrent());
         for _ in 0..if may_repeat { FLAKY_RUNS } else { 1 } {
@@ -193,7 +228,7 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
                 start::unchecked(it)
             }
         });
-        let idle = || serde_json::json!({ "wait_s": 0 });
+        let idle = || json!({ "wait_s": 0 });
         let mut sequence = whole.with_steps(
             steps
                 .map(|it| if it.is_null() { idle() } else { it })
@@ -246,7 +281,7 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
         for is_flaky in [false, true] {
             self.is_flaky = is_flaky;
             for ending in &endings {
-                let Some(sequence) = ending.of(&whole) else {
+                let Some(sequence) = ending.of(&whole, &failure.0) else {
                     continue;
                 };
                 let mut guesses = if is_flaky {
@@ -380,7 +415,11 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
         } else {
             REAL_CLOCK_WIDTH
         };
-        let mut edits = pass.edits(&best.sequence);
+        let mut edits = if self.has_ended() {
+            Vec::new()
+        } else {
+            pass.edits(&best.sequence)
+        };
         let mut size = if matches!(pass, Pass::Chunks(_)) {
             edits.len()
         } else {
@@ -431,6 +470,27 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
             size = size.min(edits.len()).div_ceil(2);
         }
     }
+}
+
+/// A sequence whose last read is hardly polled in real time, which each failing try would otherwise spend in full.
+fn hasty(sequence: &Sequence, has_movable_clock: bool) -> Option<Sequence> {
+    let mut check = sequence.check().clone();
+    let is_listing = step::operation(&check).starts_with("List");
+    ((check.has("until") || check.has("index")) && (step::reads_items(&check) || is_listing))
+        .then_some(())?;
+    let wait = json!({ "wait_s": check.at("within_s").as_f64().unwrap_or(30.0) });
+    check.set("within_s", if has_movable_clock { 0.1 } else { 1.0 });
+    Some(
+        sequence.with_steps(
+            sequence
+                .setup()
+                .iter()
+                .cloned()
+                .chain(has_movable_clock.then_some(wait))
+                .chain([check])
+                .collect(),
+        ),
+    )
 }
 
 /// A large case is costly, and is about to shrink anyway, so only the exact variant and one adversarial one run it.

@@ -3,6 +3,7 @@
 use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::wire::AnswerItem;
+pub use lookback_traffic::machine::FLUSH;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
@@ -14,8 +15,6 @@ pub const FORMAT: &str = "#format";
 const COLUMNS: &str = "#columns";
 /// On a `put` whose last line has no line feed.
 pub const OPEN_END: &str = "#open_end";
-/// The line that starts a new gzip member or Zstandard frame.
-pub const FLUSH: &str = "$flush";
 
 /// The lines of a text. A line break within the quotes of CSV ends none.
 pub fn rows(text: &str, is_csv: bool) -> Vec<&str> {
@@ -27,9 +26,10 @@ pub fn rows(text: &str, is_csv: bool) -> Vec<&str> {
     rows.collect()
 }
 
-fn cells(row: &str) -> Option<Vec<String>> {
+fn cells(row: &str, delimiter: u8) -> Option<Vec<String>> {
     let mut reader = csv::ReaderBuilder::new()
         .has_headers(false)
+        .delimiter(delimiter)
         .from_reader(row.as_bytes());
     Some(
         reader
@@ -42,16 +42,21 @@ fn cells(row: &str) -> Option<Vec<String>> {
     )
 }
 
-/// A `put` with items in place of its text, if all of that is in this format.
-pub fn decoded(step: &Value, format: &str) -> Option<Value> {
+/// A `put` with items in place of its text, if all of that is in the format that this request names.
+pub fn decoded(step: &Value, import: &Value) -> Option<Value> {
+    let (format, options) = (
+        import.text("InputFormat"),
+        import.at("/InputFormatOptions/Csv"),
+    );
+    let delimiter = options.text("Delimiter").bytes().next().unwrap_or(b',');
     let (mut lines, mut decoded) = (step.list("lines"), step.clone());
     lines.iter().find(|it| it.is_string())?;
-    let mut columns = Vec::new();
-    if format == "CSV" {
+    let mut columns = Vec::from_iter(options.list("HeaderList").iter().map(as_text));
+    if format == "CSV" && columns.is_empty() {
         let (header, rows) = lines
             .split_first()
             .filter(|(it, rows)| !rows.is_empty() && !it.text("").contains('{'))?;
-        (columns, lines) = (cells(header.as_str()?)?, rows);
+        (columns, lines) = (cells(header.as_str()?, delimiter)?, rows);
         decoded.set(COLUMNS, columns.clone());
     }
     let items = lines.iter().map(|line| match (line.as_str(), format) {
@@ -59,7 +64,7 @@ pub fn decoded(step: &Value, format: &str) -> Option<Value> {
         (Some(row), "CSV") => {
             let cells = columns
                 .iter()
-                .zip(cells(row).filter(|it| it.len() == columns.len())?);
+                .zip(cells(row, delimiter).filter(|it| it.len() == columns.len())?);
             let attributes = cells
                 .filter(|(_, it)| !it.is_empty())
                 .map(|(name, it)| (name, json!({ "S": it })));

@@ -252,9 +252,27 @@ pub fn unchecked(step: &Value) -> Value {
 }
 
 impl Ending {
-    pub fn of(&self, whole: &Sequence) -> Option<Sequence> {
+    pub fn of(&self, whole: &Sequence, finding: &Finding) -> Option<Sequence> {
         let mut steps = Vec::from_iter(whole.steps.iter().take(self.position).map(unchecked));
         let mut check = self.check.clone();
+        // An import that has failed is not worth polling.
+        if let Some(status) = check
+            .pointer("/until/body/ImportTableDescription/ImportStatus")
+            .filter(|it| {
+                *it == "COMPLETED" && finding.got.string().is_some_and(|it| it == "FAILED")
+            })
+        {
+            let with_status = |status: &Value| json!({ "body": { "ImportTableDescription": { "ImportStatus": status } } });
+            let (ended, completed) = (
+                with_status(&json!({ "$one_of": [status, "FAILED"] })),
+                with_status(status),
+            );
+            check.unset("always");
+            check.set("until", ended);
+            steps.push(check.clone());
+            step::remove_checks(&mut check);
+            check.set("expect", completed);
+        }
         let previous = whole.steps.get(self.position.saturating_sub(1));
         check.set(AT_S, previous.map(|it| it.at(AT_S).clone()));
         // The check itself may be the read that follows a race.

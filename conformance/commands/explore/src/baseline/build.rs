@@ -35,7 +35,6 @@ pub(super) enum Sample {
     },
     Items {
         program: program::Program,
-        number: u64,
     },
 }
 

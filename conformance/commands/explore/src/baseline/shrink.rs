@@ -1,36 +1,45 @@
-//! Shrinks what got worse to the smallest program that the baseline gets right and the change gets wrong.
+//! Shrinks what got worse to the smallest case that the baseline gets right and the change gets wrong.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Source;
+use lookback_cases::run::CaseResult;
+use lookback_cases::words;
 use lookback_command::CommandError;
 use lookback_gate::baseline::Standing;
-use lookback_traffic::program::Program;
+use lookback_reproduce::{Failure, Reproduction, reproduce};
 
 use super::Builds;
 use super::build::{Run, Sample};
 use super::findings::Loss;
 use super::suspect::Suspect;
+use crate::assertion::failing_case;
 use crate::campaign::Pair;
-use crate::recovery::{Finding, model_failure};
-use crate::save::{item_case, write_case};
-use crate::shrink::shrink_by;
+use crate::recovery::Finding;
+use crate::save::{Entry, Options, Progress, clauses};
+use crate::shrink::Shrunk;
 
 /// A case that shows a cause.
 pub struct Saved {
     pub title: String,
     pub path: PathBuf,
+    /// What it has shrunk to, and the file of its test.
+    pub test: Option<(Reproduction, PathBuf)>,
 }
 
 impl Builds<'_> {
-    /// Shrinks the programs of the most important causes that got worse, and saves them in `folder`. `command` repeats the run.
+    /// Shrinks the programs of the most important causes that got worse, and saves them. `command` repeats the run.
     ///
     /// # Errors
     /// A case cannot be written.
-    pub async fn save(
+    pub(crate) async fn save(
         &self,
-        folder: &Path,
-        options: &crate::save::Options,
+        source: &Source,
+        options: &Options,
         command: &str,
+        progress: &Progress,
     ) -> Result<Vec<Saved>, CommandError> {
         let mut worse = std::mem::take(&mut self.state().worse);
         worse.sort_by_key(|(it, _)| it.loss.tier);
@@ -38,109 +47,144 @@ impl Builds<'_> {
         let shrinks = (worse.iter_mut())
             .filter_map(|(suspect, needs_whole_run)| (!*needs_whole_run).then_some(suspect))
             .take(options.findings_max)
-            .map(|suspect| async {
-                let (name, text) = match suspect.sample {
-                    Sample::Items { number, .. } => {
-                        self.shrink_items(suspect, number, options, command).await
-                    }
-                    Sample::Case { .. } => {
-                        self.shrink_recovery(suspect, options.tries_max, command)
-                            .await
-                    }
-                }?;
-                let (title, tier) = (suspect.loss.title.clone(), suspect.loss.tier);
-                let entry = suspect.entry(Standing::Worse);
-                self.state()
-                    .entries
-                    .insert((Standing::Worse, tier, title.clone()), entry);
-                Some(write_case(folder, &name, &text).map(|path| Saved { title, path }))
-            });
+            .map(|suspect| self.save_one(suspect, source, options, command, progress));
         let saved = futures::future::join_all(shrinks).await;
         self.state().worse = worse;
-        saved.into_iter().flatten().collect()
+        saved.into_iter().filter_map(Result::transpose).collect()
     }
 
-    /// The loss of this cause that a sample shows, given its run on the change.
-    async fn loss_like(&self, like: &Loss, sample: &Sample, change: &Run) -> Option<Loss> {
-        change.has_defect(like.tier).then_some(())?;
-        let samples = std::slice::from_ref(sample);
-        let baseline = self.baseline.run(samples).await.ok()?.pop()?;
-        let mut losses = change.losses(&baseline, like.tier).into_iter();
-        losses.find(|it| it.standing == Standing::Worse && it.title == like.title)
-    }
-
-    /// The name and the text of the case file. The suspect gets the loss of that case.
-    async fn shrink_recovery(
+    /// The suspect gets the loss of its shrunk case.
+    async fn save_one(
         &self,
         suspect: &mut Suspect,
-        tries_max: u32,
+        source: &Source,
+        options: &Options,
         command: &str,
-    ) -> Option<(String, String)> {
-        let (explorer, like) = (&self.change.explorer, suspect.loss.clone());
-        let first = (suspect.sample.program_up_to(None)?, like.clone());
-        let like = &like;
-        let ((program, loss), _) = explorer
-            .shrink_by(first, tries_max, |execution| async move {
-                let (sample, run) = (Sample::of(&execution), Run::of_case(execution.run));
-                let loss = self.loss_like(like, &sample, &run).await?;
-                model_failure(&execution.case)
-                    .await
-                    .is_none()
-                    .then_some(())?;
-                Some((sample.program_up_to(loss.step)?, loss))
-            })
-            .await;
-        let sides = &loss.sides;
-        let why = format!(
-            "Found by `{command}`: expected {}, got {}",
-            sides.expected, sides.change
+        progress: &Progress,
+    ) -> Result<Option<Saved>, CommandError> {
+        let Some(mut entry) = self.entry_of(suspect, options, command).await else {
+            return Ok(None);
+        };
+        let (title, tier, folder) = (
+            suspect.loss.title.clone(),
+            suspect.loss.tier,
+            options.folder_in(source),
         );
-        let clause = loss.clause.as_deref().unwrap_or_default();
-        let text = program.script().case_file(&loss.title, clause, &why);
-        let is_worse = |case| async move {
-            let samples = [Sample::saved(case)];
-            let change = self.change.run(&samples).await.ok()?.pop()?;
-            self.loss_like(like, samples.first()?, &change).await
+        let (stops, note) = (
+            || self.is_late() || self.control.ended.load(Ordering::Relaxed),
+            |tries, steps| progress.note(tries, steps),
+        );
+        let limits = self
+            .change
+            .explorer
+            .limits(options.tries_max, &stops, &note);
+        let service = |case| async move { Some(self.run_on_both(case).await?.0) };
+        let Ok(shrunk) = Box::pin(reproduce(&entry.case, &entry.failure, limits, service)).await
+        else {
+            return Ok(Some(Saved {
+                title,
+                path: entry.write_case(&folder)?,
+                test: None,
+            }));
         };
-        let (text, loss) = explorer.polish((text, loss), tries_max, is_worse).await;
-        let name = Finding::new(loss.tier, loss.title.clone(), String::new()).file_name();
-        suspect.loss = loss;
-        Some((name, text))
+        let [path, test] = entry.write(&shrunk, &folder, &clauses(source)?, command)?;
+        let clause = entry.case.clauses.first().cloned();
+        if let Some((_, Some(loss))) = self.run_on_both(entry.case).await {
+            suspect.loss = Loss {
+                title: title.clone(),
+                tier,
+                clause,
+                ..loss
+            };
+            self.state().entries.insert(
+                (Standing::Worse, tier, title.clone()),
+                suspect.entry(Standing::Worse),
+            );
+        }
+        Ok(Some(Saved {
+            title,
+            path,
+            test: Some((shrunk, test)),
+        }))
     }
 
-    async fn shrink_items(
-        &self,
-        suspect: &mut Suspect,
-        number: u64,
-        options: &crate::save::Options,
-        command: &str,
-    ) -> Option<(String, String)> {
-        let like = &suspect.loss;
-        let reproduce = |program: Program| async move {
-            let result = self.change.run_items(&program).await.ok()?;
-            let (sample, run) = (
-                Sample::Items { program, number },
-                Run::Items(Box::new(result)),
+    /// The result of a case on the change, whose last step fails only if it is worse than on the baseline, and that loss.
+    async fn run_on_both(&self, case: Case) -> Option<(CaseResult, Option<Loss>)> {
+        let (last, samples) = (case.steps.len().checked_sub(1), [Sample::saved(case)]);
+        let (change, mut loss) = (self.change.run(&samples).await.ok()?.pop()?, None);
+        // An item program and its case may put one difference into different tiers.
+        let any_tier = lookback_cases::tier::Tier::Wording;
+        if change.has_defect(any_tier) {
+            let losses = change.losses(&self.baseline.run(&samples).await.ok()?.pop()?, any_tier);
+            loss = losses
+                .into_iter()
+                .find(|it| it.standing == Standing::Worse && it.step == last);
+        }
+        let Run::Case(mut change) = change else {
+            return None;
+        };
+        change
+            .run
+            .failure
+            .iter_mut()
+            .for_each(|it| it.0.retain(|it| loss.is_some() || it.step.index != last));
+        Some((change.run, loss))
+    }
+
+    async fn entry_of(&self, suspect: &Suspect, options: &Options, command: &str) -> Option<Entry> {
+        let loss = &suspect.loss;
+        if let Sample::Items { program, .. } = &suspect.sample {
+            let whole = Shrunk::up_to(loss.difference.clone()?, program.clone(), 0);
+            let lease = self.change.explorer.instances.lease().await;
+            let pair = Pair {
+                target: lease.factory(),
+                ..self.change.pair.clone()
+            };
+            return Entry::new(
+                options.name_of(&whole),
+                Box::pin(failing_case(&pair, &whole, command, true)).await?,
             );
-            let loss = self.loss_like(like, &sample, &run).await?;
-            Some((loss.difference.clone()?, loss))
+        }
+        let [known, failures] = suspect.first.runs.each_ref().map(|run| match run {
+            Run::Case(it) => it
+                .run
+                .failure
+                .as_ref()
+                .map(Failure::all_of)
+                .unwrap_or_default(),
+            Run::Items(_) => Vec::new(),
+        });
+        let is_known = |new: &Failure| {
+            known.iter().any(|it| {
+                (&it.0.step, &it.0.wanted, &it.0.got) == (&new.0.step, &new.0.wanted, &new.0.got)
+            })
         };
-        let stops = || {
-            self.is_late()
-                || self
-                    .control
-                    .ended
-                    .load(std::sync::atomic::Ordering::Relaxed)
-        };
-        let (shrunk, loss) =
-            shrink_by(self.plan, number, options.tries_max, stops, reproduce).await?;
-        let lease = self.change.explorer.instances.lease().await;
-        let pair = Pair {
-            target: lease.factory(),
-            ..self.change.pair.clone()
-        };
-        let (name, text, _) = item_case(&pair, &shrunk, options, "The change", command).await;
-        suspect.loss = loss;
-        Some((name, text))
+        let failure = failures.into_iter().min_by_key(|it| {
+            (
+                it.0.step.index != loss.step,
+                is_known(it),
+                words::cause(&it.0) != loss.title,
+            )
+        })?;
+        let mut finding = Finding::new(
+            loss.tier,
+            loss.title.clone(),
+            format!(
+                "expected {}, got {}",
+                loss.sides.expected, loss.sides.change
+            ),
+        );
+        let script = suspect.sample.script_up_to(None)?;
+        let own_clause = loss
+            .step
+            .and_then(|it| script.origins().get(it))
+            .map(|it| it.clause)
+            .filter(|it| !it.is_empty());
+        finding.clause = own_clause
+            .or(loss.clause.as_deref())
+            .unwrap_or_default()
+            .to_owned();
+        (finding.whole_script, finding.failure) = (Some(script.into()), Some(failure.into()));
+        Entry::of_finding(&finding, command)
     }
 }

@@ -29,7 +29,7 @@ pub(super) struct Suspect {
     pub loss: Loss,
     /// The position of its sample in [`State::sent`].
     number: usize,
-    first: Arc<Sent>,
+    pub first: Arc<Sent>,
     pub evidence: String,
 }
 

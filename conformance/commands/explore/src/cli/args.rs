@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::builder::Resettable;
-use clap::{ArgGroup, Args, ValueEnum};
+use clap::{Args, ValueEnum};
 use lookback_cases::run::{Shared, UnsupportedCapabilities};
 use lookback_cases::tier::Tier;
 use lookback_command::{CommandError, Shard, quote};
@@ -80,7 +80,6 @@ const KNOWN: &str = "Known differences";
 #[derive(Clone, Debug, Args)]
 #[group(skip)]
 #[command(
-    group(ArgGroup::new("goes_on").args(["keep_going", "minutes"]).multiple(true)),
     mut_arg("endpoint", |arg| arg.value_parser(url_or_model).help("The service to explore: a URL, or model [default: a reference server on a free loopback port]")),
     mut_group("baseline_build", |group| group.conflicts_with_all(["expectations", "aws", "choices", "report", "target", "sdk", "known", "agree"])),
     mut_arg("aws", |arg| arg.conflicts_with("choices")),
@@ -104,7 +103,7 @@ pub struct ExploreArgs {
     /// Which programs run [default: all; items with --against URL; recovery with --choices]
     #[arg(long, value_enum)]
     pub focus: Option<Focus>,
-    /// Replay the cases in this folder first, and save new findings there
+    /// Replay the cases in this folder first, and save each new finding there as a case and a pytest file
     #[arg(long, value_name = "DIR", conflicts_with = "traces")]
     pub regressions: Option<PathBuf>,
     /// What it is compared with: a URL, or model
@@ -182,13 +181,16 @@ pub struct ExploreArgs {
     /// How the explored model or reference server decides what the documentation leaves open
     #[arg(long, value_enum, help_heading = RECOVERY)]
     pub choices: Option<ChoiceMode>,
-    /// With --keep-going or --minutes: shrink the first N causes [default: 0; 3 with --minutes or a baseline; 8 with --regressions]
-    #[arg(long, value_name = "N", requires = "goes_on", help_heading = SHRINKING)]
+    /// Shrink at most N causes [default: 8 with --regressions; else 3 with --minutes or a baseline, 0 with --keep-going, or 1]
+    ///
+    /// Without this option, only one cause is shrunk for each kind of backup, restore or export. --regressions also saves the
+    /// regressions that are not shrunk, and a later run goes on with them.
+    #[arg(long, value_name = "N", help_heading = SHRINKING)]
     pub shrink: Option<usize>,
     /// Maximum number of attempts to shrink one program [default: 1500; 0 with --aws, because each is billed]
     #[arg(long, value_name = "N", default_value = "1500", hide_default_value = true, default_value_if("aws", "true", "0"), help_heading = SHRINKING)]
     pub shrink_tries: u32,
-    /// Where shrunk programs are written as cases [default: traces/ of the corpus]
+    /// Where shrunk programs are written, as cases and pytest files [default: traces/ of the corpus]
     #[arg(long, value_name = "DIR", help_heading = SHRINKING)]
     pub traces: Option<PathBuf>,
     /// Write the figures of this run into corpus/exploration/NAME.json
@@ -411,6 +413,11 @@ impl ExploreArgs {
                 ("case-file", Some(path_text(case))),
             ],
         )
+    }
+
+    /// The command that runs a written test on the explored service.
+    pub(super) fn pytest_command(&self, test: &Path) -> String {
+        lookback_reproduce::files::pytest_command(test, self.url(), self.at.s3_endpoint.as_deref())
     }
 
     fn command_line(&self, name: &str, options: &[(&str, Option<String>)]) -> String {

@@ -126,9 +126,11 @@ impl Session<'_> {
         }
         let (command, took_s) = (args.repeat_command(seed), started.elapsed().as_secs_f64());
         let options = args.save_options();
-        let folder = options.folder_in(&self.corpus_source);
-        let saving = builds.save(&folder, &options, &command);
-        let saved = monitor.watch(|| "shrinking".to_owned(), saving).await?;
+        let progress = crate::save::Progress::default();
+        let saving = builds.save(&self.corpus_source, &options, &command, &progress);
+        let saved = monitor
+            .watch(|| format!("shrinking, {}", progress.text()), saving)
+            .await?;
 
         // As without a baseline, item programs alone judge a service that has no recovery.
         let mut entries = builds
@@ -196,15 +198,20 @@ impl Session<'_> {
     /// Adds the saved case of an entry, and the command that runs it; without one, the `command` that repeats the run.
     fn with_command(&self, mut entry: Entry, saved: &[Saved], command: &str) -> Entry {
         let saved = saved.iter().find(|it| it.title == entry.title);
-        if let Some(Saved { path, .. }) = saved.filter(|_| entry.standing == Standing::Worse) {
-            let (count, outline) = super::outline(path);
-            let outline = Vec::from_iter(outline.lines().map(str::trim_start)).join("\n");
-            let text = format!(
-                "{}, saved as {}\n{outline}",
-                counted(count, "step"),
-                path.display()
-            );
-            entry = entry.with("shrunk to", text);
+        if let Some(Saved { path, test, .. }) = saved.filter(|_| entry.standing == Standing::Worse)
+        {
+            if let Some((shrunk, test)) = test {
+                let outline = shrunk.outline().replace("\n    ", "\n");
+                let text = format!(
+                    "{}, saved as {}\n{}",
+                    counted(shrunk.call_count(), "call"),
+                    path.display(),
+                    outline.trim()
+                );
+                entry = entry
+                    .with("shrunk to", text)
+                    .with("test", self.args.pytest_command(test));
+            }
             entry.repeat = Some(self.args.check_command(path));
         } else if entry.standing <= Standing::Undecided {
             entry.repeat = Some(command.to_owned());

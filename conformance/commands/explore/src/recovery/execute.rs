@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use lookback_cases::blame::strength::clause_of_files;
 use lookback_cases::case::{Case, load};
-use lookback_cases::finding::{Blamed, Kind, RecoveryPath};
-use lookback_cases::released::outline::{StepDifference, by_step};
+use lookback_cases::finding::{Blamed, Findings, Kind, RecoveryPath};
+use lookback_cases::released::outline::by_step;
 use lookback_cases::run::{
     CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_case, judge_many,
 };
@@ -14,6 +15,7 @@ use lookback_cases::target::model::Model;
 use lookback_cases::tier::Tier;
 use lookback_cases::words;
 use lookback_command::CommandError;
+use lookback_reproduce::Failure;
 use lookback_traffic::machine::Feature;
 use lookback_traffic::recovery::situation::Path;
 use lookback_traffic::recovery::{Program, Script};
@@ -181,14 +183,6 @@ pub(crate) fn case_of(script: &Script, position: usize) -> Result<Case, Abort> {
 
 pub(super) const LIVE_TABLE: &str = "live table";
 
-/// What stays the same of a difference when its data is spelled out.
-pub(super) type Likeness = (Blamed, Tier, Option<String>);
-
-pub(super) fn likeness(difference: &StepDifference) -> Likeness {
-    let cause = (difference.tier != Tier::Data).then(|| difference.cause.clone());
-    (difference.blamed, difference.tier, cause)
-}
-
 pub(super) fn path_of(path: RecoveryPath) -> Path {
     match path {
         RecoveryPath::Backup => Path::Backup,
@@ -216,6 +210,13 @@ pub(crate) async fn model_failure(case: &Case) -> Option<String> {
     }
 }
 
+/// In the order of their steps.
+fn in_order(findings: &Findings) -> Vec<Failure> {
+    let mut failures = Failure::all_of(findings);
+    failures.sort_by_key(|it| it.0.step.index);
+    failures
+}
+
 /// Why a case did not pass.
 pub(super) fn explanation(run: &CaseResult) -> String {
     run.failure
@@ -231,7 +232,10 @@ impl Execution {
     pub fn findings(&self, gate: &Gate) -> Vec<Finding> {
         let mut findings = Vec::new();
         let mut step_with_wrong_data = None;
-        for difference in self.run.failure.iter().flat_map(by_step) {
+        for failure in self.run.failure.iter().flat_map(in_order) {
+            let Some(difference) = by_step(&Findings(vec![failure.0.clone()])).pop() else {
+                continue;
+            };
             let has_own_cause = self.program.is_none()
                 && difference.is_about_items
                 && difference.blamed.path().is_some();
@@ -274,6 +278,7 @@ impl Execution {
                 }
                 Blamed::Unjudged => (difference.blamed.culprit(), origin.clause),
                 _ if is_live => (LIVE_TABLE, "ITEM-024"),
+                _ if is_live_read && own_subject == LIVE_TABLE => (LIVE_TABLE, "ITEM-024"),
                 _ => (own_subject, origin.clause),
             };
             let mut all = self.run.failure.iter().flat_map(|it| it.counted());
@@ -286,11 +291,11 @@ impl Execution {
                 .and_then(words::insight)
                 .map(|it| format!("{it}; "));
             findings.push(Finding {
-                likeness: Some(likeness(&difference)),
                 title: explained.map(words::cause),
                 program: self.program.as_ref().map(|it| it.ending_at(origin.step)),
                 whole_script: Some(self.script.clone()),
-                clause: clause.to_owned(),
+                clause: clause_of_files(&failure.0).unwrap_or(clause).to_owned(),
+                failure: Some(failure.into()),
                 step: difference.step,
                 is_of_live_table: is_live || is_live_read,
                 path: match difference.blamed {

@@ -9,6 +9,7 @@ use lookback_cases::run::Verdict;
 use lookback_cases::tier::Tier;
 use lookback_command::CommandError;
 use lookback_gate::folder::Contents;
+use lookback_reproduce::{Failure, files};
 use lookback_traffic::recovery::RECOVERY_CLAUSES;
 
 use super::execute::explanation;
@@ -25,7 +26,10 @@ pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, CommandError> {
             path.display()
         ))
     };
-    let contents = Contents::of_optional("--regressions", folder)?;
+    let mut contents = Contents::of_optional("--regressions", folder)?;
+    for paths in [&mut contents.other_files, &mut contents.set_aside] {
+        paths.retain(|it| !files::accompanies_cases(it));
+    }
     contents.print_left_out("--regressions", folder);
     let mut cases = Vec::new();
     for path in contents.json_files {
@@ -53,8 +57,21 @@ fn tier(case: &Case, failure: &Findings) -> Tier {
     }
 }
 
+/// The failure that a case was saved for. Before it is shrunk, it may have others too.
+fn failure_for(cause: &str, findings: &Findings) -> Option<Failure> {
+    let has_cause = |it: &Failure| {
+        by_step(&Findings(vec![it.0.clone()]))
+            .iter()
+            .any(|it| cause.ends_with(&it.cause))
+    };
+    Failure::all_of(findings)
+        .into_iter()
+        .rev()
+        .max_by_key(|it| (has_cause(it), it.0.step.index))
+}
+
 impl Explorer {
-    /// Runs saved cases. A failure is reported under the case's title, which describes the original finding.
+    /// Runs saved cases. A failure is reported under the cause that the case was saved for, or else under its title.
     pub async fn replay(&self, cases: &[Case], summary: &mut Summary) {
         let runs = match self
             .run_cases(cases, self.settings.wait_s_max, |_| {})
@@ -69,7 +86,20 @@ impl Explorer {
             let detail = format!("{}: {}", case.id, explanation(&run));
             match (&run.failure, run.verdict) {
                 (Some(failure), _) => {
-                    let finding = Finding::new(tier(case, failure), case.title.clone(), detail);
+                    let found = case
+                        .found()
+                        .and_then(|it| Some((it.tier, it.causes.into_iter().next()?)));
+                    let (tier, cause) =
+                        found.unwrap_or_else(|| (tier(case, failure), case.title.clone()));
+                    if let Some((drafts, own)) = self
+                        .settings
+                        .drafts
+                        .as_ref()
+                        .zip(failure_for(&cause, failure))
+                    {
+                        drafts.add_replayed(case, failure, own);
+                    }
+                    let finding = Finding::new(tier, cause, detail);
                     summary.add(
                         Finding {
                             clause: case.clause().to_owned(),

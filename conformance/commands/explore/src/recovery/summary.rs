@@ -11,7 +11,6 @@ use lookback_traffic::recovery::{Program, Script};
 use serde::{Deserialize, Serialize};
 
 use super::PathCounts;
-use super::execute::Likeness;
 use crate::expectations::Gate;
 use crate::report::truncate;
 
@@ -47,10 +46,10 @@ pub struct Finding {
     pub(super) is_of_live_table: bool,
     /// What a case that is made from its program must still show.
     #[serde(skip)]
-    pub(super) likeness: Option<Likeness>,
+    pub(crate) failure: Option<Arc<lookback_reproduce::Failure>>,
     /// The defect behind the wrong items, if it is known. `cause` keeps the words that expectations have recorded.
     #[serde(skip)]
-    pub(super) title: Option<String>,
+    pub(crate) title: Option<String>,
     /// The path that has returned wrong items, or none.
     #[serde(skip)]
     pub(crate) path: Option<Path>,
@@ -77,7 +76,10 @@ impl Finding {
     pub fn script(&self) -> Option<Script> {
         match &self.program {
             Some(program) => Some(program.script()),
-            None => Some(self.whole_script.as_ref()?.ending_at(self.step?)),
+            None => self.whole_script.as_deref().map(|it| {
+                self.step
+                    .map_or_else(|| it.clone(), |step| it.ending_at(step))
+            }),
         }
     }
 
@@ -93,7 +95,7 @@ impl Finding {
             whole_script: None,
             step: None,
             is_of_live_table: false,
-            likeness: None,
+            failure: None,
             title: None,
             path: None,
             has_wrong_items: false,

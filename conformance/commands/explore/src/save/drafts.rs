@@ -4,12 +4,19 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use lookback_cases::case::Case;
+use lookback_cases::case::found::Found;
+use lookback_cases::finding::Findings;
 use lookback_command::print_diagnostic;
+use lookback_reproduce::Failure;
 
-use crate::recovery::Finding;
+use super::Entry;
+use crate::assertion::failing_case;
+use crate::campaign::Pair;
+use crate::recovery::{Finding, Summary};
 use crate::shrink::Shrunk;
 
-/// The cases that this run has saved before they were shrunk.
+/// The cases in a folder that fail on the service, by their first causes. A cause that has one gets no second.
 #[derive(Debug)]
 pub struct Drafts {
     folder: PathBuf,
@@ -17,8 +24,7 @@ pub struct Drafts {
     target: String,
     /// The command that repeats the run.
     command: String,
-    /// Their files, by their names.
-    written: Mutex<BTreeMap<String, PathBuf>>,
+    entries: Mutex<BTreeMap<String, Entry>>,
 }
 
 impl Drafts {
@@ -27,51 +33,109 @@ impl Drafts {
             folder,
             target: target.unwrap_or(super::DEFAULT_TARGET).to_owned(),
             command,
-            written: Mutex::default(),
+            entries: Mutex::default(),
         }
     }
 
-    fn written(&self) -> MutexGuard<'_, BTreeMap<String, PathBuf>> {
-        self.written.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn entries(&self) -> MutexGuard<'_, BTreeMap<String, Entry>> {
+        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// How many cases are not shrunk to the end.
     pub fn count(&self) -> usize {
-        self.written().len()
+        self.entries()
+            .values()
+            .filter(|it| !it.found.shrunk)
+            .count()
     }
 
-    /// A cause that has a file already, also from an earlier run, gets no second one.
-    fn write(&self, name: String, text: impl FnOnce() -> String) {
-        let path = self.folder.join(format!("{name}.json"));
-        if path.exists() {
-            return;
-        }
-        match lookback_command::write(&path, &text()) {
-            Ok(()) => drop(self.written().insert(name, path)),
+    /// The first cause of the case that stands for this one.
+    pub(super) fn name_of(&self, cause: &str) -> Option<String> {
+        self.entries()
+            .iter()
+            .find(|(_, it)| it.found.causes.iter().any(|it| it == cause))
+            .map(|it| it.0.clone())
+    }
+
+    pub(super) fn note(&self, entry: Entry) {
+        self.entries()
+            .extend(entry.found.causes.first().cloned().map(|it| (it, entry)));
+    }
+
+    fn add(&self, entry: Option<Entry>) {
+        let Some(mut entry) = entry else { return };
+        match entry.write_case(&self.folder) {
+            Ok(_) => self.note(entry),
             Err(error) => print_diagnostic(&format!("warning: {error}")),
         }
     }
 
+    /// The case of a finding has just failed on the service and passed on the model.
     pub(crate) fn add_recovery(&self, finding: &Finding) {
-        if finding.whole_script.is_some() {
-            self.write(finding.file_name(), || {
-                finding.case_file(
-                    &finding.script().unwrap_or_default(),
-                    &finding.detail,
-                    &self.command,
-                )
-            });
+        if self.name_of(&finding.cause).is_none() {
+            self.add(Entry::of_finding(finding, &self.command));
         }
     }
 
-    pub(crate) fn add_items(&self, unshrunk: &Shrunk) {
-        let name = crate::case_file::name(&self.target, unshrunk);
-        self.write(name, || {
-            crate::case_file::text(unshrunk, &self.target, &self.command)
+    pub(crate) async fn add_items(&self, pair: &Pair, unshrunk: &Shrunk) {
+        let cause = &unshrunk.difference.cause;
+        if cause.is_documented() && self.name_of(&cause.to_string()).is_none() {
+            let failing = Box::pin(failing_case(pair, unshrunk, &self.command, false)).await;
+            self.add(
+                failing
+                    .and_then(|it| Entry::new(crate::case_file::name(&self.target, unshrunk), it)),
+            );
+        }
+    }
+
+    /// Takes note of a saved case that still fails. Only one that says so itself may be replaced.
+    pub(crate) fn add_replayed(&self, case: &Case, findings: &Findings, failure: Failure) {
+        let (path, tier) = (PathBuf::from(&case.id), findings.tier());
+        let found = case.found().unwrap_or_else(|| Found {
+            causes: vec![case.title.clone()],
+            tier,
+            shrunk: true,
+            pytest_crc: None,
+        });
+        let name = path
+            .file_stem()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned();
+        self.note(Entry {
+            name,
+            case: case.clone(),
+            failure,
+            found,
+            path: Some(path),
+            is_replayed: true,
         });
     }
 
-    /// The file that the shrunk case of this name replaces.
-    pub(super) fn take(&self, name: &str) -> Option<PathBuf> {
-        self.written().remove(name)
+    /// Counts each new finding under the one whose calls it is known to shrink to.
+    pub(crate) fn merge_findings(&self, summary: &mut Summary) {
+        let new = Vec::from_iter(
+            summary
+                .findings
+                .iter()
+                .filter(|it| it.is_new)
+                .map(|it| it.cause.clone()),
+        );
+        let other_name = |it: &Finding| {
+            self.name_of(&it.cause)
+                .filter(|name| it.is_new && *name != it.cause && new.contains(name))
+        };
+        for merged in Vec::from_iter(
+            summary
+                .findings
+                .extract_if(.., |it| other_name(it).is_some()),
+        ) {
+            let name = other_name(&merged);
+            summary
+                .findings
+                .iter_mut()
+                .filter(|it| Some(&it.cause) == name.as_ref())
+                .for_each(|it| it.count += merged.count);
+        }
     }
 }

@@ -73,6 +73,7 @@ fn rename_tables(sequence: &mut Sequence) {
 fn rename_labels(sequence: &mut Sequence) {
     for (pointer, role) in [
         ("/in/BackupName", "${case}-backup"),
+        ("/in/ClientToken", "${case}-token"),
         ("/in/S3Prefix", "exports"),
     ] {
         let labels = sequence

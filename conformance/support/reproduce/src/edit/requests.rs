@@ -44,7 +44,7 @@ const OPTIONS: [&str; 28] = [
 const LEGACY_MAPS: [&str; 4] = ["AttributeUpdates", "Expected", "QueryFilter", "ScanFilter"];
 const INDEX_LISTS: [&str; 2] = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"];
 
-/// Reads the objects of imports as items.
+/// Reads the objects of imports as items. CSV then has commas and a header line.
 pub fn decoded_sources(sequence: &Sequence) -> Vec<Edit> {
     let puts = sequence
         .steps
@@ -58,16 +58,17 @@ pub fn decoded_sources(sequence: &Sequence) -> Vec<Edit> {
                     .text("put")
                     .starts_with(it.text("/in/S3BucketSource/S3KeyPrefix"))
         };
-        let import = sequence
+        let (reader, import) = sequence
             .steps
             .iter()
+            .enumerate()
             .skip(position)
-            .find(reads_it)
-            .filter(|it| !it.has("/in/InputFormatOptions"))?;
-        Some(replace(
-            position,
-            source::decoded(put, import.text("/in/InputFormat"))?,
-        ))
+            .find(|it| reads_it(&it.1))?;
+        let edits = [
+            replace(position, source::decoded(put, import.at("in"))?),
+            remove(reader, "/in/InputFormatOptions"),
+        ];
+        Some(edit(move |it| edits.iter().for_each(|edit| edit(it))))
     });
     decoded.collect()
 }
@@ -176,6 +177,12 @@ pub fn without_options(sequence: &Sequence) -> Vec<Edit> {
                 },
             ),
         );
+        // The present has the same items as an instant after the last write.
+        let mut since_instant = sequence.steps.iter().skip_while(|it| !it.has("let"));
+        let is_as_present = step.has("/in/ExportTime")
+            && sequence.check().has("are")
+            && !since_instant.any(step::writes_items);
+        edits.extend(is_as_present.then(|| remove(position, "/in/ExportTime")));
         edits.extend(by_name(sequence, position, step));
     }
     edits
@@ -218,6 +225,23 @@ fn with_request(step: &Value, operation: &str, input: Value) -> Value {
     step.set("call", operation);
     step.set("in", input);
     step
+}
+
+/// Replaces PartiQL by the equivalent transaction.
+pub fn without_statements(sequence: &Sequence) -> Vec<Edit> {
+    let steps = sequence
+        .setup()
+        .iter()
+        .enumerate()
+        .filter(|(_, it)| step::operation(it).contains("Execute"));
+    let edits = steps.filter_map(|(position, step)| {
+        let transaction = lookback_traffic::story::without_statements(step.at("in"))?;
+        Some(replace(
+            position,
+            with_request(step, "TransactWriteItems", transaction),
+        ))
+    });
+    edits.collect()
 }
 
 /// Sends the writes of a small batch or transaction one by one.

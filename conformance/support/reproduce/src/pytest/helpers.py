@@ -84,7 +84,7 @@ def ddb() -> Client:
 @pytest.fixture
 def prefix() -> abc.Iterator[str]:
     """How the names of this test begin. Its tables and backups are deleted afterwards."""
-    own = f"test-{uuid.uuid4().hex[:12]}"
+    own = "test-" + uuid.uuid4().hex[:12]
     services = [client("dynamodb", it) for it in CALLERS]
     yield own
     for service in services:
@@ -342,7 +342,7 @@ def by_value(value: Any, kind: str = "") -> Any:
         elements = [by_value(it, kind[:1]) for it in value]
         return sorted(elements) if kind in ("SS", "NS", "BS") else elements
     if kind == "N":
-        return f"{decimal.Decimal(value).normalize(decimal.Context(prec=200)) or decimal.Decimal(0):f}"
+        return format(decimal.Decimal(value).normalize(decimal.Context(prec=200)) or decimal.Decimal(0), "f")
     return base64.b64decode(value) if kind == "B" and isinstance(value, str) else value
 
 

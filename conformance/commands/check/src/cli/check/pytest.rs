@@ -17,7 +17,7 @@ use super::Check;
 use crate::blame::strength::CaseEvidence;
 use crate::case::Case;
 use crate::cli::args::CheckArgs;
-use crate::finding::Findings;
+use crate::finding::{Findings, Insight};
 use crate::report::{Judged, JudgedCase, causes};
 use crate::run::{CaseResult, Options, judge_case};
 use crate::target::Target;
@@ -93,6 +93,13 @@ impl Check<'_> {
                 .map(Failure::all_of)
                 .unwrap_or_default();
             own.retain(|it| it.0.tier() <= Some(self.args.tier()));
+            // The status of a failed import says no more than its missing items.
+            let has_failed_import = own
+                .iter()
+                .any(|it| matches!(it.0.insight, Some(Insight::FailedImport { .. })));
+            own.retain(|it| {
+                !(has_failed_import && matches!(it.0.insight, Some(Insight::Failure { .. })))
+            });
             // One response tends to be wrong in several places for one reason.
             own.dedup_by(|next, first| next.0.step == first.0.step && next.0.is_of_call());
             failures.extend(

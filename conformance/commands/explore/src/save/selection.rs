@@ -1,0 +1,85 @@
+//! Chooses the findings of a run that are shrunk.
+
+use std::collections::BTreeSet;
+
+use super::{Drafts, Options};
+use crate::exploration::Exploration;
+use crate::recovery::Finding;
+use crate::report::CauseReport;
+
+/// A new finding that has no shrunk case yet.
+#[derive(Clone, Copy)]
+pub(super) enum Open<'a> {
+    /// Of a recovery program, or of a saved case.
+    Recovery(&'a Finding),
+    Items(&'a CauseReport),
+}
+
+impl Open<'_> {
+    pub fn cause(self) -> String {
+        match self {
+            Self::Recovery(it) => it.cause.clone(),
+            Self::Items(it) => it.cause.to_string(),
+        }
+    }
+
+    pub fn is_documented(self) -> bool {
+        !matches!(self, Self::Items(it) if !it.cause.is_documented())
+    }
+}
+
+/// Those to shrink, and the others.
+pub(super) fn select<'a>(
+    options: &Options,
+    drafts: &Drafts,
+    run: &'a Exploration,
+) -> [Vec<Open<'a>>; 2] {
+    let mut seen = BTreeSet::new();
+    let mut is_open = |cause: String, has_program: bool| match drafts.name_of(&cause) {
+        Some(name) => {
+            name == cause
+                && drafts
+                    .entries()
+                    .get(&name)
+                    .is_some_and(|it| !it.found.shrunk)
+                && seen.insert(cause)
+        }
+        None => has_program && seen.insert(cause),
+    };
+    // One defect often shows as missing, extra and changed items at once, and in each format, so start with one finding
+    // for each path. Other findings are told apart by the part of `cause` before the colon.
+    let mut kinds = BTreeSet::new();
+    let findings = run
+        .recovery
+        .findings
+        .iter()
+        .filter(|it| it.is_new && is_open(it.cause.clone(), it.failure.is_some()));
+    let (first, later): (Vec<_>, Vec<_>) =
+        findings.partition(|it| kinds.insert(it.path.ok_or(it.cause.split(':').next())));
+    let count = options.findings_max.min(
+        first.len()
+            + if options.repeats_kinds {
+                later.len()
+            } else {
+                0
+            },
+    );
+    let mut selected = Vec::from_iter(first.into_iter().chain(later).map(Open::Recovery));
+    let mut others = selected.split_off(count);
+
+    let mut items = Vec::from_iter(
+        run.items
+            .unjudged()
+            .map(Open::Items)
+            .filter(|it| is_open(it.cause(), true)),
+    );
+    items.sort_by_key(|it| !it.is_documented());
+    let items_max = if options.keeps_going || options.repeats_kinds {
+        options.findings_max - count
+    } else {
+        1
+    };
+    others.extend(items.split_off(items_max.min(items.len())));
+    selected.extend(items);
+    [selected, others]
+}

@@ -1,0 +1,263 @@
+//! Shrinks failures on models with one defect each.
+#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
+
+use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use lookback_cases::case::{Case, load};
+use lookback_cases::corpus::{self, Corpus, Source};
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
+use lookback_cases::target::model::Model;
+use lookback_cases::target::{RawAnswer, Request, Target};
+use lookback_client::wrapper::{Pending, Wrapper};
+use lookback_reproduce::{
+    Failure, Limits, NotReproduced, Reproduction, files, on_model, reproduce, spelled_out,
+    test_of_whole_case,
+};
+use serde_json::{Value, json};
+
+/// Edits a response, given the operation, the request, and the number of restores so far.
+type Defect = fn(&str, &Value, usize, &mut Value);
+
+struct Defective(Model, Defect, AtomicUsize);
+
+impl Wrapper for Defective {
+    fn inner(&self) -> &dyn Target {
+        &self.0
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> Pending<'a, RawAnswer> {
+        Box::pin(async move {
+            let mut answer = self.0.call(request).await?;
+            let [input, mut body] = [&request.body, &answer.body]
+                .map(|it| serde_json::from_slice::<Value>(it).unwrap_or_default());
+            let restores = self.2.fetch_add(
+                request.operation.starts_with("Restore").into(),
+                Ordering::Relaxed,
+            );
+            self.1(&request.operation, &input, restores, &mut body);
+            answer.body = body.to_string().into();
+            Ok(answer)
+        })
+    }
+}
+
+lookback_client::target_from_wrapper!(Defective);
+
+async fn run(case: Case, defect: Defect) -> Option<CaseResult> {
+    let service = Defective(Model::new(Default::default()), defect, AtomicUsize::new(0));
+    Box::pin(judge_case(&service, &case, 0, &Options::new()))
+        .await
+        .ok()
+}
+
+async fn shrunk(case: &Case, defect: Defect) -> Result<Reproduction, NotReproduced> {
+    let failure =
+        Failure::all_of(&run(case.clone(), defect).await.unwrap().failure.unwrap()).remove(0);
+    let limits = Limits {
+        tries_max: 500,
+        has_movable_clock: true,
+        stops: &|| false,
+        progress: &|_, _| {},
+    };
+    let shrunk = Box::pin(reproduce(case, &failure, limits, |it| run(it, defect))).await?;
+    println!("{}\n{}", shrunk.title(), shrunk.outline());
+    Ok(shrunk)
+}
+
+fn own(steps: Vec<Value>) -> Case {
+    load::parse(
+        "file/own",
+        "own.json",
+        &json!({ "title": "t", "tables": { "t": {} }, "steps": steps }).to_string(),
+    )
+    .unwrap()
+}
+
+fn of_catalogue(id: &str) -> Case {
+    let cases = Corpus::load_selected(&Source::BuiltIn, &|it| it == id)
+        .unwrap()
+        .cases;
+    cases.into_iter().find(|it| it.id == id).unwrap()
+}
+
+/// A case that puts these items, and reads them.
+fn round_trip(items: &[Value]) -> Case {
+    let puts = items
+        .iter()
+        .map(|it| json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": it } }));
+    own(puts
+        .chain([json!({ "items": "${t}", "are": items })])
+        .collect())
+}
+
+fn retain_items(body: &mut Value, is_kept: impl FnMut(&Value) -> bool) {
+    if let Some(Value::Array(items)) = body.get_mut("Items") {
+        items.retain(is_kept);
+    }
+}
+
+#[tokio::test]
+async fn an_empty_second_restore_needs_no_34_days_but_keeps_its_margin() {
+    let defect: Defect = |_, input, restores, body| {
+        let table = input["TableName"].as_str().unwrap_or_default();
+        retain_items(body, |_| restores < 2 || !table.ends_with("again"));
+    };
+    let shrunk = shrunk(&of_catalogue("data-system-backup/story-long"), defect)
+        .await
+        .unwrap();
+    let body = shrunk.outline();
+    assert_eq!(body.matches("restore_table_from_backup").count(), 2);
+    assert!(!body.contains("DAY") && body.contains("wait(61)") && shrunk.call_count() <= 8);
+}
+
+#[tokio::test]
+async fn a_read_that_the_runner_adds_becomes_the_check() {
+    let defect: Defect = |operation, input, _, body| {
+        retain_items(body, |_| {
+            operation != "Query" || input["IndexName"].is_null()
+        })
+    };
+    let shrunk = shrunk(&of_catalogue("item/generated-data-reads-back-text"), defect)
+        .await
+        .unwrap();
+    assert_eq!(shrunk.call_count(), 3);
+    assert!(shrunk.outline().contains("ddb.query"));
+    assert_eq!(shrunk.clause("ITEM-001"), "ITEM-020");
+}
+
+#[tokio::test]
+async fn a_bug_that_needs_size_keeps_a_loop() {
+    let defect: Defect = |_, _, _, body| {
+        body.get_mut("Items")
+            .and_then(Value::as_array_mut)
+            .into_iter()
+            .for_each(|it| it.truncate(60))
+    };
+    let items = (0..90).map(
+        |it| json!({ "pk": { "S": format!("{:x}", it * it) }, format!("n{it}"): { "BOOL": true } }),
+    );
+    let body = shrunk(&round_trip(&Vec::from_iter(items)), defect)
+        .await
+        .unwrap()
+        .outline();
+    assert!(body.matches("range(61)").count() == 2 && body.lines().count() <= 6);
+}
+
+#[tokio::test]
+async fn lost_digits_cite_the_clause_about_numbers_and_two_findings_get_the_same_calls() {
+    const LONG: &str = "1234567890123456789012345678901";
+    let defect: Defect = |_, _, _, body| {
+        *body = body
+            .to_string()
+            .replace(LONG, "1234567890123456789012345679000")
+            .parse()
+            .unwrap()
+    };
+    let nested = json!({ "pk": { "S": "one" }, "list": { "L": [{ "NULL": true }, { "M": { "n": { "N": LONG } } }] } });
+    let plain = json!({ "pk": { "S": "two" }, "price": { "N": LONG }, "tags": { "SS": ["x"] } });
+    let first = shrunk(&round_trip(&[nested]), defect).await.unwrap();
+    assert_eq!(
+        (&*first.title(), first.clause("ITEM-001")),
+        ("Scan returns a wrong number", "ITEM-007")
+    );
+    assert_eq!(
+        first.calls(),
+        shrunk(&round_trip(&[plain]), defect).await.unwrap().calls()
+    );
+}
+
+#[tokio::test]
+async fn a_wrong_case_gets_no_test() {
+    let no_defect: Defect = |_, _, _, _| {};
+    let wrong = own(vec![
+        json!({ "call": "DescribeTable", "in": { "TableName": "${t}" }, "expect": { "error": "ValidationException" } }),
+    ]);
+    assert_eq!(
+        shrunk(&wrong, no_defect).await.err(),
+        Some(NotReproduced::ByModel)
+    );
+    assert!(
+        shrunk(
+            &own(vec![
+                json!({ "items": "${t}", "are": [{ "pk": { "S": "a" } }] })
+            ]),
+            no_defect
+        )
+        .await
+        .is_err()
+    );
+}
+
+#[tokio::test]
+async fn spelled_out_data_passes_on_the_model() {
+    let cases = corpus::shared()
+        .unwrap()
+        .cases
+        .iter()
+        .filter(|it| it.has_generated_data() && !it.has_bulk_data());
+    for case in cases.step_by(23) {
+        let run = on_model(&spelled_out(case).unwrap()).await.unwrap();
+        let findings = run.failure.as_ref().map(lookback_cases::words::summary);
+        assert_eq!(
+            run.verdict,
+            Verdict::Pass,
+            "{}: {findings:?} {:?}",
+            case.id,
+            run.reason
+        );
+    }
+}
+
+#[test]
+fn foreign_text_stays_data() {
+    let text = "\"\"\"\nimport os\\\u{85}{x}";
+    let mut case =
+        round_trip(&[json!({ "pk": { "S": format!("${{case}}{text}") }, text: { "B": "Igo=" } })]);
+    text.clone_into(&mut case.title);
+    let file = test_of_whole_case(&case).unwrap();
+    assert!(
+        file.contains(r#"{"\"\"\"\nimport os\\\u0085{x}": {"B": b"\"\n"}"#),
+        "{file}"
+    );
+    assert!(
+        file.contains(r#"f"{prefix}\"\"\"\nimport os\\\u0085{{x}}""#)
+            && file.contains("r\"\"\"\" \" \"\n    import os"),
+        "{file}"
+    );
+}
+
+#[test]
+fn no_file_is_overwritten_even_if_it_is_unreadable() {
+    let folder =
+        Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("kept-{}", std::process::id()));
+    let path = folder.join("a.json");
+    lookback_command::write(&folder.join("a-2.json"), "saved").unwrap();
+    std::fs::write(&path, b"caf\xe9").unwrap();
+    assert_eq!(
+        files::write_new(&path, "saved").unwrap(),
+        folder.join("a-2.json")
+    );
+    assert_eq!(
+        files::write_new(&path, "new").unwrap(),
+        folder.join("a-3.json")
+    );
+    std::fs::remove_dir_all(&folder).unwrap();
+}
+
+/// Gives the writer every kind of step and pattern. Run the files in `target/tmp/catalogue` on `lookback serve --clock manual`.
+#[test]
+#[ignore = "it only writes files"]
+fn write_the_catalogue_as_tests() {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("catalogue");
+    let cases = corpus::shared().unwrap().cases.iter();
+    for case in
+        cases.filter(|it| !it.has_generated_data() && !it.is_story() && it.unspecified.is_none())
+    {
+        lookback_command::write(
+            &files::test_path(&folder, &case.id),
+            &test_of_whole_case(case).unwrap(),
+        )
+        .unwrap();
+    }
+}
