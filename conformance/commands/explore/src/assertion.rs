@@ -83,7 +83,7 @@ pub(crate) async fn failing_case(
         "title": format!("{} differs from the reference model", cause.operation),
         "clauses": Vec::from_iter(cause.is_documented().then(|| requirement_id(&cause.operation))),
         "why": format!("Found by `{command}`: expected {}, got {}", difference.expected, difference.found),
-        FOUND: Found { causes: vec![cause.to_string()], tier: cause.tier(), shrunk: false, pytest_crc: None },
+        FOUND: Found { heading: Some(cause.heading()), ..Found::new(cause.to_string(), cause.tier()) },
         "steps": with_case_prefix(&steps.into()),
     });
     let case = load::parse("traces/found", "found.json", &file.to_string()).ok()?;
@@ -93,7 +93,8 @@ pub(crate) async fn failing_case(
     let run = pair.run_case(&case).await?;
     let failure = Failure::all_of(&run.failure?)
         .into_iter()
-        .find(|it| it.0.step.index >= Some(first_check))?;
+        .filter(|it| it.0.step.index >= Some(first_check))
+        .min_by_key(|it| it.0.pointer() == Some("/Count"))?;
     Some((case, failure))
 }
 
@@ -200,6 +201,14 @@ fn checked(
                 .as_str()?;
             expectation.set("message", regex::escape(message.split("${").next()?));
         }
+        // The items say more than their count, if they are wrong too.
+        Kind::Body if path == ["Count"] && response.has("Items") => {
+            let items = items_pattern(shrunk, &check, response);
+            expectation.set(
+                "body",
+                json!({ "Items": items, "Count": response.at("Count") }),
+            );
+        }
         Kind::Body if is_of_list => {
             let items = items_pattern(shrunk, &check, response);
             expectation.set(
@@ -267,7 +276,7 @@ fn items_pattern(shrunk: &Shrunk, check: &Value, response: &Value) -> Value {
         check.at("in"),
         check.text("/in/IndexName"),
     );
-    match sort_key.filter(|_| !cause.at.starts_with("/Items")) {
+    match sort_key.filter(|_| cause.at.starts_with("/(order")) {
         Some(name) => items
             .list("")
             .iter()

@@ -361,7 +361,7 @@ impl<'a> Saver<'a> {
         corpus: &Corpus,
         observe: &dyn Fn(Event<'_>),
     ) -> Result<(), CommandError> {
-        let (cause, command) = (&open.cause(), &self.run.items.command);
+        let (cause, command) = (&open.heading(), &self.run.items.command);
         let is_regression = open.is_documented()
             && matches!(
                 shrinking,
@@ -369,7 +369,7 @@ impl<'a> Saver<'a> {
             );
         let mut folder = self.options.folder_in(&self.source);
         folder.extend((!is_regression).then_some(UNCONFIRMED));
-        self.drafts.entries().remove(cause);
+        self.drafts.entries().remove(&open.cause());
         let entry = match shrinking {
             Shrinking::Done(mut entry, shrunk) => {
                 // A case without the field `found` is the user's own.

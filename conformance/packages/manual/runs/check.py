@@ -76,6 +76,17 @@ def own_case(shell: Shell, case: Part, in_process: Part, on_service: Part, expla
     shell.run(script, 0, "$ aws dynamodb restore-table-from-backup", '"TableStatus": "CREATING"')
 
 
+@example("cases", "--pytest tests/")
+def written_test(shell: Shell, check: Part, pytest: Part) -> None:
+    """The test fails on moto, and passes on the reference server."""
+    shell.hold(start_moto(shell), 8000)
+    shell.pytest("pytest.ini", "")
+    shell.run(check, 1, "shrunk to", wrote=["tests/test_item_batch_writes_two_tables.py"])
+    shell.run(pytest, 1, "1 failed")
+    shell.serve()
+    shell.run(pytest, 0, "1 passed")
+
+
 @example("cases", "undoes a deletion")
 def case_with_data(shell: Shell, case: Part) -> None:
     """The case passes on the model, and finds that moto ignores the time of a restore."""

@@ -29,13 +29,18 @@ pub fn matches(pattern: &Value, actual: Option<&Value>) -> bool {
     findings(pattern, actual).is_empty()
 }
 
+/// A field may also be named by a variable, as the tables in a response to BatchGetItem are.
+fn is_operator(name: &str) -> bool {
+    name.starts_with('$') && !name.starts_with("${")
+}
+
 /// The name and the argument, if the pattern is an operator.
 fn operator(pattern: &Value) -> Option<(&str, &Value)> {
     let members = pattern.as_object().filter(|members| members.len() == 1)?;
     members
         .iter()
         .next()
-        .filter(|(name, _)| name.starts_with('$'))
+        .filter(|(name, _)| is_operator(name))
         .map(|(name, value)| (name.as_str(), value))
 }
 

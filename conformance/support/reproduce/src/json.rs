@@ -80,8 +80,12 @@ pub(crate) fn only_field(value: &Value) -> Option<(&str, &Value)> {
     Some((name, inner))
 }
 
+pub(crate) fn is_operator(name: &str) -> bool {
+    name.starts_with('$') && !name.starts_with("${")
+}
+
 pub(crate) fn operator(value: &Value) -> Option<(&str, &Value)> {
-    only_field(value).filter(|(name, _)| name.starts_with('$'))
+    only_field(value).filter(|(name, _)| is_operator(name))
 }
 
 /// Visits every string, and the name of every field.

@@ -11,7 +11,7 @@ use lookback_cases::case::paths::is_data_case_id;
 use lookback_cases::case::{Case, TableSpec};
 use serde_json::{Value, json};
 
-use crate::json::{Json, any_string, as_text, map_strings};
+use crate::json::{Json, any_string, as_text, is_operator, map_strings};
 use crate::sequence::{AT_S, CONCURRENCY, GROUP, ORIGIN, Sequence, WINNER};
 use crate::source;
 use crate::step::{self, OWN};
@@ -224,12 +224,11 @@ impl Speller<'_> {
     }
 
     fn add_values(&mut self, step: &Value) {
-        let is_function = |text: &str| text.starts_with('$') && !text.starts_with("${");
         let values = step
             .fields("let")
             .map(|(name, it)| (name.clone(), it.clone()));
         let (constants, computed): (BTreeMap<_, _>, BTreeMap<_, _>) = values
-            .partition(|(_, it)| step::variables(it).is_empty() && !any_string(it, is_function));
+            .partition(|(_, it)| step::variables(it).is_empty() && !any_string(it, is_operator));
         self.constants.extend(constants);
         if !computed.is_empty() {
             self.steps.push(self.resolved(&json!({ "let": computed })));

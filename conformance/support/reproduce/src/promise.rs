@@ -3,6 +3,7 @@
 use lookback_cases::blame::strength::clause_of_files;
 use lookback_cases::finding::{Got, Insight, Mismatch, RecoveryPath, Tier};
 use lookback_cases::words;
+use lookback_protocol::number::Number;
 use serde_json::Value;
 
 use crate::json::{Json, any_string};
@@ -66,6 +67,16 @@ impl Reproduction {
             && !self.sequence.check().has("export")
     }
 
+    /// Whether it needs a key whose number is not written in its normal form, such as `1e2`.
+    fn has_respelled_key(&self) -> bool {
+        let names = Vec::from_iter(self.sequence.definitions().flat_map(step::key_names));
+        let items = self.sequence.steps.iter().filter_map(step::item_of);
+        let mut numbers =
+            items.flat_map(|item| names.iter().filter_map(|it| item.get(it)?.at("N").as_str()));
+        self.is_minimal
+            && numbers.any(|text| Number::parse(text).is_ok_and(|it| it.to_string() != text))
+    }
+
     fn loses_digits(&self) -> bool {
         self.is_minimal && self.has_wrong_live_items() && has_long_number(self.sequence.check())
     }
@@ -84,6 +95,7 @@ impl Reproduction {
             _ if reported.is_empty() => reported,
             Some(clause) => clause,
             None if sequence.is_scenario => reported,
+            None if self.has_wrong_live_items() && self.has_respelled_key() => "ITEM-023",
             None if self.loses_digits() => "ITEM-007",
             None if self.has_wrong_live_items() => feature.unwrap_or("ITEM-024"),
             None if is_of_items && finding.recovery_path().is_none() && finding.got.is_error() => {
@@ -171,7 +183,7 @@ impl Reproduction {
                 .rfind(|it| step::writes_items(it))
                 .map(step::operation);
             let write = write
-                .filter(|it| self.is_minimal && *it != "PutItem")
+                .filter(|it| self.is_minimal && !["PutItem", "BatchWriteItem"].contains(it))
                 .map(|it| format!(" after {it}"));
             return format!("{read}{index} {wrong}{}", write.unwrap_or_default());
         }

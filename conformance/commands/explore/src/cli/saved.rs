@@ -44,7 +44,10 @@ pub fn print_event(args: &ExploreArgs, event: Event<'_>) {
             args.check_command(path)
         ),
         Event::NotReproduced { cause, program } => {
-            format!("\nprogram {program} does not show this again: {cause}\n")
+            format!(
+                "\nprogram {program} does not show this again: {}\n",
+                cause.heading()
+            )
         }
     });
 }

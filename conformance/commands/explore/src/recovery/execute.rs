@@ -6,8 +6,8 @@ use std::time::Instant;
 
 use lookback_cases::blame::strength::clause_of_files;
 use lookback_cases::case::{Case, load};
-use lookback_cases::finding::{Blamed, Findings, Kind, RecoveryPath};
-use lookback_cases::released::outline::by_step;
+use lookback_cases::finding::{Blamed, Kind, RecoveryPath};
+use lookback_cases::released::outline::{StepDifference, by_step};
 use lookback_cases::run::{
     CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_case, judge_many,
 };
@@ -44,11 +44,14 @@ pub(crate) struct Planned {
     pub script: Arc<Script>,
     /// The feature of which it is the probe.
     pub probed: Option<Feature>,
+    /// How much it takes of `--steps`.
+    pub steps: u64,
 }
 
 impl From<Program> for Planned {
     fn from(program: Program) -> Self {
         Self {
+            steps: program.steps().len() as u64,
             script: program.script().into(),
             program: Some(program),
             probed: None,
@@ -57,11 +60,12 @@ impl From<Program> for Planned {
 }
 
 impl Planned {
-    pub fn of_machine(script: Script, probed: Option<Feature>) -> Self {
+    pub fn of_machine(script: Script, probed: Option<Feature>, steps: u64) -> Self {
         Self {
             program: None,
             script: script.into(),
             probed,
+            steps,
         }
     }
 }
@@ -210,11 +214,15 @@ pub(crate) async fn model_failure(case: &Case) -> Option<String> {
     }
 }
 
-/// In the order of their steps.
-fn in_order(findings: &Findings) -> Vec<Failure> {
-    let mut failures = Failure::all_of(findings);
-    failures.sort_by_key(|it| it.0.step.index);
-    failures
+/// The failure that a difference stands for. Of listed items, that is a missing one before an extra or a changed one.
+fn failure_of<'f>(difference: &StepDifference, failures: &'f [Failure]) -> Option<&'f Failure> {
+    let own = failures
+        .iter()
+        .filter(|it| (it.0.step.index, it.0.blamed) == (difference.step, difference.blamed));
+    own.min_by_key(|it| match it.0.kind {
+        Kind::Listed { .. } => (false, it.mismatch()),
+        _ => (words::difference(&it.0) != difference.detail, None),
+    })
 }
 
 /// Why a case did not pass.
@@ -232,10 +240,12 @@ impl Execution {
     pub fn findings(&self, gate: &Gate) -> Vec<Finding> {
         let mut findings = Vec::new();
         let mut step_with_wrong_data = None;
-        for failure in self.run.failure.iter().flat_map(in_order) {
-            let Some(difference) = by_step(&Findings(vec![failure.0.clone()])).pop() else {
-                continue;
-            };
+        let failures = Vec::from_iter(self.run.failure.iter().flat_map(Failure::all_of));
+        let differences = self.run.failure.iter().flat_map(|it| match self.program {
+            Some(_) => by_step(it),
+            None => super::differences::of_literal_items(it, &self.script),
+        });
+        for difference in differences {
             let has_own_cause = self.program.is_none()
                 && difference.is_about_items
                 && difference.blamed.path().is_some();
@@ -290,12 +300,16 @@ impl Execution {
             let insight = explained
                 .and_then(words::insight)
                 .map(|it| format!("{it}; "));
+            let failure = failure_of(&difference, &failures);
             findings.push(Finding {
                 title: explained.map(words::cause),
                 program: self.program.as_ref().map(|it| it.ending_at(origin.step)),
                 whole_script: Some(self.script.clone()),
-                clause: clause_of_files(&failure.0).unwrap_or(clause).to_owned(),
-                failure: Some(failure.into()),
+                clause: failure
+                    .and_then(|it| clause_of_files(&it.0))
+                    .unwrap_or(clause)
+                    .to_owned(),
+                failure: failure.cloned().map(Arc::new),
                 step: difference.step,
                 is_of_live_table: is_live || is_live_read,
                 path: match difference.blamed {

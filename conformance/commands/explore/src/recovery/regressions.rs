@@ -67,7 +67,13 @@ fn failure_for(cause: &str, findings: &Findings) -> Option<Failure> {
     Failure::all_of(findings)
         .into_iter()
         .rev()
-        .max_by_key(|it| (has_cause(it), it.0.step.index))
+        .max_by_key(|it| {
+            (
+                has_cause(it),
+                it.0.step.index,
+                std::cmp::Reverse(it.mismatch()),
+            )
+        })
 }
 
 impl Explorer {
@@ -103,6 +109,7 @@ impl Explorer {
                     summary.add(
                         Finding {
                             clause: case.clause().to_owned(),
+                            heading: case.found().and_then(|it| it.heading),
                             ..finding
                         },
                         &self.settings.gate,

@@ -50,6 +50,9 @@ pub struct Finding {
     /// The defect behind the wrong items, if it is known. `cause` keeps the words that expectations have recorded.
     #[serde(skip)]
     pub(crate) title: Option<String>,
+    /// What the report shows in place of `cause`, for the saved case of an item program.
+    #[serde(skip)]
+    pub(crate) heading: Option<String>,
     /// The path that has returned wrong items, or none.
     #[serde(skip)]
     pub(crate) path: Option<Path>,
@@ -97,6 +100,7 @@ impl Finding {
             is_of_live_table: false,
             failure: None,
             title: None,
+            heading: None,
             path: None,
             has_wrong_items: false,
             former_cause: None,
@@ -229,7 +233,7 @@ impl fmt::Display for Summary {
                 out,
                 "\n{}: {} (seen {}{clause})\n  {}",
                 finding.tier.word().to_uppercase(),
-                finding.cause,
+                finding.heading.as_ref().unwrap_or(&finding.cause),
                 finding.count,
                 truncate(&finding.detail)
             )?;

@@ -92,10 +92,8 @@ impl Drafts {
     pub(crate) fn add_replayed(&self, case: &Case, findings: &Findings, failure: Failure) {
         let (path, tier) = (PathBuf::from(&case.id), findings.tier());
         let found = case.found().unwrap_or_else(|| Found {
-            causes: vec![case.title.clone()],
-            tier,
             shrunk: true,
-            pytest_crc: None,
+            ..Found::new(case.title.clone(), tier)
         });
         let name = path
             .file_stem()

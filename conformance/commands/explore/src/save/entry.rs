@@ -51,12 +51,7 @@ impl Entry {
             .ok()?;
         file.set(
             FOUND,
-            json!(Found {
-                causes: vec![finding.cause.clone()],
-                tier: finding.tier,
-                shrunk: false,
-                pytest_crc: None
-            }),
+            json!(Found::new(finding.cause.clone(), finding.tier)),
         );
         let case = load::parse("recovery/found", "found.json", &file.to_string()).ok()?;
         Self::new(

@@ -23,6 +23,14 @@ impl Open<'_> {
         }
     }
 
+    /// What the report has called it.
+    pub fn heading(self) -> String {
+        match self {
+            Self::Recovery(it) => it.heading.clone().unwrap_or_else(|| self.cause()),
+            Self::Items(it) => it.cause.heading(),
+        }
+    }
+
     pub fn is_documented(self) -> bool {
         !matches!(self, Self::Items(it) if !it.cause.is_documented())
     }

@@ -14,12 +14,28 @@ pub const FOUND: &str = "found";
 pub struct Found {
     /// The causes that have shrunk to these calls. A replay reports the first.
     pub causes: Vec<String>,
+    /// What reports call the first cause, if expectations have another text for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub heading: Option<String>,
     pub tier: Tier,
     /// `false`: a later run with this folder may replace the case by a shorter one.
     pub shrunk: bool,
     /// The CRC-32 of the pytest file beside the case. If that file has changed, it is never replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pytest_crc: Option<u32>,
+}
+
+impl Found {
+    /// Of a case that is not shrunk yet.
+    pub fn new(cause: String, tier: Tier) -> Self {
+        Self {
+            causes: vec![cause],
+            heading: None,
+            tier,
+            shrunk: false,
+            pytest_crc: None,
+        }
+    }
 }
 
 impl Case {

@@ -17,7 +17,7 @@ pub fn check(pattern: &Value) -> Result<(), (String, String)> {
     }
     match pattern {
         Value::Object(members) => {
-            if let Some(name) = members.keys().find(|name| name.starts_with('$')) {
+            if let Some(name) = members.keys().find(|name| super::is_operator(name)) {
                 let message = format!("the operator {name} must be the only member of its object");
                 return Err((format!("/{name}"), message));
             }

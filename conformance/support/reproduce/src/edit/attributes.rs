@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value, json};
 
 use super::requests::prune_definitions;
-use super::{Edit, edit, values};
+use super::{Edit, edit, expressions, values};
 use crate::json::{Json, child};
 use crate::sequence::Sequence;
 use crate::step;
@@ -189,21 +189,20 @@ pub fn plain_names(sequence: &Sequence) -> Vec<Edit> {
         .map(step::key_names)
         .unwrap_or_default();
     let mut others = other_names(sequence);
-    let placeholders = sequence
-        .steps
-        .iter()
-        .flat_map(|it| it.fields("/in/ExpressionAttributeNames"));
     others.extend(
-        placeholders
-            .map(|it| it.1.text(""))
-            .filter(|it| !keys.contains(it))
-            .map(str::to_owned),
+        sequence
+            .steps
+            .iter()
+            .flat_map(expressions::attribute_names)
+            .filter(|it| !keys.contains(&it.as_str())),
     );
     let is_free = |name: &&str| !others.contains(*name) && !keys.contains(name);
-    let unusual = others
-        .iter()
-        .map(String::as_str)
-        .filter(|it| !PLAIN_NAMES.contains(it));
+    let unusual = others.iter().map(String::as_str).filter(|it| {
+        !PLAIN_NAMES
+            .iter()
+            .take(2 + others.len())
+            .any(|plain| plain == it)
+    });
     let of_keys = keys
         .iter()
         .copied()
@@ -223,6 +222,7 @@ fn renamed(old: String, new: &'static str) -> Edit {
             item.extend(value.map(|it| (new.to_owned(), it)));
         });
         for step in &mut sequence.steps {
+            expressions::rename(step, &old, new);
             each_in(
                 step,
                 &[

@@ -1,10 +1,10 @@
 //! Shortens expressions. It works on their text, so that the spelling which a service trips over remains.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::requests::requests;
 use super::{Edit, edit_step};
-use crate::json::{Json, child};
+use crate::json::{Json, child, only_field};
 use crate::sequence::Sequence;
 
 const PLACEHOLDERS: [&str; 2] = ["ExpressionAttributeNames", "ExpressionAttributeValues"];
@@ -139,4 +139,56 @@ pub fn without_name_placeholders(sequence: &Sequence) -> Vec<Edit> {
         }
     }
     edits
+}
+
+fn is_attribute_name(token: &str) -> bool {
+    let is_keyword = CLAUSES
+        .iter()
+        .chain(&["AND", "OR", "NOT", "BETWEEN", "IN", "SIZE", "CONTAINS"])
+        .any(|it| it.eq_ignore_ascii_case(token));
+    !is_keyword && token.chars().all(|it| it.is_ascii_alphabetic())
+}
+
+/// The attributes that a step's expressions name, directly or by a placeholder.
+pub fn attribute_names(step: &Value) -> Vec<String> {
+    let direct = expressions(step.at("in"))
+        .flat_map(|it| tokens(it.1))
+        .filter(|it| is_attribute_name(it));
+    direct
+        .chain(
+            step.fields("/in/ExpressionAttributeNames")
+                .map(|it| it.1.text("").to_owned()),
+        )
+        .collect()
+}
+
+/// Replaces a word in a step's expressions.
+pub fn rename(step: &mut Value, old: &str, new: &str) {
+    let Some(input) = step.get_mut("in") else {
+        return;
+    };
+    let renamed = |text| {
+        String::from_iter(
+            tokens(text)
+                .iter()
+                .map(|it| if it == old { new } else { it }),
+        )
+    };
+    for (field, text) in
+        Vec::from_iter(expressions(input).map(|(field, it)| (field.clone(), renamed(it))))
+    {
+        input.set(&field, text);
+    }
+}
+
+/// Calls the only value of a request `:v`.
+pub fn rename_values(sequence: &mut Sequence) {
+    for step in &mut sequence.steps {
+        if let Some(values) = step.pointer_mut("/in/ExpressionAttributeValues")
+            && let Some((old, value)) = only_field(&values.clone())
+        {
+            *values = json!({ ":v": value });
+            rename(step, old, ":v");
+        }
+    }
 }

@@ -15,6 +15,7 @@ type NewNames = BTreeMap<String, String>;
 
 pub fn canonical(_: &Sequence) -> Vec<Edit> {
     vec![
+        edit(super::expressions::rename_values),
         edit(rename_variables),
         edit(rename_tables),
         edit(rename_labels),

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{Edit, edit, edit_step, expressions, remove, replace};
 use crate::json::{Json, child, only_field, segments};
-use crate::sequence::{Sequence, WINNER};
+use crate::sequence::{AT_S, Sequence, WINNER};
 use crate::{source, step};
 
 /// The fields without which a response is as well specified as with them.
@@ -183,9 +183,24 @@ pub fn without_options(sequence: &Sequence) -> Vec<Edit> {
             && sequence.check().has("are")
             && !since_instant.any(step::writes_items);
         edits.extend(is_as_present.then(|| remove(position, "/in/ExportTime")));
+        edits.extend(
+            first_page(step)
+                .filter(|_| sequence.steps.iter().flat_map(step::actions).count() <= 2)
+                .map(|it| replace(position, it)),
+        );
         edits.extend(by_name(sequence, position, step));
     }
     edits
+}
+
+/// Reads the only page of a Query.
+fn first_page(step: &Value) -> Option<Value> {
+    let items = step
+        .pointer("/expect/body")
+        .filter(|_| step.text("pages") == "Query" && !step.has("/in/Limit"))?;
+    Some(
+        json!({ "call": step.at("pages"), "in": step.at("in"), "expect": { "body": { "Items": items } }, AT_S: step.at(AT_S) }),
+    )
 }
 
 fn decompress(step: &mut Value) {

@@ -3,7 +3,7 @@
 use lookback_cases::pattern::item;
 use serde_json::{Value, json};
 
-use crate::json::{Json, any_string, escaped, operator};
+use crate::json::{Json, any_string, escaped, is_operator, operator};
 use crate::step::{self, LISTS};
 
 /// In a pattern, this string stands for whatever the model returns there.
@@ -139,10 +139,9 @@ fn refill(pattern: &mut Value, found: &Value, is_ordered: bool) -> Option<()> {
             }
             // A list of sort keys.
             Value::Array(list)
-                if list.iter().all(|it| {
-                    it.is_object()
-                        && !any_string(it, |it| it.starts_with('$') && !it.starts_with("${"))
-                }) =>
+                if list
+                    .iter()
+                    .all(|it| it.is_object() && !any_string(it, is_operator)) =>
             {
                 let first = list.first().filter(|_| may_list)?.clone();
                 let project = |item: &Value| {

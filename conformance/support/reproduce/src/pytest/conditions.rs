@@ -133,9 +133,7 @@ impl Names {
     pub fn matches(&self, subject: &Subject, pattern: &Value) -> Vec<String> {
         let value = &subject.value;
         match pattern {
-            _ if let Some((name, argument)) =
-                operator(pattern).filter(|it| !it.0.starts_with("${")) =>
-            {
+            _ if let Some((name, argument)) = operator(pattern) => {
                 self.operator(subject, name, argument)
             }
             Value::Object(fields) if fields.is_empty() => {

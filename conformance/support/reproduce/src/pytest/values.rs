@@ -182,8 +182,7 @@ impl Names {
 
     /// A value of a `let`, which may call functions.
     pub fn computed(&self, value: &Value) -> String {
-        let Some((function, arguments)) = operator(value).filter(|it| !it.0.starts_with("${"))
-        else {
+        let Some((function, arguments)) = operator(value) else {
             return match value {
                 Value::Array(list) => {
                     format!("[{}]", joined(list.iter().map(|it| self.computed(it))))
