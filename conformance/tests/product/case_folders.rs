@@ -169,3 +169,12 @@ fn a_misnamed_case_in_utf_16_is_an_error() {
     std::fs::write(folder.path().join("cases/wide.json.txt"), bytes).unwrap();
     assert_eq!(run(&folder, CHECK).status, Some(2));
 }
+
+#[test]
+fn an_own_case_needs_no_clause_and_is_doubted_if_the_model_fails_it() {
+    let mut case: Value = serde_json::from_str(&failing()).unwrap();
+    case.as_object_mut().unwrap().remove("clauses");
+    let ran = run(&folder(&[("own.json", &case.to_string())]), CHECK);
+    assert_eq!(ran.status, Some(1), "{}", ran.err);
+    assert!(ran.out.contains("probably wrong"), "{}", ran.out);
+}

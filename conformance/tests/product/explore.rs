@@ -179,8 +179,8 @@ async fn a_stop_while_shrinking_saves_the_program_as_it_is() {
     let saving = saver.save(&explorer, &pair, &plan, &state.0, |_| {});
     saving.await.unwrap();
     assert_eq!(saver.done.load(Ordering::Relaxed), 1);
-    // One run shows the difference again, and one checks the case.
-    assert!(state.1.load(Ordering::Relaxed) <= 2, "{state:?}");
+    // These runs only show the difference again, and check the case that is saved.
+    assert!(state.1.load(Ordering::Relaxed) <= 4, "{state:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -175,7 +175,12 @@ async fn compare(
     builds.decide(search).await.unwrap();
     let (folder, mut options) = (tempfile::tempdir().unwrap(), save::Options::default());
     (options.findings_max, options.tries_max) = (1, 200);
-    builds.save(folder.path(), &options, "test").await.unwrap();
+    options.folder = Some(folder.path().to_owned());
+    let source = lookback_conformance::corpus::Source::BuiltIn;
+    builds
+        .save(&source, &options, "test", &Default::default())
+        .await
+        .unwrap();
     let comparison = Comparison {
         entries: builds
             .entries(focus == Focus::Recovery, focus == Focus::Items)
@@ -234,7 +239,8 @@ async fn a_known_defect_hides_no_new_one_in_its_response() {
         ["Scan differs at /Items"]
     );
     assert!(comparison.text(None).contains("/another: nothing"));
-    assert!(matches!(saved[..], [..=3]), "{saved:?}");
+    // CreateTable and its poll, a write, and the Scan.
+    assert!(matches!(saved[..], [..=4]), "{saved:?}");
 }
 
 /// The baseline's chance must acquit the change, which the rule of the turns gets wrong less than once in a thousand times.

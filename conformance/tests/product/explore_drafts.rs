@@ -16,12 +16,14 @@ use serde_json::json;
 use crate::hooks::modified_backend::{ModifiedBackend, response};
 use crate::program::{program, run_to_end};
 
-fn rejecting(operations: &'static [&str]) -> TargetFactory {
+/// GetItem finds nothing, and any other of the operations is rejected.
+fn broken_in(operations: &'static [&str]) -> TargetFactory {
     Arc::new(move || {
         let backend =
             ModifiedBackend::new(
                 Service::new(Default::default()),
                 move |call| match operations.contains(&call.operation) {
+                    true if call.operation == "GetItem" => response(200, &json!({})),
                     true => response(400, &json!({ "__type": "x#ValidationException" })),
                     false => call.forward(),
                 },
@@ -40,7 +42,7 @@ async fn a_cause_is_a_case_before_anything_is_shrunk() {
     )));
     let (mut settings, mut summary) = (Settings::default(), Summary::default());
     (settings.steps, settings.drafts) = (20, drafts.clone());
-    let explorer = Explorer::new(rejecting(&["RestoreTableFromBackup"]), settings);
+    let explorer = Explorer::new(broken_in(&["RestoreTableFromBackup"]), settings);
     explorer.explore(&mut summary).await;
     let (cases, mut replayed) = (load_regressions(folder.path()).unwrap(), Summary::default());
     explorer.replay(&cases, &mut replayed).await;
@@ -50,8 +52,8 @@ async fn a_cause_is_a_case_before_anything_is_shrunk() {
     );
 
     let pair = Pair {
-        target: rejecting(&["GetItem"]),
-        reference: rejecting(&[]),
+        target: broken_in(&["GetItem"]),
+        reference: broken_in(&[]),
         permitted: Arc::default(),
         matchers: Arc::new(Matchers::new(&KnownCauses::default()).unwrap()),
         prefix: "lb-test".to_owned(),

@@ -95,7 +95,7 @@ fn script_of_case_in(
     is_verbose: bool,
 ) -> String {
     #[cfg(feature = "embedded")]
-    let plain = without_generated_data(case);
+    let plain = without_generated_data(case, file.is_some());
     #[cfg(feature = "embedded")]
     let case = plain.as_ref().unwrap_or(case);
     let mut script = Script::default();
@@ -143,11 +143,14 @@ fn script_of_case_in(
 
 /// The case with its generated data spelled out, if a shell can hold that.
 #[cfg(feature = "embedded")]
-fn without_generated_data(case: &Case) -> Option<Case> {
+fn without_generated_data(case: &Case, is_own: bool) -> Option<Case> {
     /// Linux limits one argument to 128 KiB.
     const REQUEST_BYTES_MAX: usize = 100 << 10;
-    (case.has_generated_data() && !case.has_bulk_data()).then_some(())?;
+    const BULK_BYTES_MAX: usize = 64 << 10;
+    // The bulk data of the catalogue is always too large.
+    (case.has_generated_data() && (is_own || !case.has_bulk_data())).then_some(())?;
     let plain = lookback_reproduce::spelled_out(case)?;
+    (!case.has_bulk_data() || plain.source.to_string().len() <= BULK_BYTES_MAX).then_some(())?;
     let fits = |step: &Step| match step {
         Step::Call(call) => call.input.to_string().len() <= REQUEST_BYTES_MAX,
         Step::Put(put) => {

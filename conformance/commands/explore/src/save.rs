@@ -108,15 +108,16 @@ pub enum Event<'a> {
 
 /// How far the latest shrinking has come.
 #[derive(Default)]
-pub(crate) struct Progress([AtomicU64; 2]);
+#[doc(hidden)]
+pub struct Progress([AtomicU64; 2]);
 
 impl Progress {
-    pub fn note(&self, tries: u32, steps: usize) {
+    pub(crate) fn note(&self, tries: u32, steps: usize) {
         self.0[0].store(tries.into(), Ordering::Relaxed);
         self.0[1].store(steps as u64, Ordering::Relaxed);
     }
 
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let [tries, steps] = self.0.each_ref().map(|it| it.load(Ordering::Relaxed));
         format!("{} left at try {tries}", counted(steps, "step"))
     }

@@ -1,7 +1,7 @@
 """Examples of `explore`, `soak` and `history`."""
 
 from ..claims import example
-from ..pages import Part, require
+from ..pages import Part
 from ..shell import FIGURES, Shell
 from .check import ONE_PASSED, PASSED, start_moto
 

@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use crate::json::Json;
 use crate::sequence::Sequence;
+use crate::step;
 use crate::symptom::Failure;
 use crate::tidy::tidied;
 
@@ -79,15 +80,51 @@ pub fn applied(sequence: &Sequence, edits: &[Edit]) -> Option<Sequence> {
 /// Small parts of a sequence that most bugs need no more than: what its check depends on, at first for one wrong key alone.
 pub fn guesses(sequence: &Sequence, failure: &Failure) -> Vec<Sequence> {
     let sliced = applied(sequence, &calls::sliced(sequence));
-    let of_key = sliced.as_ref().and_then(|it| {
-        let decoded = applied(it, &requests::decoded_sources(it))?;
-        let decoded = applied(&decoded, &requests::without_statements(&decoded))?;
-        let key = failure
-            .key()
-            .or_else(|| it.check().pointer("/in/Key").cloned())?;
-        applied(&decoded, &calls::without_other_keys(&decoded, &key))
+    let key = failure.key().or_else(|| first_key(sliced.as_ref()?));
+    let of_key = |it: &Sequence| {
+        let key = key.as_ref()?;
+        let plain = without_statements(&applied(it, &requests::decoded_sources(it))?)?;
+        applied(&plain, &calls::without_other_keys(&plain, key))
+    };
+    let of_key = Vec::from_iter(sliced.iter().chain([sequence]).filter_map(of_key));
+    let light = [1 << 10, 32 << 10].map(|bytes_max| {
+        let sliced = sliced.as_ref()?;
+        applied(sliced, &calls::without_large_writes(sliced, bytes_max))
     });
-    of_key.into_iter().chain(sliced).collect()
+    of_key
+        .into_iter()
+        .chain(light.into_iter().flatten())
+        .chain(sliced)
+        .collect()
+}
+
+/// The same writes without PartiQL, which a service may lack.
+pub fn without_statements(sequence: &Sequence) -> Option<Sequence> {
+    applied(sequence, &requests::without_statements(sequence))
+}
+
+/// The key that the check asks for, or that of the first item which it expects.
+fn first_key(sequence: &Sequence) -> Option<Value> {
+    fn first_item(pattern: &Value) -> Option<&Value> {
+        let mut inner = pattern.fields("").map(|it| it.1).chain(pattern.list(""));
+        pattern.get("$item").or_else(|| inner.find_map(first_item))
+    }
+    let check = sequence.check();
+    let item = ["/in/Key", "/are/0", "/contain/0"]
+        .iter()
+        .find_map(|it| check.pointer(it))
+        .or_else(|| first_item(check))?;
+    let definition = sequence
+        .steps
+        .iter()
+        .find_map(|it| Some(it.at(step::definition_pointer(it)?)))?;
+    let names = definition
+        .list("KeySchema")
+        .iter()
+        .map(|it| it.text("AttributeName"));
+    names
+        .map(|name| Some((name, item.get(name)?.clone())))
+        .collect()
 }
 
 fn edit(change: impl Fn(&mut Sequence) + Send + Sync + 'static) -> Edit {

@@ -350,6 +350,17 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
                 }),
                 None => confirmed.or(Err(NotReproduced::ByService)),
             };
+            let fails_statement = other_failures
+                .iter()
+                .filter_map(|it| completed.steps.get(*it))
+                .any(|it| step::operation(it).contains("Execute"));
+            if fails_statement
+                && let Some(plain) =
+                    edit::without_statements(&completed).filter(|it| *it != completed)
+            {
+                sequence = plain;
+                continue;
+            }
             let tables = completed.tables();
             for position in &other_failures {
                 edit::remove(*position, "")(&mut completed);

@@ -174,6 +174,12 @@ fn narrowed(mut step: Value, finding: &Finding) -> Value {
     if finding.is_wrong_rejection() && !step::is_read(&step) && !step.has("/always/error") {
         step::remove_checks(&mut step);
     }
+    // Only with its status is a failed job recognised as the same failure.
+    if matches!(finding.insight, Some(Insight::Failure { .. }))
+        && finding.got.string().is_none_or(|it| it != "FAILED")
+    {
+        return step;
+    }
     let has_invariant = step.has("always");
     let field = step::expectation_field(&step);
     let Some(expectation) = step

@@ -65,6 +65,11 @@ impl Failure {
         }
     }
 
+    /// Whether the finding is that a job has failed, which explains the other fields of its description.
+    pub fn is_failed_status(&self) -> bool {
+        self.0.got.string().is_some_and(|it| it == "FAILED")
+    }
+
     /// The key of a wrong item.
     pub(crate) fn key(&self) -> Option<Value> {
         self.0

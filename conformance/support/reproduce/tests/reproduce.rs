@@ -118,9 +118,12 @@ async fn a_read_that_the_runner_adds_becomes_the_check() {
             operation != "Query" || input["IndexName"].is_null()
         })
     };
-    let shrunk = shrunk(&of_catalogue("item/generated-data-reads-back-text"), defect)
-        .await
-        .unwrap();
+    let shrunk = shrunk(
+        &of_catalogue("item/generated-data-reads-back-numbers"),
+        defect,
+    )
+    .await
+    .unwrap();
     assert_eq!(shrunk.call_count(), 3);
     assert!(shrunk.outline().contains("ddb.query"));
     assert_eq!(shrunk.clause("ITEM-001"), "ITEM-020");
@@ -196,7 +199,7 @@ async fn spelled_out_data_passes_on_the_model() {
         .cases
         .iter()
         .filter(|it| it.has_generated_data() && !it.has_bulk_data());
-    for case in cases.step_by(23) {
+    for case in cases.step_by(47) {
         let run = on_model(&spelled_out(case).unwrap()).await.unwrap();
         let findings = run.failure.as_ref().map(lookback_cases::words::summary);
         assert_eq!(

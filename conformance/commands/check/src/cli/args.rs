@@ -116,10 +116,12 @@ pub struct CheckArgs {
     /// Write the report as JSON (docs/report.schema.json)
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
-    /// Print a case, by its id or its file, as an AWS CLI script, or a clause with its cases and sources; run nothing
+    /// Print a case as an AWS CLI script, or a clause; run nothing
+    ///
+    /// Name a case by its id or its file. A clause is printed with its cases and sources.
     #[arg(long, value_name = "CASE")]
     pub explain: Option<String>,
-    /// Shrink each failure, and write it into this folder as a test that needs only pytest and boto3
+    /// Shrink each failure to a test that needs only pytest and boto3
     ///
     /// There is one test for each cause: of each case that is named, or else of the whole run. Each is shrunk for up to two
     /// minutes. No file is replaced (docs/cases.md).

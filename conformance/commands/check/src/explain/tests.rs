@@ -257,9 +257,9 @@ fn a_printed_script_has_the_bytes_of_its_case() {
 fn a_verbose_script_saves_the_generated_objects_of_an_import() {
     let mut corpus = crate::corpus::shared()
         .unwrap()
-        .part(|it| it.id == "data-import/ion-numbers");
+        .part(|it| it.id == "data-import/ion-many");
     let script =
-        super::script_by_name(&mut corpus, "data-import/ion-numbers", &[], None, true).unwrap();
+        super::script_by_name(&mut corpus, "data-import/ion-many", &[], None, true).unwrap();
     let script =
         format!("lookback() {{ gzip -dcf \"$objects/0\"; rm -r \"$objects\"; }}\n{script}");
     assert!(String::from_utf8_lossy(&printed_by(&script)).contains("{Item:"));

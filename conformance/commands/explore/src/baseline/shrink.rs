@@ -34,7 +34,7 @@ impl Builds<'_> {
     ///
     /// # Errors
     /// A case cannot be written.
-    pub(crate) async fn save(
+    pub async fn save(
         &self,
         source: &Source,
         options: &Options,
@@ -53,7 +53,7 @@ impl Builds<'_> {
         saved.into_iter().filter_map(Result::transpose).collect()
     }
 
-    /// The suspect gets the loss of its shrunk case.
+    /// A recovery program gets the loss of its shrunk case. That of an item program already names one call.
     async fn save_one(
         &self,
         suspect: &mut Suspect,
@@ -78,7 +78,8 @@ impl Builds<'_> {
             .change
             .explorer
             .limits(options.tries_max, &stops, &note);
-        let service = |case| async move { Some(self.run_on_both(case).await?.0) };
+        let is_of_items = matches!(suspect.sample, Sample::Items { .. });
+        let service = |case| async move { Some(self.run_on_both(case, is_of_items).await?.0) };
         let Ok(shrunk) = Box::pin(reproduce(&entry.case, &entry.failure, limits, service)).await
         else {
             return Ok(Some(Saved {
@@ -89,7 +90,7 @@ impl Builds<'_> {
         };
         let [path, test] = entry.write(&shrunk, &folder, &clauses(source)?, command)?;
         let clause = entry.case.clauses.first().cloned();
-        if let Some((_, Some(loss))) = self.run_on_both(entry.case).await {
+        if !is_of_items && let Some((_, Some(loss))) = self.run_on_both(entry.case, false).await {
             suspect.loss = Loss {
                 title: title.clone(),
                 tier,
@@ -109,16 +110,36 @@ impl Builds<'_> {
     }
 
     /// The result of a case on the change, whose last step fails only if it is worse than on the baseline, and that loss.
-    async fn run_on_both(&self, case: Case) -> Option<(CaseResult, Option<Loss>)> {
+    /// An item program tells more places of a response apart than its case, so there it is enough to be wrong in another way.
+    async fn run_on_both(
+        &self,
+        case: Case,
+        is_of_items: bool,
+    ) -> Option<(CaseResult, Option<Loss>)> {
         let (last, samples) = (case.steps.len().checked_sub(1), [Sample::saved(case)]);
         let (change, mut loss) = (self.change.run(&samples).await.ok()?.pop()?, None);
         // An item program and its case may put one difference into different tiers.
         let any_tier = lookback_cases::tier::Tier::Wording;
+        let wrong_values = |run: &Run| match run {
+            Run::Case(it) => {
+                let findings = it.run.failure.iter().flat_map(|it| &it.0);
+                Vec::from_iter(
+                    findings
+                        .filter(|it| it.step.index == last)
+                        .map(|it| it.got.clone()),
+                )
+            }
+            Run::Items(_) => Vec::new(),
+        };
+        let mut is_worse = false;
         if change.has_defect(any_tier) {
-            let losses = change.losses(&self.baseline.run(&samples).await.ok()?.pop()?, any_tier);
+            let baseline = self.baseline.run(&samples).await.ok()?.pop()?;
+            let losses = change.losses(&baseline, any_tier);
             loss = losses
                 .into_iter()
                 .find(|it| it.standing == Standing::Worse && it.step == last);
+            is_worse =
+                loss.is_some() || (is_of_items && wrong_values(&change) != wrong_values(&baseline));
         }
         let Run::Case(mut change) = change else {
             return None;
@@ -127,7 +148,7 @@ impl Builds<'_> {
             .run
             .failure
             .iter_mut()
-            .for_each(|it| it.0.retain(|it| loss.is_some() || it.step.index != last));
+            .for_each(|it| it.0.retain(|it| is_worse || it.step.index != last));
         Some((change.run, loss))
     }
 

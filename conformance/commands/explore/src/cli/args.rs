@@ -103,7 +103,9 @@ pub struct ExploreArgs {
     /// Which programs run [default: all; items with --against URL; recovery with --choices]
     #[arg(long, value_enum)]
     pub focus: Option<Focus>,
-    /// Replay the cases in this folder first, and save each new finding there as a case and a pytest file
+    /// Replay the cases in this folder first, and save new findings there
+    ///
+    /// Each is saved as a case and, once it is shrunk, as a pytest file.
     #[arg(long, value_name = "DIR", conflicts_with = "traces")]
     pub regressions: Option<PathBuf>,
     /// What it is compared with: a URL, or model

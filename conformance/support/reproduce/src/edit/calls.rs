@@ -127,6 +127,11 @@ pub fn without_writes(sequence: &Sequence) -> Vec<Edit> {
     without_actions(sequence, |step, _| !step.has(WINNER))
 }
 
+/// Removes the writes of more than so many bytes, which make each try slow.
+pub fn without_large_writes(sequence: &Sequence, bytes_max: usize) -> Vec<Edit> {
+    without_actions(sequence, |_, action| action.to_string().len() > bytes_max)
+}
+
 pub fn without_other_keys(sequence: &Sequence, key: &Value) -> Vec<Edit> {
     let key = map_strings(key, &|it| escaped(it).into());
     // A cell of CSV has no type.

@@ -9,7 +9,7 @@ use super::conditions::{Subject, texts};
 use super::snake_case;
 use super::steps::Writer;
 use super::values::{joined, quoted};
-use crate::json::{Json, any_string, operator};
+use crate::json::{Json, any_string, only_field, operator};
 use crate::step;
 
 /// The errors by which a correct service asks for patience after a change, and for how many seconds.
@@ -38,6 +38,11 @@ const DELAYS: [(&str, &str, u64); 8] = [
     ("ExportTableToPointInTime", "InvalidExportTimeException", 90),
     ("TagResource", "LimitExceededException", 60),
     ("UntagResource", "LimitExceededException", 60),
+];
+/// This path is too long to repeat in each condition.
+const RECOVERY: [&str; 2] = [
+    "ContinuousBackupsDescription",
+    "PointInTimeRecoveryDescription",
 ];
 /// These reads may be stale for so many seconds.
 const STALE_READS: ([&str; 4], f64) = (
@@ -70,6 +75,30 @@ const JOBS: [[&str; 4]; 3] = [
         "wait_for_import",
     ],
 ];
+
+/// Whether recovery is to be on, if a request says no more than that.
+fn recovery_switch(input: &Value) -> Option<&Value> {
+    let (name, is_on) = only_field(input.at("PointInTimeRecoverySpecification"))?;
+    (name == "PointInTimeRecoveryEnabled" && input.has("TableName")).then_some(is_on)
+}
+
+/// A step and its expectation relative to the description of point-in-time recovery, if they look at nothing else.
+fn within_recovery(step: &Value, expectation: &Value) -> Option<(Value, Value)> {
+    let (outer, body) = only_field(expectation.at("body"))?;
+    let (inner, body) = only_field(body)?;
+    ([outer, inner] == RECOVERY
+        && !expectation.has("absent")
+        && body.fields("").next().is_some()
+        && operator(body).is_none())
+    .then_some(())?;
+    let (path, mut step) = (format!("/{outer}/{inner}"), step.clone());
+    let bindings = step
+        .fields("bind")
+        .map(|(name, it)| Some((name, it.text("").strip_prefix(&path)?)));
+    let bindings = bindings.collect::<Option<Value>>()?;
+    step.set("bind", bindings);
+    Some((step, json!({ "body": body })))
+}
 
 impl Writer<'_> {
     pub(super) fn client(&self, step: &Value) -> String {
@@ -192,6 +221,18 @@ impl Writer<'_> {
                 (
                     "all_pages".to_owned(),
                     [arguments, self.keywords(input)].concat(),
+                )
+            }
+            None if !self.is_check
+                && let Some(is_on) = recovery_switch(input) =>
+            {
+                (
+                    "set_point_in_time_recovery".to_owned(),
+                    vec![
+                        client,
+                        self.names.value(input.at("TableName")),
+                        self.names.value(is_on),
+                    ],
                 )
             }
             None if self.is_repeated_batch(step) => (
@@ -334,11 +375,22 @@ impl Writer<'_> {
 
     /// Evaluates `request`, checks its result, and binds the step's variables.
     pub(super) fn check_body(&mut self, step: &Value, request: &str, expectation: &Value) {
+        if let Some((step, expectation)) = within_recovery(step, expectation) {
+            self.line(&format!("response = {request}"));
+            let path = RECOVERY
+                .map(|it| format!(".get({}, {{}})", quoted(it)))
+                .concat();
+            return self.check_as("found", &step, &format!("response{path}"), &expectation);
+        }
         let name = if step.has("call") {
             "response"
         } else {
             "found"
         };
+        self.check_as(name, step, request, expectation);
+    }
+
+    fn check_as(&mut self, name: &str, step: &Value, request: &str, expectation: &Value) {
         let subject = Subject::named(name);
         let conditions = self.names.of_body(
             &if step::excuse(step).is_some() {

@@ -360,7 +360,7 @@ impl Names {
         );
         conditions.extend(expectation.get("crc").filter(|it| **it != false).map(|it| {
             format!(
-                "reply.headers.get(\"x-amz-crc32\") in [str(zlib.crc32(reply.content)){}]",
+                "reply.headers.get(\"x-amz-crc32\") in [reply.crc32{}]",
                 if it == true { ", None" } else { "" }
             )
         }));

@@ -183,6 +183,12 @@ def error_of(call: Any, *arguments: Any, **request: Any) -> Any:
     return {}
 
 
+def set_point_in_time_recovery(ddb: Client, table: str, is_on: bool) -> Any:
+    """Turns it on or off."""
+    specification = {"PointInTimeRecoveryEnabled": is_on}
+    return ddb.update_continuous_backups(TableName=table, PointInTimeRecoverySpecification=specification)
+
+
 def send(operation: str, body: Any, caller: str = "own", method: str = "POST", path: str = "/", **more: Any) -> Any:
     """Sends a request exactly as it is written, and returns the response as it is. boto3 would alter both."""
     headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"DynamoDB_20120810.{operation}"}
@@ -194,6 +200,7 @@ def send(operation: str, body: Any, caller: str = "own", method: str = "POST", p
     while True:
         response, content = exchange(method, path, request.data, {k: v for k, v in headers.items() if v is not None})
         reply = types.SimpleNamespace(status=response.status, headers=response.headers, content=content, body={})
+        reply.crc32 = str(zlib.crc32(content))
         with contextlib.suppress(ValueError):
             reply.body = json.loads(content)
         reply.error = reply.body.get("__type", "").rpartition("#")[2]

@@ -330,10 +330,7 @@ impl Writer<'_> {
             Some(reason) => {
                 self.line(&format!("if {}:", negation(conditions)));
                 self.level += 1;
-                self.line(&format!(
-                    "pytest.skip({})",
-                    self.names.interpolated(&crate::json::escaped(reason))
-                ));
+                self.line(&format!("pytest.skip({})", quoted(reason)));
                 self.level -= 1;
             }
             None => conditions

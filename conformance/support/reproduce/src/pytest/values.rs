@@ -260,7 +260,18 @@ impl Terms {
     }
 
     fn sum(mut self) -> String {
+        /// Python's parser runs out of stack in a much longer sum.
+        const TERMS_MAX: usize = 50;
         self.end_string();
+        while self.done.len() > TERMS_MAX {
+            self.done = Vec::from_iter(self.done.chunks(TERMS_MAX).map(|it| {
+                Self {
+                    done: it.to_vec(),
+                    ..Self::default()
+                }
+                .sum()
+            }));
+        }
         match &self.done[..] {
             [] => quoted(""),
             [only] => only.clone(),

@@ -101,7 +101,13 @@ impl Check<'_> {
                 !(has_failed_import && matches!(it.0.insight, Some(Insight::Failure { .. })))
             });
             // One response tends to be wrong in several places for one reason.
-            own.dedup_by(|next, first| next.0.step == first.0.step && next.0.is_of_call());
+            own.dedup_by(|next, first| {
+                let is_same = next.0.step == first.0.step && next.0.is_of_call();
+                if is_same && next.is_failed_status() {
+                    std::mem::swap(next, first);
+                }
+                is_same
+            });
             failures.extend(
                 own.into_iter()
                     .filter(|it| seen.insert((scope, words::cause(&it.0))))
