@@ -118,12 +118,9 @@ async fn a_read_that_the_runner_adds_becomes_the_check() {
             operation != "Query" || input["IndexName"].is_null()
         })
     };
-    let shrunk = shrunk(
-        &of_catalogue("item/generated-data-reads-back-numbers"),
-        defect,
-    )
-    .await
-    .unwrap();
+    let shrunk = shrunk(&of_catalogue("item/generated-data-reads-back-text"), defect)
+        .await
+        .unwrap();
     assert_eq!(shrunk.call_count(), 3);
     assert!(shrunk.outline().contains("ddb.query"));
     assert_eq!(shrunk.clause("ITEM-001"), "ITEM-020");

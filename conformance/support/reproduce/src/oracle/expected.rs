@@ -3,7 +3,7 @@
 use lookback_cases::pattern::item;
 use serde_json::{Value, json};
 
-use crate::json::{Json, any_string, escaped, is_operator, operator};
+use crate::json::{Json, any_string, escaped, operator};
 use crate::step::{self, LISTS};
 
 /// In a pattern, this string stands for whatever the model returns there.
@@ -102,6 +102,12 @@ fn templated(value: &Value, templates: &Templates<'_>) -> Value {
     }
 }
 
+/// A text of an item may look like an operator, and is none.
+fn has_operator(pattern: &Value) -> bool {
+    let mut parts = pattern.fields("").map(|it| it.1).chain(pattern.list(""));
+    pattern == FROM_MODEL || operator(pattern).is_some() || parts.any(has_operator)
+}
+
 /// `is_ordered` says that a list of any length has a specified order.
 fn refill(pattern: &mut Value, found: &Value, is_ordered: bool) -> Option<()> {
     let are_items = |list: &Value| {
@@ -138,11 +144,7 @@ fn refill(pattern: &mut Value, found: &Value, is_ordered: bool) -> Option<()> {
                 }
             }
             // A list of sort keys.
-            Value::Array(list)
-                if list
-                    .iter()
-                    .all(|it| it.is_object() && !any_string(it, is_operator)) =>
-            {
+            Value::Array(list) if list.iter().all(|it| it.is_object() && !has_operator(it)) => {
                 let first = list.first().filter(|_| may_list)?.clone();
                 let project = |item: &Value| {
                     first
