@@ -146,7 +146,7 @@ fn script_of_case_in(
 fn without_generated_data(case: &Case, is_own: bool) -> Option<Case> {
     /// Linux limits one argument to 128 KiB.
     const REQUEST_BYTES_MAX: usize = 100 << 10;
-    const BULK_BYTES_MAX: usize = 64 << 10;
+    const BULK_BYTES_MAX: usize = 512 << 10;
     // The bulk data of the catalogue is always too large.
     (case.has_generated_data() && (is_own || !case.has_bulk_data())).then_some(())?;
     let plain = lookback_reproduce::spelled_out(case)?;

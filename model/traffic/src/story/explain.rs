@@ -187,7 +187,7 @@ fn known_state(
             missing.eq(wrong[0]) && changed.eq(wrong[1]) && extra.eq(wrong[2])
         },
     )?;
-    Some(format!("{} would differ in exactly these", other.subject))
+    Some(format!("in that, the result is like {}", other.subject))
 }
 
 /// The end of "the items that ...", in two parts, so that several facts can share their first.

@@ -244,7 +244,11 @@ fn the_keys_explain_each_dimension() {
 
     let check = |teller: Teller, comparison, is_wrong: fn(&str) -> bool, sentence: &str| {
         let explanation = explained(&teller, comparison, is_wrong);
-        assert_eq!(explanation.sentence, sentence);
+        let shared = explanation
+            .sentence
+            .split("; in that, the result is like ")
+            .next();
+        assert_eq!(shared, Some(sentence));
         assert!(explanation.names_cause);
     };
     check(
@@ -295,4 +299,20 @@ fn wrong_items_without_anything_in_common_get_no_cause() {
     let explanation = explained(&plots::point_in_time_short(), 1, is_wrong);
     assert!(!explanation.names_cause, "{}", explanation.sentence);
     assert!(!explanation.sentence.contains("that"));
+}
+
+#[test]
+fn an_empty_second_restore_is_set_beside_the_first() {
+    let teller = plots::backup_short();
+    let mut comparisons = teller.comparisons.iter();
+    let second = comparisons
+        .find(|it| it.subject.contains("second restore"))
+        .unwrap();
+    let missing = expected(second);
+    let wrong = WrongKeys {
+        missing: &missing,
+        ..WrongKeys::default()
+    };
+    let sentence = explain(&second.subject, &missing, wrong).unwrap().sentence;
+    assert!(sentence.contains("asked for before"), "{sentence}");
 }

@@ -230,12 +230,17 @@ impl Check<'_> {
                         self.args.at.s3_endpoint.as_deref(),
                     );
                     written.push((shrunk.calls(), path));
+                    let limit = if shrunk.is_minimal {
+                        ""
+                    } else {
+                        ", when shrinking was cut short"
+                    };
                     let (calls, took_s) = (
                         counted(shrunk.call_count(), "call"),
                         started.elapsed().as_secs_f64(),
                     );
                     format!(
-                        "{id}: shrunk to {calls} in {took_s:.1} s: {}\n{}  {command}\n",
+                        "{id}: shrunk to {calls} in {took_s:.1} s{limit}: {}\n{}  {command}\n",
                         shrunk.title(),
                         shrunk.outline()
                     )
