@@ -10,7 +10,6 @@ mod campaign;
 mod differences;
 mod execute;
 mod paths;
-mod polish;
 mod regressions;
 mod schedule;
 mod shrink;

@@ -275,6 +275,22 @@ impl Report {
     }
 }
 
+impl Cause {
+    /// What reports call it.
+    pub(crate) fn heading(&self) -> String {
+        let (kind, at) = (
+            serde_json::to_string(&self.kind).unwrap_or_default(),
+            if self.at.is_empty() { "" } else { " at " },
+        );
+        format!(
+            "{}, {}{at}{}",
+            self.operation,
+            kind.trim_matches('"'),
+            self.at
+        )
+    }
+}
+
 impl CauseReport {
     /// The number of requests that showed this difference.
     pub fn count(&self) -> u64 {
@@ -289,19 +305,13 @@ impl CauseReport {
 
     pub(crate) fn write(&self, text: &mut String) {
         let cause = &self.cause;
-        let at = if cause.at.is_empty() {
-            String::new()
-        } else {
-            format!(" at {}", cause.at)
-        };
         let (program, request) = self.first();
-        let kind = serde_json::to_string(&cause.kind).unwrap_or_default();
+
         let _ = writeln!(
             text,
-            "\n{}: {}, {}{at} (seen {}, first in program {program})",
+            "\n{}: {} (seen {}, first in program {program})",
             cause.tier().word().to_uppercase(),
-            cause.operation,
-            kind.trim_matches('"'),
+            cause.heading(),
             self.count()
         );
         let _ = writeln!(text, "  request   {}", truncate(request));

@@ -1,9 +1,7 @@
 """Examples of `explore`, `soak` and `history`."""
 
-import json
-
 from ..claims import example
-from ..pages import Part, require
+from ..pages import Part
 from ..shell import FIGURES, Shell
 from .check import ONE_PASSED, PASSED, start_moto
 
@@ -15,15 +13,16 @@ SHORT_EXPLORE = "--seed 7 --steps 100 --focus items --jobs 1"
 SHORT_SOAK = "--seed 7 --seconds 200 --clients 1"
 
 
-@example("README", "lookback explore", "shrunk to", '"expect"')
-def saved_test(shell: Shell, explore: Part, sample: Part, step: Part) -> None:
-    """The saved case has the README's step, fails on moto, and passes on the model."""
+@example("README", "lookback explore", "shrunk to")
+def saved_test(shell: Shell, explore: Part, sample: Part) -> None:
+    """The written test and its case fail on moto, and pass on the model."""
     shell.peer("moto", "moto_server")
     shell.compare(shell.run(explore, 1), sample)
-    (saved,) = shell.folder.glob("found/*.json")
-    steps = json.loads(saved.read_bytes())["steps"]
-    require(steps == [json.loads(shell.text(step))], f"{step}\nthe saved steps are {steps}")
-    shell.run(f"lookback check --endpoint {start_moto(shell)} --case-file found", 1, "FAIL")
+    shell.pytest("pytest.ini", "")
+    moto = start_moto(shell)
+    shell.run(f"DYNAMODB_ENDPOINT={moto} pytest found", 1, "1 failed")
+    shell.run(f"lookback check --endpoint {moto} --case-file found", 1, "FAIL")
+    shell.run(f"DYNAMODB_ENDPOINT={shell.serve().endpoint_url} pytest found", 0, "1 passed")
     shell.run("lookback check --in-process --case-file found", 0, ONE_PASSED, PASSED)
 
 
@@ -34,9 +33,9 @@ def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) ->
     shell.replace(ENDPOINT, MINISTACK)
     found = ["found/point-in-time-missing-items.json"]
     # Lookback would wait in real time for SYSTEM backups, which ministack never lists.
-    options = "--seed 7 --steps 300 --jobs 1 --small-data --lacks system-backups"
+    options = "--seed 7 --steps 50 --jobs 1 --small-data --lacks system-backups"
     output = shell.run(explore, 1, wrote=found, options=options)
-    shell.compare(output, sample, rf"{FIGURES}|k\d+|(?<=-t)\d+")
+    shell.compare(output, sample, FIGURES)
     shell.run(check, 1, "FAIL")
     shell.replace(ENDPOINT, ENDPOINT)
     shell.serve()

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use lookback_cases::blame::strength::clause_of_files;
 use lookback_cases::case::{Case, load};
 use lookback_cases::finding::{Blamed, Kind, RecoveryPath};
 use lookback_cases::released::outline::{StepDifference, by_step};
@@ -14,6 +15,7 @@ use lookback_cases::target::model::Model;
 use lookback_cases::tier::Tier;
 use lookback_cases::words;
 use lookback_command::CommandError;
+use lookback_reproduce::Failure;
 use lookback_traffic::machine::Feature;
 use lookback_traffic::recovery::situation::Path;
 use lookback_traffic::recovery::{Program, Script};
@@ -185,14 +187,6 @@ pub(crate) fn case_of(script: &Script, position: usize) -> Result<Case, Abort> {
 
 pub(super) const LIVE_TABLE: &str = "live table";
 
-/// What stays the same of a difference when its data is spelled out.
-pub(super) type Likeness = (Blamed, Tier, Option<String>);
-
-pub(super) fn likeness(difference: &StepDifference) -> Likeness {
-    let cause = (difference.tier != Tier::Data).then(|| difference.cause.clone());
-    (difference.blamed, difference.tier, cause)
-}
-
 pub(super) fn path_of(path: RecoveryPath) -> Path {
     match path {
         RecoveryPath::Backup => Path::Backup,
@@ -220,6 +214,17 @@ pub(crate) async fn model_failure(case: &Case) -> Option<String> {
     }
 }
 
+/// The failure that a difference stands for. Of listed items, that is a missing one before an extra or a changed one.
+fn failure_of<'f>(difference: &StepDifference, failures: &'f [Failure]) -> Option<&'f Failure> {
+    let own = failures
+        .iter()
+        .filter(|it| (it.0.step.index, it.0.blamed) == (difference.step, difference.blamed));
+    own.min_by_key(|it| match it.0.kind {
+        Kind::Listed { .. } => (false, it.mismatch()),
+        _ => (words::difference(&it.0) != difference.detail, None),
+    })
+}
+
 /// Why a case did not pass.
 pub(super) fn explanation(run: &CaseResult) -> String {
     run.failure
@@ -235,6 +240,7 @@ impl Execution {
     pub fn findings(&self, gate: &Gate) -> Vec<Finding> {
         let mut findings = Vec::new();
         let mut step_with_wrong_data = None;
+        let failures = Vec::from_iter(self.run.failure.iter().flat_map(Failure::all_of));
         let differences = self.run.failure.iter().flat_map(|it| match self.program {
             Some(_) => by_step(it),
             None => super::differences::of_literal_items(it, &self.script),
@@ -282,6 +288,7 @@ impl Execution {
                 }
                 Blamed::Unjudged => (difference.blamed.culprit(), origin.clause),
                 _ if is_live => (LIVE_TABLE, "ITEM-024"),
+                _ if is_live_read && own_subject == LIVE_TABLE => (LIVE_TABLE, "ITEM-024"),
                 _ => (own_subject, origin.clause),
             };
             let mut all = self.run.failure.iter().flat_map(|it| it.counted());
@@ -293,12 +300,16 @@ impl Execution {
             let insight = explained
                 .and_then(words::insight)
                 .map(|it| format!("{it}; "));
+            let failure = failure_of(&difference, &failures);
             findings.push(Finding {
-                likeness: Some(likeness(&difference)),
                 title: explained.map(words::cause),
                 program: self.program.as_ref().map(|it| it.ending_at(origin.step)),
                 whole_script: Some(self.script.clone()),
-                clause: clause.to_owned(),
+                clause: failure
+                    .and_then(|it| clause_of_files(&it.0))
+                    .unwrap_or(clause)
+                    .to_owned(),
+                failure: failure.cloned().map(Arc::new),
                 step: difference.step,
                 is_of_live_table: is_live || is_live_read,
                 path: match difference.blamed {

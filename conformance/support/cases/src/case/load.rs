@@ -5,6 +5,7 @@ use serde_json::error::Category;
 
 use super::dimension::{DIMENSION, Dimension, REPLACES};
 use super::error::CaseError;
+use super::found::{FOUND, Found};
 use super::locate::{JsonSpans, has_duplicates};
 use super::walk::{Problem, deserialize_at, steps_at};
 use super::{Case, check, datasets};
@@ -111,6 +112,9 @@ fn deserialize_case(value: &Value) -> Result<Case, Problem> {
     if let Some(dimension) = members.get(DIMENSION) {
         deserialize_at::<Option<Dimension>>(&format!("/{DIMENSION}"), dimension)?;
     }
+    if let Some(found) = members.get(FOUND) {
+        deserialize_at::<Found>(&format!("/{FOUND}"), found)?;
+    }
     super::stories::check_fields(members)?;
     let steps = match members.get("steps") {
         Some(Value::Array(steps)) => steps,
@@ -131,7 +135,7 @@ fn deserialize_case(value: &Value) -> Result<Case, Problem> {
     };
     // Steps are read one by one, so that an error can point into them. The other members are read from the source.
     let others = [
-        &["steps", datasets::QUICK, REPLACES, DIMENSION][..],
+        &["steps", datasets::QUICK, REPLACES, DIMENSION, FOUND][..],
         &super::stories::FIELDS,
     ]
     .concat();

@@ -1,0 +1,165 @@
+//! The ways in which a sequence can become simpler. An edit need not be valid: the model and the service decide.
+
+mod attributes;
+mod calls;
+mod expressions;
+mod names;
+mod quantity;
+mod requests;
+mod values;
+mod waits;
+
+use serde_json::Value;
+
+use crate::json::Json;
+use crate::sequence::Sequence;
+use crate::step;
+use crate::symptom::Failure;
+use crate::tidy::tidied;
+
+pub type Edit = Box<dyn Fn(&mut Sequence) + Send + Sync>;
+
+/// One kind of edit.
+#[derive(Clone, Copy)]
+pub enum Pass {
+    /// Edits that can be combined, in the order of their places.
+    Chunks(fn(&Sequence) -> Vec<Edit>),
+    /// Alternatives, the best first.
+    Each(fn(&Sequence) -> Vec<Edit>),
+}
+
+/// Those that make a try cheaper come first.
+pub const PASSES: [Pass; 24] = [
+    Pass::Chunks(calls::without_overlap),
+    Pass::Each(calls::sliced),
+    Pass::Chunks(requests::decoded_sources),
+    Pass::Each(quantity::numbered),
+    Pass::Chunks(calls::without_writes),
+    Pass::Each(calls::without_ancestors),
+    Pass::Chunks(calls::without_steps),
+    Pass::Each(calls::without_branches),
+    Pass::Chunks(waits::polling_for_lag),
+    Pass::Each(waits::shortest),
+    Pass::Chunks(requests::without_indexes),
+    Pass::Chunks(requests::without_statements),
+    Pass::Chunks(requests::single_writes),
+    Pass::Chunks(requests::without_options),
+    Pass::Chunks(attributes::without_attributes),
+    Pass::Chunks(requests::plain_puts),
+    Pass::Each(expressions::shorter),
+    Pass::Each(attributes::plain_keys),
+    Pass::Chunks(values::plain),
+    Pass::Each(values::smaller),
+    Pass::Each(waits::shorter),
+    Pass::Chunks(attributes::plain_names),
+    Pass::Chunks(expressions::without_name_placeholders),
+    Pass::Chunks(names::canonical),
+];
+
+impl Pass {
+    /// The shrinker begins with the last.
+    pub fn edits(self, sequence: &Sequence) -> Vec<Edit> {
+        match self {
+            Self::Chunks(edits) => edits(sequence),
+            Self::Each(edits) => edits(sequence).into_iter().rev().collect(),
+        }
+    }
+}
+
+/// Applies the last edit first, so that the places of the others stay where they are.
+pub fn applied(sequence: &Sequence, edits: &[Edit]) -> Option<Sequence> {
+    let mut edited = sequence.clone();
+    edits.iter().rev().for_each(|edit| edit(&mut edited));
+    // What an import of nothing does is another question, and one with weaker evidence.
+    let lacks_source = |it: &Sequence| {
+        it.calls("ImportTable") && !it.steps.iter().any(|it| it.has("put") || it.has("export"))
+    };
+    tidied(edited, &sequence.tables()).filter(|it| !lacks_source(it) || lacks_source(sequence))
+}
+
+/// Small parts of a sequence that most bugs need no more than: what its check depends on, at first for one wrong key alone.
+pub fn guesses(sequence: &Sequence, failure: &Failure) -> Vec<Sequence> {
+    let sliced = applied(sequence, &calls::sliced(sequence));
+    let key = failure.key().or_else(|| first_key(sliced.as_ref()?));
+    let of_key = |it: &Sequence| {
+        let key = key.as_ref()?;
+        let plain = without_statements(&applied(it, &requests::decoded_sources(it))?)?;
+        applied(&plain, &calls::without_other_keys(&plain, key))
+    };
+    let of_key = Vec::from_iter(sliced.iter().chain([sequence]).filter_map(of_key));
+    let light = [1 << 10, 32 << 10].map(|bytes_max| {
+        let sliced = sliced.as_ref()?;
+        applied(sliced, &calls::without_large_writes(sliced, bytes_max))
+    });
+    of_key
+        .into_iter()
+        .chain(light.into_iter().flatten())
+        .chain(sliced)
+        .collect()
+}
+
+/// The same writes without PartiQL, which a service may lack.
+pub fn without_statements(sequence: &Sequence) -> Option<Sequence> {
+    applied(sequence, &requests::without_statements(sequence))
+}
+
+/// The key that the check asks for, or that of the first item which it expects.
+fn first_key(sequence: &Sequence) -> Option<Value> {
+    fn first_item(pattern: &Value) -> Option<&Value> {
+        let mut inner = pattern.fields("").map(|it| it.1).chain(pattern.list(""));
+        pattern.get("$item").or_else(|| inner.find_map(first_item))
+    }
+    let check = sequence.check();
+    let item = ["/in/Key", "/are/0", "/contain/0"]
+        .iter()
+        .find_map(|it| check.pointer(it))
+        .or_else(|| first_item(check))?;
+    let definition = sequence
+        .steps
+        .iter()
+        .find_map(|it| Some(it.at(step::definition_pointer(it)?)))?;
+    let names = definition
+        .list("KeySchema")
+        .iter()
+        .map(|it| it.text("AttributeName"));
+    names
+        .map(|name| Some((name, item.get(name)?.clone())))
+        .collect()
+}
+
+fn edit(change: impl Fn(&mut Sequence) + Send + Sync + 'static) -> Edit {
+    Box::new(change)
+}
+
+fn edit_step(position: usize, change: impl Fn(&mut Value) + Send + Sync + 'static) -> Edit {
+    edit(move |it| {
+        it.steps
+            .get_mut(position)
+            .filter(|it| !it.is_null())
+            .into_iter()
+            .for_each(&change)
+    })
+}
+
+fn replace(position: usize, step: Value) -> Edit {
+    edit_step(position, move |it| it.clone_from(&step))
+}
+
+/// Removes a step or a part of it, and with that whatever becomes empty.
+pub fn remove(position: usize, pointer: &str) -> Edit {
+    let pointer = pointer.to_owned();
+    edit_step(position, move |step| {
+        let mut pointer = pointer.as_str();
+        while let Some((parent, _)) = pointer
+            .rsplit_once('/')
+            .filter(|_| !["/in", "/lines"].contains(&pointer))
+        {
+            step.unset(pointer);
+            if step.at(parent).get(0).is_some() || step.fields(parent).next().is_some() {
+                return;
+            }
+            pointer = parent;
+        }
+        *step = Value::Null;
+    })
+}
