@@ -12,7 +12,7 @@
 //! - [`control`]: a defect of the live table is never blamed on a path, and hides none of a path;
 //! - [`evidence`]: the runner gathers what blame needs, and the table of paths gives the true reason;
 //! - [`events`]: each event of a story about survival can fail it;
-//! - [`gate`]: what expectations make of a mutant;
+//! - [`gate`]: what expectations make of a mutant; [`baseline`]: what a comparison of two builds makes of several;
 //! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
 //! - [`smoke`]: computes the cases of `check --profile smoke` from the mutants;
 //! - [`runner`]: runs cases on a mutant; [`report`]: reports which cases catch which mutant.
@@ -36,6 +36,7 @@
 )]
 
 mod backups;
+mod baseline;
 mod blame;
 mod content;
 mod control;
@@ -179,6 +180,7 @@ fn main() {
     trials.extend(quick_profile::trials(mutants, corpus));
     trials.extend(promises::trials(corpus));
     trials.extend(blame::trials());
+    trials.extend(baseline::trials(&corpus.cases));
     trials.extend(control::trials(whole_corpus));
     trials.extend(evidence::trials(whole_corpus));
     trials.extend(events::trials(whole_corpus));

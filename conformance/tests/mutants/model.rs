@@ -201,11 +201,25 @@ pub struct Model<'a> {
     restores: &'a mut BTreeMap<String, Value>,
     /// State that a mutant keeps between calls.
     pub memory: &'a mut BTreeMap<String, Value>,
+    /// The mutants between this one and the service, each with its memory.
+    inner: &'a mut [(Behaviour, BTreeMap<String, Value>)],
 }
 
 impl Model<'_> {
     /// Forwards a call to the model.
     pub fn forward(&mut self, call: &Call) -> Reply {
+        if let Some(((behaviour, memory), inner)) = self.inner.split_first_mut() {
+            let mut model = Model {
+                service: self.service,
+                now_us: self.now_us,
+                ahead_us: self.ahead_us,
+                caller: self.caller.clone(),
+                restores: self.restores,
+                memory,
+                inner,
+            };
+            return behaviour(&mut model, call.clone());
+        }
         let now_us = self.now_us + *self.ahead_us;
         let answer = self
             .service
@@ -398,6 +412,12 @@ pub fn unmodified() -> Behaviour {
 
 /// A new model with this behaviour.
 pub fn mutated_backend(behaviour: &Behaviour) -> ModifiedBackend {
+    stacked_backend(behaviour, &[])
+}
+
+/// A new model with several behaviours, of which each forwards to the next.
+pub fn stacked_backend(behaviour: &Behaviour, inner: &[Behaviour]) -> ModifiedBackend {
+    let mut inner = Vec::from_iter(inner.iter().map(|it| (it.clone(), BTreeMap::new())));
     let behaviour = Arc::clone(behaviour);
     let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
     let (mut ahead_us, mut restores, mut memory) = (0, BTreeMap::new(), BTreeMap::new());
@@ -409,6 +429,7 @@ pub fn mutated_backend(behaviour: &Behaviour) -> ModifiedBackend {
             caller: call.caller.clone(),
             restores: &mut restores,
             memory: &mut memory,
+            inner: &mut inner,
         };
         let call = Call {
             target: call.target.map(str::to_owned),

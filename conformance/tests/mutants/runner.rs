@@ -14,7 +14,7 @@ use lookback_reference::Settings;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::hooks::modified_target::ModifiedTarget;
-use crate::model::{Behaviour, mutated_backend, unmodified};
+use crate::model::{Behaviour, mutated_backend, stacked_backend, unmodified};
 use crate::mutant::{Layer, Mutant};
 
 /// Runs cases on the mutant that `layer` defines. Each case gets a new service, except over HTTP, where they share one.
@@ -108,6 +108,24 @@ pub fn judge_at_first_look(mutant: &Mutant, case: &Case) -> CaseResult {
     let cases = [case];
     let results = judge_many(|| model(behaviour), &cases, 1, &options, |_| {});
     runtime().block_on(results).unwrap().remove(0)
+}
+
+/// Runs one case as the gate does, under new names, on a model with all these behaviours.
+pub fn judge_beside_baseline(behaviours: &[Behaviour], case: &Case) -> CaseResult {
+    let options = Options {
+        shared: Arc::new(Shared::default().beside_baseline(true)),
+        ..Options::new()
+    };
+    let target = || {
+        Arc::new(ModelTarget::with(Box::new(stacked_backend(
+            &unmodified(),
+            behaviours,
+        )))) as _
+    };
+    runtime()
+        .block_on(judge_many(target, &[case], 1, &options, |_| {}))
+        .unwrap()
+        .remove(0)
 }
 
 /// Runs one case on a target.

@@ -13,6 +13,7 @@ use crate::hooks::proxy::{self, Incoming};
 use crate::program::{CommandOutput, program, run_to_end};
 
 mod repairs_and_wrecks;
+mod table;
 
 const RESTORE: &str = "--case backup-create/later-writes-do-not-change-it";
 
@@ -136,7 +137,8 @@ async fn an_operation_that_goes_is_worse_and_one_that_comes_shows_its_defects() 
     let new = against(LACKS_RESTORES, LOSES_ONE, folder.path(), RESTORE).await;
     assert_eq!(new.status, Some(0), "{}", new.out);
     assert!(
-        new.out.contains("newly visible  backup: wrong items"),
+        new.out.contains("newly visible: backup: wrong items")
+            && new.out.contains("request   RestoreTableFromBackup"),
         "{}",
         new.out
     );

@@ -320,3 +320,27 @@ async fn a_gate_reads_pages_of_an_index_and_of_a_scan_and_needs_no_index_in_the_
     }
     assert!(seen.1.load(Ordering::Relaxed) > 0);
 }
+
+#[tokio::test]
+async fn a_gate_leaves_out_what_the_baseline_rejects_and_not_what_it_is_too_busy_for() {
+    let hook = |status: Arc<u16>, request: Incoming| async move {
+        match *status != 200 && request.operation() == Some("GetItem") {
+            true => Response::builder()
+                .status(*status)
+                .body("no".into())
+                .unwrap(),
+            false => proxy::relay(request.forward(request.headers()).await.unwrap()),
+        }
+    };
+    for (of_baseline, status) in [(400, 0), (503, 3)] {
+        let baseline = proxy::start(Config::default(), Arc::new(of_baseline), hook).await;
+        let candidate = proxy::start(Config::default(), Arc::new(200), hook).await;
+        let words = format!(
+            "--baseline-endpoint {} --endpoint {} --max-slowdown 1e9% --only GetItem --only Scan",
+            baseline.1, candidate.1
+        );
+        let run = move || bench(&Vec::from_iter(words.split(' ')));
+        let out = tokio::task::spawn_blocking(run).await.unwrap();
+        assert_eq!(out.status, Some(status), "{}{}", out.out, out.err);
+    }
+}

@@ -120,6 +120,7 @@ pub(crate) async fn wait_for_status(
             continue;
         }
         let paused = wait.sleep().await;
+        caller.was_unavailable = paused.is_err();
         paused.map_err(|timed_out| {
             Failure::Other(format!("more than {} s", timed_out.real.as_secs()))
         })?;

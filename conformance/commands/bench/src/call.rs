@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use lookback_client::{Answer, RawAnswer};
 use serde_json::Value;
 
 use crate::service::Service;
@@ -34,6 +35,8 @@ pub struct Caller {
     connection: Connection,
     /// Whether a short wait polls without pauses, whose length would round its time up.
     pub(crate) is_eager: bool,
+    /// Whether the last call or wait has ended with a time-out, a throttle or a server error, which the released [`Failure`] cannot say.
+    pub(crate) was_unavailable: bool,
 }
 
 impl Caller {
@@ -43,6 +46,7 @@ impl Caller {
             host: service.host(),
             connection: Connection::new(service.address),
             is_eager: false,
+            was_unavailable: false,
         }
     }
 
@@ -81,11 +85,22 @@ impl Caller {
     /// # Errors
     /// No response came.
     pub async fn send(&mut self, request: &[u8]) -> Result<(u16, Vec<u8>), Failure> {
+        self.was_unavailable = true;
         let result = tokio::time::timeout(TIMEOUT, self.connection.send(request)).await;
         let result = result
             .map_err(|_| Failure::Other(format!("no answer within {} s", TIMEOUT.as_secs())))?;
         let status = result.map_err(|error| Failure::Other(error.to_string()))?;
-        Ok((status, self.connection.body().to_vec()))
+        let body = self.connection.body().to_vec();
+        let is_throttle = || {
+            Answer::new(RawAnswer {
+                status,
+                body: body.clone(),
+                ..RawAnswer::default()
+            })
+            .is_throttle()
+        };
+        self.was_unavailable = status >= 500 || (status != 200 && is_throttle());
+        Ok((status, body))
     }
 }
 

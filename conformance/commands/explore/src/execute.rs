@@ -197,6 +197,7 @@ impl ProgramResult {
         let id = CheckId::of_step(format!("{index}/{read}"));
         let checked = self.results.checks.entry(id).or_default();
         for part in parts {
+            let row = part.row(step, read > 0);
             let difference = Difference {
                 step: index,
                 request: step.text(),
@@ -207,7 +208,7 @@ impl ProgramResult {
                 expected: part.expected,
                 found: part.found,
             };
-            checked.add(part.address, difference.cause.tier(), difference);
+            checked.add(part.address, row, difference.cause.tier(), difference);
         }
     }
 

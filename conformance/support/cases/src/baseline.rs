@@ -1,27 +1,23 @@
 //! Compares the runs of one case on two builds of a service.
 //!
 //! [`Examined`] turns the [trail](crate::verdict::Trail) and the findings of a run into [`Results`], which say what is worse.
-//! Who is blamed for a wrong item plays no part: a repair of the live table changes that, and makes no item worse.
 
 mod jobs;
+mod places;
 mod results;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::case::Case;
-use crate::finding::{Finding, Got, Kind, Place, Reply, StepKind, Tier, Wanted, WrongPart};
+use crate::finding::{Finding, Kind, Tier, WrongPart};
 pub use crate::verdict::trail::CheckId;
 use crate::verdict::trail::{Ending, Subject};
 use crate::verdict::{CaseResult, Verdict};
-use results::Loss;
-pub use results::{Address, Checked, Difference, Results};
-
-const ITEMS: &str = "items";
-const FORMAT: &str = "format";
-const RESPONSE: &str = "response";
-/// Stands for any element of a list, whose order may be another on each build.
-const ELEMENT: &str = "*";
+use lookback_gate::baseline::table::{Loss, Row};
+pub use places::is_selective;
+use places::{FORMAT, ITEMS};
+pub use results::{Checked, Difference, Results};
 
 /// One thing that a run gets wrong.
 #[derive(Clone, Debug)]
@@ -78,10 +74,11 @@ impl Examined {
                 _ => Loss::Nothing,
             };
             let (is_incidental, finding) = (id.is_incidental(), Arc::new(finding.clone()));
+            let exchange = trail.exchanges.get(&id.position);
             let checked = checks.entry(id).or_default();
             checked.admitted = checked.admitted.max(admitted);
             if admitted == Loss::Nothing {
-                add_places(checked, &finding, tier, is_incidental);
+                places::add(checked, &finding, tier, exchange, is_incidental);
             } else {
                 let tier = if is_blocking {
                     Tier::Data
@@ -90,6 +87,7 @@ impl Examined {
                 };
                 checked.add(
                     Vec::new(),
+                    Row::Field,
                     tier,
                     Defect {
                         finding,
@@ -118,12 +116,12 @@ impl Examined {
         for job in &trail.jobs {
             jobs::note_loss(job, &mut checks);
         }
-        let (omitted, successes) = (trail.omitted_indexes.clone(), trail.successes.clone());
+        let (omitted, calls) = (trail.omitted_indexes.clone(), trail.calls.clone());
         Self {
             results: Results {
                 checks,
                 omitted,
-                successes,
+                calls,
             },
             run,
         }
@@ -138,6 +136,7 @@ impl Examined {
         match &self.run.trail.ending {
             _ if self.is_indeterminate() => true,
             Some(Ending::At(position)) => !is_wrong(position),
+            Some(Ending::PreconditionUnmet) => true,
             Some(_) => false,
             None => self.results.checks.is_empty(),
         }
@@ -151,7 +150,27 @@ impl Examined {
 
     /// Whether the run is unfinished, and lacks results that the other has.
     pub fn is_behind(&self, other: &Self) -> bool {
-        self.is_unfinished() && !self.results.has_come_as_far_as(&other.results)
+        // A repair may reject a step on the way to a behaviour that neither build has.
+        let loses_nothing = self.run.trail.ending == Some(Ending::PreconditionUnmet)
+            && !other.is_right_beyond(self);
+        self.is_unfinished() && !loses_nothing && !self.results.has_come_as_far_as(&other.results)
+    }
+
+    /// Whether it has come to its end, and behaves right in all that the other run has not reached.
+    fn is_right_beyond(&self, other: &Self) -> bool {
+        let differences = self.results.differences(&other.results, Tier::Behaviour);
+        self.run.trail.ending.is_none() && differences.iter().all(|it| it.other.is_some())
+    }
+
+    /// Whether a time-out, a throttle or the like has kept it from results. A crash is a result.
+    pub fn was_unavailable(&self) -> bool {
+        self.is_indeterminate() && self.run.trail.calls.fatal.is_none()
+    }
+
+    /// Whether its service has crashed at a request that the other was never sent.
+    pub fn has_crashed_beyond(&self, other: &Self) -> bool {
+        let [own, other] = [self, other].map(|it| &it.run.trail.calls);
+        own.fatal.as_ref().is_some_and(|it| !other.cover(own, it))
     }
 
     /// Why the run has ended early, for people.
@@ -177,82 +196,6 @@ pub fn table_probe() -> Option<Case> {
         "steps": [{ "table": "${t}", "becomes": "ACTIVE" }]
     }"#;
     crate::case::load::parse("own/table-probe", "", text).ok()
-}
-
-/// Adds each place at which a finding is wrong.
-fn add_places(
-    checked: &mut Checked<Defect>,
-    finding: &Arc<Finding>,
-    tier: Tier,
-    is_incidental: bool,
-) {
-    let defect = |part| Defect {
-        finding: finding.clone(),
-        part,
-    };
-    for (position, part) in finding.parts.iter().enumerate() {
-        if let Some(key) = part
-            .key
-            .as_ref()
-            .filter(|_| part.is_missing && tier == Tier::Data)
-        {
-            checked.missing.insert(vec![ITEMS.to_owned(), key.clone()]);
-        }
-        let below = Vec::from_iter(part.key.iter().chain(&part.within).cloned());
-        let whole = (!below.is_empty()).then(|| ITEMS.to_owned());
-        checked.add(
-            whole.into_iter().chain(below).collect(),
-            tier,
-            defect(Some(position)),
-        );
-    }
-    if finding.parts.is_empty() {
-        // Each wrong element is a place of its own, unless timing decides how often it is seen.
-        let address = address(finding);
-        let is_element = !is_incidental && address.iter().any(|it| it == ELEMENT);
-        let numbered = (0..).map(|number| {
-            let name = |it: &String| match it == ELEMENT {
-                true => format!("{it}{number}"),
-                false => it.clone(),
-            };
-            Vec::from_iter(address.iter().map(name))
-        });
-        let mut free = numbered.filter(|it| !is_element || checked.at(it).is_none());
-        let address = free.next().unwrap_or_default();
-        checked.add(address, tier, defect(None));
-    }
-}
-
-/// Where in its response a finding is.
-fn address(finding: &Finding) -> Address {
-    let pointer = finding.wildcard_pointer().unwrap_or_default();
-    let members = pointer.split('/').skip(1);
-    let lacks_element = matches!(finding.wanted, Wanted::Element(_));
-    // Another error is right in that it rejects. After a server error, the request may have taken effect.
-    let is_rejection = |it: &Reply| it.error.is_some() && it.status < 500;
-    let is_other_error =
-        finding.got.reply().is_some_and(is_rejection) && !finding.is_wrong_rejection();
-    let address: Vec<&str> = match &finding.place {
-        _ if finding.got == Got::OtherFormat => vec![FORMAT],
-        _ if finding.step.kind == StepKind::Preparation => vec![ELEMENT],
-        // Which of several allowed responses comes closest may differ between builds.
-        _ if !finding.variants.is_empty() && !finding.is_wrong_status_or_error() => vec![RESPONSE],
-        _ if finding.wanted == Wanted::ReadableFiles => vec![],
-        Place::Member(_) if !pointer.is_empty() || lacks_element => {
-            let element = lacks_element.then_some(ELEMENT);
-            [RESPONSE, "body"]
-                .into_iter()
-                .chain(members)
-                .chain(element)
-                .collect()
-        }
-        Place::Error | Place::Status if is_other_error => vec![RESPONSE],
-        Place::Message => vec![RESPONSE, "message"],
-        Place::Header(name) => vec![RESPONSE, "header", name],
-        Place::Rate => vec!["rate"],
-        _ => vec![],
-    };
-    address.into_iter().map(str::to_owned).collect()
 }
 
 #[cfg(test)]

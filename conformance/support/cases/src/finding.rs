@@ -76,6 +76,8 @@ pub enum Aspect {
     AllAttributesBackwards,
     /// A Scan of the table that the step has given to a path.
     Source,
+    /// A look at what a request has destroyed that had to be rejected.
+    Aftermath,
 }
 
 /// The smallest thing about items that can be wrong by itself: an attribute, an image, an item, or an order.

@@ -4,6 +4,7 @@
 //! the results in a [`Comparison`], from which the exit status and every report follow.
 
 mod page;
+pub mod table;
 mod text;
 mod trial;
 mod turns;
@@ -19,6 +20,9 @@ use crate::outcome::{FAILED, NOT_JUDGED};
 use crate::{actions, files};
 pub use trial::{Charge, Scope, Trial, Turn};
 pub use turns::Badness;
+
+/// A new feature can have many grave entries, which must not bury the rest of the report.
+const GRAVE_IN_FULL_MAX: usize = 5;
 
 /// What a difference between the builds means, the most important first.
 #[derive(
@@ -85,6 +89,9 @@ pub struct Entry {
     /// The command that shows it again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeat: Option<String>,
+    /// Whether it is a crash or wrong data at a request that the baseline was never sent.
+    #[serde(skip)]
+    pub is_grave: bool,
 }
 
 impl Entry {
@@ -96,6 +103,7 @@ impl Entry {
             facts: Vec::new(),
             sides: None,
             repeat: None,
+            is_grave: false,
         }
     }
 
@@ -152,7 +160,15 @@ impl Comparison {
 
     /// The entries that are shown with all their facts.
     fn in_full(&self) -> Vec<&Entry> {
-        [self.failing(), self.with(Standing::Accepted)].concat()
+        let grave = self.grave().take(GRAVE_IN_FULL_MAX).collect();
+        [self.failing(), grave, self.with(Standing::Accepted)].concat()
+    }
+
+    /// The entries that pass, and that nobody should overlook.
+    fn grave(&self) -> impl Iterator<Item = &Entry> {
+        self.with(Standing::NewlyVisible)
+            .into_iter()
+            .filter(|it| it.is_grave)
     }
 
     /// The other entries, by standing.
@@ -165,7 +181,11 @@ impl Comparison {
             Standing::LeftOut,
         ]
         .into_iter()
-        .map(|standing| (standing, self.with(standing)))
+        .map(|standing| {
+            let (mut entries, in_full) = (self.with(standing), self.in_full());
+            entries.retain(|it| !in_full.contains(it));
+            (standing, entries)
+        })
         .filter(|(_, entries)| !entries.is_empty())
     }
 
@@ -194,6 +214,9 @@ impl Comparison {
             if count(standing) > 0 {
                 text += &format!("; {} {}", count(standing), standing.label());
             }
+        }
+        if let count @ 1.. = self.grave().count() {
+            text += &format!("; {count} newly visible with wrong data or a crash");
         }
         text
     }

@@ -3,15 +3,15 @@
 use super::*;
 
 /// May respond in place of the service, with a status and a body. It may also change the request, and has a counter.
-type Habit = fn(&str, &mut Value, &AtomicUsize) -> Option<(u16, Value)>;
+pub(super) type Habit = fn(&str, &mut Value, &AtomicUsize) -> Option<(u16, Value)>;
 /// Changes the body of a response to this request.
-type Edit = fn(&Value, &mut Value);
+pub(super) type Edit = fn(&Value, &mut Value);
 
-const FAITHFUL: Habit = |_, _, _| None;
-const UNEDITED: Edit = |_, _| {};
+pub(super) const FAITHFUL: Habit = |_, _, _| None;
+pub(super) const UNEDITED: Edit = |_, _| {};
 const ROWS: &str = "--case item/updates-that-do-not-fit-the-item-say-why";
 
-fn rejected(message: &str) -> Option<(u16, Value)> {
+pub(super) fn rejected(message: &str) -> Option<(u16, Value)> {
     Some((
         400,
         json!({ "__type": "a#ValidationException", "message": message }),
@@ -50,7 +50,7 @@ async fn build((habit, edit): (Habit, Edit)) -> (Running, String) {
 }
 
 /// The output of a gate that ends with this status.
-async fn gate_of(builds: [(Habit, Edit); 2], options: &str, status: i32) -> String {
+pub(super) async fn gate_of(builds: [(Habit, Edit); 2], options: &str, status: i32) -> String {
     let ((_first, baseline), (_second, change)) = (build(builds[0]).await, build(builds[1]).await);
     let words = format!("--baseline-endpoint {baseline} --endpoint {change} {options}");
     let ran = check(tempfile::tempdir().unwrap().path(), words).await;
@@ -59,7 +59,7 @@ async fn gate_of(builds: [(Habit, Edit); 2], options: &str, status: i32) -> Stri
     text
 }
 
-async fn gate(habits: [Habit; 2], options: &str, status: i32) -> String {
+pub(super) async fn gate(habits: [Habit; 2], options: &str, status: i32) -> String {
     gate_of(habits.map(|it| (it, UNEDITED)), options, status).await
 }
 
@@ -99,8 +99,10 @@ async fn a_server_error_of_both_hides_no_later_row_and_each_lost_check_is_an_ent
     };
     let text = gate([old, both], "--case item/invalid-expressions-update", 1).await;
     assert!(text.starts_with("WORSE: 2 worse"), "{text}");
-    let title = "got worse: UpdateItem succeeds instead of ValidationException: One or more parameter values";
-    assert!(text.contains(title), "{text}");
+    assert!(
+        text.contains("baseline  HTTP 400 ValidationException: One or more parameter values"),
+        "{text}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -166,7 +168,7 @@ async fn a_valid_write_that_both_reject_hides_no_later_step() {
     );
 }
 
-const EMPTIES_COPIES: Edit = |request, response| {
+pub(super) const EMPTIES_COPIES: Edit = |request, response| {
     let is_copy = request["TableName"]
         .as_str()
         .is_some_and(|it| it.ends_with("-restored"));
@@ -205,7 +207,7 @@ async fn a_read_is_sent_whatever_the_one_before_has_shown() {
     };
     let repeats_an_item: Edit = |request, response| {
         if let (true, Some(items)) = (
-            request["IndexName"] == "local",
+            request["IndexName"] == "local" && request.get("Select").is_none(),
             response.get_mut("Items").and_then(Value::as_array_mut),
         ) {
             items.extend(items.last().cloned());
@@ -248,10 +250,7 @@ async fn a_baseline_that_shows_nothing_passes_no_wreck() {
     );
     let busy: Habit = |operation, _, _| (operation == "CreateBackup").then(|| (503, json!({})));
     let text = gate_of([(busy, UNEDITED), (FAITHFUL, EMPTIES_COPIES)], RESTORE, 3).await;
-    assert!(
-        text.contains("not judged: backup: the baseline has no verdict"),
-        "{text}"
-    );
+    assert!(text.contains("not judged: backup: wrong items"), "{text}");
     gate([busy, FAITHFUL], RESTORE, 0).await;
 }
 

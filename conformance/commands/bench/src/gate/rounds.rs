@@ -68,10 +68,23 @@ impl Operation {
 }
 
 /// Why a service is not ready for an operation.
+#[derive(Clone)]
 enum Unready {
     /// Its table could not be filled, which says nothing about the operation.
     NoTable(Failure),
-    Fails(Failure),
+    /// The service has answered, with a rejection or without doing the work.
+    Rejects(Failure),
+    /// A time-out, a throttle or a server error.
+    Unavailable(Failure),
+}
+
+impl Unready {
+    fn after(failure: Failure, participant: &Participant) -> Self {
+        match failure != Failure::Lacks && participant.caller.was_unavailable {
+            true => Self::Unavailable(failure),
+            false => Self::Rejects(failure),
+        }
+    }
 }
 
 /// One of the two services.
@@ -96,31 +109,21 @@ impl<'p> Side<'p> {
         let mut recovering = BTreeMap::new();
         let needing = operations.iter().filter(|it| it.needs_recovery());
         for (name, _) in BTreeSet::from_iter(needing.map(Operation::table)) {
-            recovering.insert(
-                name,
-                retried(async || participant.enable_recovery(name).await).await,
-            );
+            let enabled = retried(async || participant.enable_recovery(name).await).await;
+            recovering.insert(name, enabled.map_err(|it| Unready::after(it, participant)));
         }
         participant.pass_the_lag().await;
         let mut prepared = Vec::new();
         for operation in operations {
             let (table, _) = operation.table();
             let recovery = recovering.get(table).filter(|_| operation.needs_recovery());
-            // A service may lack indexes.
-            let without_table = match table {
-                INDEXED_TABLE => Unready::Fails,
-                _ => Unready::NoTable,
-            };
-            let unready = filled
-                .get(table)
-                .and_then(|it| it.clone().err())
-                .map(without_table);
-            let unready = unready.or(recovery.and_then(|it| it.clone().err()).map(Unready::Fails));
+            let mut steps = filled.get(table).into_iter().chain(recovery);
+            let unready = steps.find_map(|it| it.clone().err());
             prepared.push(match unready {
                 Some(unready) => Err(unready),
                 None => retried(async || warm_up(participant, operation).await)
                     .await
-                    .map_err(Unready::Fails),
+                    .map_err(|it| Unready::after(it, participant)),
             });
         }
         participant.caller.is_eager = true;
@@ -199,11 +202,16 @@ async fn retried<T>(mut step: impl AsyncFnMut() -> Result<T, Failure>) -> Result
     }
 }
 
-async fn fill(participant: &mut Participant, name: &str, size: usize) -> Result<(), Failure> {
+async fn fill(participant: &mut Participant, name: &str, size: usize) -> Result<(), Unready> {
     let created = retried(async || participant.create(name).await).await;
+    let created = created.map_err(|failure| match name {
+        // A service may lack indexes.
+        INDEXED_TABLE => Unready::after(failure, participant),
+        _ => Unready::NoTable(failure),
+    });
     // A try that failed may have created the table, and then the later ones fail too.
     let filled = retried(async || participant.fill_whole(name, size).await).await;
-    filled.map_err(|failure| created.err().unwrap_or(failure))
+    filled.map_err(|failure| created.err().unwrap_or(Unready::NoTable(failure)))
 }
 
 /// Returns the requests of a load.
@@ -232,15 +240,21 @@ async fn round(
     operation: (usize, Operation),
     is_baseline_first: bool,
 ) -> Round {
+    use Unready::{NoTable, Rejects, Unavailable};
     let located = |side: &Side<'_>, why: &Failure| format!("{}: {why}", side.role);
     let unready = [&*baseline, &*candidate].map(|it| it.prepared.get(operation.0)?.as_ref().err());
     match (unready, operation.1) {
         // What the baseline cannot do either is not the candidate's fault.
-        ([Some(Unready::Fails(Failure::Lacks)), _], _) => return Round::LeftOut(None),
-        ([Some(Unready::Fails(why)), _], _) => return Round::LeftOut(Some(located(baseline, why))),
-        ([Some(Unready::NoTable(why)), _], _) => return Round::Unprepared(located(baseline, why)),
-        ([_, Some(Unready::NoTable(why))], _)
-        | ([_, Some(Unready::Fails(why))], Operation::Load(..)) => {
+        ([Some(Rejects(Failure::Lacks)), _], _) => return Round::LeftOut(None),
+        (
+            [Some(Rejects(why)), _] | [Some(Unavailable(why)), Some(Rejects(_) | Unavailable(_))],
+            _,
+        ) => return Round::LeftOut(Some(located(baseline, why))),
+        ([Some(NoTable(why) | Unavailable(why)), _], _) => {
+            return Round::Unprepared(located(baseline, why));
+        }
+        ([_, Some(NoTable(why))], _)
+        | ([_, Some(Rejects(why) | Unavailable(why))], Operation::Load(..)) => {
             return Round::Unprepared(located(candidate, why));
         }
         _ => {}

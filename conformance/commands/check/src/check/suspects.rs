@@ -1,6 +1,6 @@
 //! What the runs of a change and its baseline have shown, and the suspects that their [`Trial`] decides about. It sends nothing.
 //!
-//! Each result that is worse is a suspect of its own, so no grouping of causes has a part in the exit status.
+//! Each result that is worse is a suspect of its own, so the grouping by causes has no part in the exit status, except through `--accept`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,14 +56,31 @@ impl Sighting<'_> {
         }
     }
 
+    pub fn is_crash(&self) -> bool {
+        let mut defects = self.difference.defects.iter();
+        defects.any(|it| matches!(it.finding.step.kind, StepKind::Crash(_)))
+    }
+
+    /// Whether it is wrong data or a crash, of which the other build has no result.
+    pub fn is_grave_and_uncompared(&self) -> bool {
+        self.difference.other.is_none() && (self.difference.tier == Tier::Data || self.is_crash())
+    }
+
     pub fn suspect(&self) -> Suspect {
         Suspect::Result(self.case_id().to_owned(), self.difference.id.clone())
     }
 }
 
-pub struct Suspects {
+/// Gives the name by which `--accept` covers all differences with the cause of this one.
+pub type NameOf<'a> = &'a dyn Fn(&Sighting<'_>) -> Option<String>;
+
+pub struct Suspects<'a> {
     tier: Tier,
+    /// Names of cases and of causes.
     accepted: BTreeSet<String>,
+    name_of: NameOf<'a>,
+    /// The cases whose crash is accepted, or comes at a request that the baseline was never sent.
+    excused_crashes: BTreeSet<String>,
     /// For each case, its first pair, and then those that have compared further results.
     pairs: BTreeMap<String, Vec<Pair>>,
     /// Those of the first runs.
@@ -85,24 +102,37 @@ fn by_case([baseline, change]: [BuildRun; 2]) -> BTreeMap<String, [Vec<Examined>
     cases
 }
 
+/// The cases that have crashed the change, and not the baseline.
+fn crashing_ids(cases: &BTreeMap<String, [Vec<Examined>; 2]>) -> BTreeSet<String> {
+    let has_crashed = |runs: &[Examined]| runs.iter().any(|it| it.run.trail.calls.fatal.is_some());
+    let crashing = cases
+        .iter()
+        .filter(|(_, [baseline, change])| has_crashed(change) && !has_crashed(baseline));
+    crashing.map(|(id, _)| id.clone()).collect()
+}
+
 /// The first pair in which both builds have made a check.
 fn comparing<'p>(pairs: &'p [Pair], id: &CheckId) -> Option<&'p Pair> {
     (pairs.iter()).find(|[baseline, change]| baseline.results.is_comparable(id, &change.results))
 }
 
-impl Suspects {
-    /// Begins with the first runs. Defects that are less severe than `tier` do not count, and `accepted` cases raise no suspect.
-    pub fn new(tier: Tier, accepted: &[String], runs: [BuildRun; 2]) -> Self {
+impl<'a> Suspects<'a> {
+    /// Begins with the first runs. Defects that are less severe than `tier` do not count, and what is `accepted` raises no suspect.
+    pub fn new(tier: Tier, accepted: &[String], name_of: NameOf<'a>, runs: [BuildRun; 2]) -> Self {
         let mut suspects = Self {
             tier,
             accepted: accepted.iter().cloned().collect(),
+            name_of,
+            excused_crashes: accepted.iter().cloned().collect(),
             pairs: BTreeMap::new(),
             crash_counts: [0; 2],
             tiers: BTreeMap::new(),
             trial: Trial::default(),
         };
-        suspects.crash_counts = runs.each_ref().map(|it| suspects.crash_count(it));
-        suspects.add(by_case(runs));
+        let (counts, cases) = (runs.each_ref().map(|it| it.crash_count), by_case(runs));
+        let crashing = crashing_ids(&cases);
+        suspects.add(cases);
+        suspects.crash_counts = suspects.unexcused(counts, &crashing);
         if suspects.crash_counts[1] > suspects.crash_counts[0] {
             suspects
                 .trial
@@ -111,29 +141,39 @@ impl Suspects {
         suspects
     }
 
-    /// The crashes of a run, without those of accepted cases.
-    fn crash_count(&self, run: &BuildRun) -> usize {
-        let accepted = run
-            .results
-            .iter()
-            .filter(|it| self.accepted.contains(&it.id));
-        let firsts = accepted.filter_map(|it| it.failure.as_ref()?.first());
-        let crashing = firsts.filter(|it| matches!(it.step.kind, StepKind::Crash(_)));
-        (run.crash_count).saturating_sub(CRASHES_PER_CASE * crashing.count())
+    /// The numbers of crashes, without those of the `crashing` cases that are excused.
+    fn unexcused(&self, [baseline, change]: [usize; 2], crashing: &BTreeSet<String>) -> [usize; 2] {
+        let excused_count = crashing.intersection(&self.excused_crashes).count();
+        [
+            baseline,
+            change.saturating_sub(CRASHES_PER_CASE * excused_count),
+        ]
     }
 
     /// Keeps the pairs that compare something for the first time, and raises their suspects.
     fn add(&mut self, cases: BTreeMap<String, [Vec<Examined>; 2]>) {
         let mut raised = Vec::new();
         for (id, [on_baseline, on_change]) in cases {
-            let pairs = self.pairs.entry(id.clone()).or_default();
+            let mut pairs = self.pairs.remove(&id).unwrap_or_default();
             for pair in on_baseline.into_iter().zip(on_change).map(Pair::from) {
                 let [baseline, change] = &pair;
-                let is_new = |id: &CheckId| comparing(pairs, id).is_none();
+                let is_new = |id: &CheckId| comparing(&pairs, id).is_none();
                 let worse = change.results.worse_than(&baseline.results, self.tier);
-                let suspects = worse.iter().filter(|it| is_new(it.id));
-                let suspects =
-                    suspects.map(|it| (Suspect::Result(id.clone(), it.id.clone()), Some(it.tier)));
+                let worse = Vec::from_iter(worse.into_iter().map(|difference| Sighting {
+                    pair: &pair,
+                    standing: Standing::Worse,
+                    difference,
+                }));
+                let (accepted, open): (Vec<_>, Vec<_>) =
+                    worse.iter().partition(|it| self.accepts(it));
+                if pairs.is_empty()
+                    && (change.has_crashed_beyond(baseline)
+                        || accepted.iter().any(|it| it.is_crash()))
+                {
+                    self.excused_crashes.insert(id.clone());
+                }
+                let suspects = open.into_iter().filter(|it| is_new(it.difference.id));
+                let suspects = suspects.map(|it| (it.suspect(), Some(it.difference.tier)));
                 // A defect that ends the case says more than that it has ended.
                 let is_unfinished =
                     pairs.is_empty() && worse.is_empty() && change.is_behind(baseline);
@@ -150,6 +190,7 @@ impl Suspects {
                     pairs.push(pair);
                 }
             }
+            self.pairs.insert(id, pairs);
         }
         self.pairs.retain(|_, pairs| !pairs.is_empty());
         raised.sort_by(|(a_s, (_, a)), (b_s, (_, b))| {
@@ -170,7 +211,7 @@ impl Suspects {
     pub fn unanswered_ids(&self) -> Vec<&str> {
         let is_unanswered = |[baseline, change]: &Pair| {
             let differences = || change.results.differences(&baseline.results, self.tier);
-            baseline.is_indeterminate() && differences().iter().any(|it| it.other.is_none())
+            baseline.was_unavailable() && differences().iter().any(|it| it.other.is_none())
         };
         let cases = self.pairs.iter();
         let unanswered = cases.filter(|(_, pairs)| pairs.iter().all(is_unanswered));
@@ -199,10 +240,10 @@ impl Suspects {
     }
 
     pub fn note_turn(&mut self, turn: &Turn<Suspect>, runs: [BuildRun; 2]) {
-        let crash_counts = runs
-            .each_ref()
-            .map(|it| Badness([self.crash_count(it), 0, 0]));
-        let cases = by_case(runs);
+        let (counts, cases) = (runs.each_ref().map(|it| it.crash_count), by_case(runs));
+        let crash_counts = self
+            .unexcused(counts, &crashing_ids(&cases))
+            .map(|it| Badness([it, 0, 0]));
         let of_whole = (turn.scope == Scope::WholeRun)
             .then(|| [0, 1].map(|side| self.whole_badness(&cases, side)));
         for suspect in &turn.suspects {
@@ -254,7 +295,14 @@ impl Suspects {
         cases: &BTreeMap<String, [Vec<Examined>; 2]>,
         side: usize,
     ) -> (Badness, usize) {
-        let counts = |it: Suspect| !self.trial.has(&it) || self.trial.needs_whole_run(&it);
+        let accepted = self
+            .sightings()
+            .into_iter()
+            .filter(|it| it.standing == Standing::Accepted);
+        let accepted = BTreeSet::from_iter(accepted.map(|it| it.suspect()));
+        let counts = |it: Suspect| {
+            !accepted.contains(&it) && (!self.trial.has(&it) || self.trial.needs_whole_run(&it))
+        };
         let (mut tiers, mut unfinished_count) = (Vec::new(), 0);
         for (id, sides) in cases.iter().filter(|(id, _)| !self.accepted.contains(*id)) {
             let first = self.pairs.get(id).and_then(|it| it.first());
@@ -284,6 +332,18 @@ impl Suspects {
         self.accepted.contains(id)
     }
 
+    /// The names of `--accept` that cover a difference.
+    pub fn accepting_names(&self, sighting: &Sighting<'_>) -> Vec<&String> {
+        let names = (self.name_of)(sighting)
+            .into_iter()
+            .chain([sighting.case_id().to_owned()]);
+        names.filter_map(|it| self.accepted.get(&it)).collect()
+    }
+
+    fn accepts(&self, sighting: &Sighting<'_>) -> bool {
+        !self.accepted.is_empty() && !self.accepting_names(sighting).is_empty()
+    }
+
     /// Every difference between the builds, in both directions.
     pub fn sightings(&self) -> Vec<Sighting<'_>> {
         let mut sightings = Vec::new();
@@ -301,8 +361,10 @@ impl Suspects {
                         standing,
                         difference,
                     };
-                    if standing == Standing::Worse {
-                        sighting.standing = match self.is_accepted(sighting.case_id()) {
+                    let is_unknown = sighting.is_grave_and_uncompared()
+                        && pairs.iter().all(|[it, _]| it.was_unavailable());
+                    if standing == Standing::Worse || is_unknown {
+                        sighting.standing = match self.accepts(&sighting) {
                             true => Standing::Accepted,
                             false => (self.trial.standing(&sighting.suspect()))
                                 .unwrap_or(Standing::Undecided),

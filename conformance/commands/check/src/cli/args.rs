@@ -76,10 +76,10 @@ pub struct CheckArgs {
     /// The build to compare with
     #[command(flatten)]
     pub against: BaselineArgs,
-    /// With a baseline: show this case if it gets worse, but let it pass; may be repeated
+    /// With a baseline: let a regression pass, by the name in its line `accept` or by its case; may be repeated
     #[arg(
         long,
-        value_name = "CASE",
+        value_name = "NAME",
         value_delimiter = ',',
         requires = "baseline_build"
     )]

@@ -2,6 +2,9 @@
 
 mod defects;
 mod gaps;
+mod sides;
+
+pub use defects::name_of_cause;
 
 use std::collections::BTreeMap;
 
@@ -19,7 +22,7 @@ const NAMED_CASES_MAX: usize = 5;
 
 /// What the entries are made of.
 struct Sources<'a> {
-    suspects: &'a Suspects,
+    suspects: &'a Suspects<'a>,
     corpus: &'a Corpus,
     /// That of the change.
     report: &'a Judged,
@@ -62,7 +65,7 @@ impl Sources<'_> {
 /// Adds the entries and the changed rows to `comparison`. `reports` are those of the baseline and of the change, and `command`
 /// repeats the whole run. In the report that is returned, only the cases of failing entries are unexpected or unsettled.
 pub fn conclude(
-    suspects: &Suspects,
+    suspects: &Suspects<'_>,
     corpus: &Corpus,
     [of_baseline, report]: [Judged; 2],
     command: &str,

@@ -2,6 +2,9 @@
 //!
 //! A part's address lies below that of every larger whole: a build that returns the wrong error is not right about its message.
 
+use lookback_cases::baseline::is_selective;
+use lookback_cases::finding::Tier;
+use lookback_gate::baseline::table::Row;
 use lookback_traffic::program::{Program, ProgramStep};
 use serde_json::Value;
 
@@ -21,6 +24,27 @@ pub(crate) struct Part {
     pub cause: Cause,
     pub expected: String,
     pub found: String,
+    is_absent: bool,
+}
+
+impl Part {
+    /// The row of the gate's table. `is_read_back` says that the response is to a read of what `step` has written.
+    pub fn row(&self, step: &ProgramStep, is_read_back: bool) -> Row {
+        let depth = match self.address.first().map(String::as_str) {
+            Some("Count" | "ScannedCount" | "LastEvaluatedKey" | "ConsumedCapacity" | SPELLING) => {
+                return Row::Derived;
+            }
+            _ if self.cause.tier() != Tier::Data => return Row::Field,
+            _ if !is_read_back && is_selective(&step.text()) => return Row::ResultSet,
+            Some("Item" | "Attributes") => 1,
+            Some("Responses") if step.operation == "BatchGetItem" => 3,
+            _ => 2,
+        };
+        Row::Item {
+            depth,
+            is_missing: self.is_absent && self.address.len() == depth,
+        }
+    }
 }
 
 /// The wrong parts of a response that differs from the reference's by these `causes`.
@@ -45,6 +69,7 @@ pub(crate) fn wrong_parts(
         cause: cause.clone(),
         expected: reference.unnamed(&expected.shown()),
         found: target.unnamed(&found.shown()),
+        is_absent: false,
     };
     if first.kind != Kind::Body {
         return vec![as_whole(whole, first)];
@@ -185,6 +210,7 @@ impl Walk<'_> {
             },
             expected: format!("/{}: {}", address.join("/"), shown(expected)),
             found: shown(found),
+            is_absent: found.is_none(),
             address,
         });
     }

@@ -4,7 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use super::results::{Checked, Loss};
+use lookback_gate::baseline::table::{Loss, Row};
+
+use super::results::Checked;
 use super::{CheckId, Defect};
 use crate::finding::{Got, Tier};
 use crate::verdict::trail::Job;
@@ -33,7 +35,7 @@ pub(super) fn note_loss(job: &Job, checks: &mut BTreeMap<CheckId, Checked<Defect
             Some(_) => Loss::Part,
             None => Loss::Nothing,
         };
-        counted.max(checked.lost_items())
+        counted.max(checked.loss(Tier::Data))
     });
     let loss = losses.max().unwrap_or(Loss::Nothing);
     for id in steps {
@@ -41,7 +43,7 @@ pub(super) fn note_loss(job: &Job, checks: &mut BTreeMap<CheckId, Checked<Defect
             checked.loss_of_job = loss;
             // A job that has done nothing has its other counts right by luck.
             if let Some(defect) = wrong_count(checked).filter(|_| loss == Loss::All).cloned() {
-                checked.add(Vec::new(), Tier::Behaviour, defect);
+                checked.add(Vec::new(), Row::Field, Tier::Behaviour, defect);
             }
         });
     }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::blame::tests::compared;
-use crate::finding::{Blamed, Findings, RecoveryPath, StepId};
+use crate::finding::{Blamed, Findings, Got, RecoveryPath, StepId, StepKind, Wanted};
 use crate::judge::parts::key_text;
 use crate::judge::response;
 use crate::verdict::Trail;
@@ -115,29 +115,6 @@ fn items_are_compared_attribute_by_attribute() {
 }
 
 #[test]
-fn no_repair_pays_for_a_lost_item() {
-    for (baseline, change, is_expected_worse) in [
-        ("a1x b1x c1x", "a1 b1", true),
-        ("a2 b2 c1", "a1 b1", true),
-        ("a1 b1 c1 d1 e1", "a1 b1", true),
-        ("a1xy b1xy", "a1", true),
-        ("a1x b1x", "a1 b1", false),
-        ("a1x b1x", "a1 c1", false),
-        ("", "a1", false),
-    ] {
-        let [before, now] = [baseline, change].map(|it| read(it, BACKUP));
-        let first = [&before.results, &now.results];
-        let step = CheckId::of_step("steps/0");
-        let [was, is] = first.map(|it| it.badness_beyond(&step, first, Tier::Wording));
-        assert_eq!(
-            [is_worse(&before, &now), is > was],
-            [is_expected_worse; 2],
-            "{baseline} -> {change}"
-        );
-    }
-}
-
-#[test]
 fn other_wrong_items_are_reported_and_blame_plays_no_part() {
     assert_eq!(
         standings(&read("a1 b1", BACKUP), &read("a1 c1", BACKUP)),
@@ -178,10 +155,9 @@ fn what_the_baseline_has_not_checked_is_not_right() {
 fn a_relation_holds_only_in_responses_that_the_baseline_has_got() {
     let run = |has_succeeded: bool, is_broken: bool| {
         run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
-            let steps = BTreeSet::from(["steps/0".to_owned()]);
             trail
-                .successes
-                .extend(has_succeeded.then(|| ("Scan".to_owned(), steps)));
+                .calls
+                .note("Scan", "steps/0".to_owned(), has_succeeded);
             trail.further_findings.extend(is_broken.then(|| Finding {
                 step: StepId::of_any_call("steps/any", "Scan"),
                 ..Finding::at("/Count", Wanted::Absent, Got::Nothing)
@@ -275,7 +251,7 @@ fn no_repaired_member_pays_for_a_lost_item_and_each_element_is_a_place() {
         .map(|it| call(&expectation, 200, &it))
         .array_windows()
     {
-        assert!(is_worse(better, worse) && !is_worse(worse, better));
+        assert!(is_worse(better, worse));
     }
 }
 

@@ -22,7 +22,7 @@ fn elements<'v>(object: &'v Value, member: &str) -> impl Iterator<Item = &'v Val
         .flatten()
 }
 
-fn key_names(owner: &Value) -> impl Iterator<Item = &str> {
+pub fn key_names(owner: &Value) -> impl Iterator<Item = &str> {
     elements(owner, "KeySchema").filter_map(|it| it.get("AttributeName")?.as_str())
 }
 

@@ -3,6 +3,7 @@
 //! [`prepare`] comes before the first step and [`teardown`] after the last. [`step`] runs them in order, [`mismatch`] decides
 //! whether a case goes on after a finding, and [`suspend`] saves one that waits for days. [`trail`] notes what was checked.
 
+mod aftermath;
 mod agreement;
 pub(super) mod call;
 pub(super) mod catch_up;

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_client::{Answer, Request};
 use serde_json::Value;
 
 use crate::finding::{Aspect, Finding, Place, Read};
@@ -82,11 +83,75 @@ pub struct Job {
     pub is_compared: bool,
 }
 
+/// A request and its response. Long bodies are truncated.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Exchange {
+    pub operation: String,
+    pub request: String,
+    /// The status and the body.
+    pub response: Option<(u16, String)>,
+}
+
+impl Exchange {
+    const KEPT_BYTES_MAX: usize = 4_096;
+
+    pub fn of(request: &Request, answer: Option<&Answer>) -> Self {
+        let kept = |body: &[u8]| {
+            String::from_utf8_lossy(body.get(..Self::KEPT_BYTES_MAX).unwrap_or(body)).into_owned()
+        };
+        Self {
+            operation: request.operation.clone(),
+            request: kept(&request.body),
+            response: answer.map(|it| (it.raw.status, kept(&it.raw.body))),
+        }
+    }
+
+    /// The body of the response, unless it is truncated.
+    pub fn json(&self) -> Option<Value> {
+        self.response.as_ref()?.1.parse().ok()
+    }
+}
+
+/// Which requests a run has sent.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Calls {
+    /// For each operation, the steps that have sent it, and whether it has succeeded there.
+    by_operation: BTreeMap<String, BTreeMap<String, bool>>,
+    /// Whether the run has come to the end of its case.
+    pub is_complete: bool,
+    /// The operation that has crashed the service.
+    pub fatal: Option<String>,
+}
+
+impl Calls {
+    pub fn note(&mut self, operation: &str, position: String, has_succeeded: bool) {
+        let steps = self.by_operation.entry(operation.to_owned()).or_default();
+        *steps.entry(position).or_default() |= has_succeeded;
+    }
+
+    /// Whether this run has sent an operation wherever the other has, and with no less success.
+    pub fn cover(&self, other: &Self, operation: &str) -> bool {
+        match [self, other].map(|it| it.by_operation.get(operation)) {
+            [own, Some(other)] => other.iter().all(|(step, has_succeeded)| {
+                own.and_then(|it| it.get(step)) >= Some(has_succeeded)
+            }),
+            // A crash may come in the clean-up, or end a run before it has returned what it has sent.
+            [own, None] => own.is_some() || self.is_complete,
+        }
+    }
+}
+
 /// Why a run has not come to the end of its case.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Ending {
     /// The invalid request at this position was accepted, or has got a server error.
-    NotRejected(String),
+    NotRejected {
+        position: String,
+        /// Whether a further attempt can see what it does to the items.
+        can_be_watched: bool,
+    },
+    /// The service has not reached the state that the case is about.
+    PreconditionUnmet,
     /// A transient status was over before it could be tested. That depends on latency.
     StatusMissed,
     /// A time-out, a throttle or a broken connection.
@@ -98,8 +163,8 @@ pub enum Ending {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trail {
     pub checks: BTreeMap<CheckId, Check>,
-    /// The status and the body of each short response to a call, by the position of its step.
-    pub responses: BTreeMap<String, (u16, Value)>,
+    /// The last exchange of each step, by its position.
+    pub exchanges: BTreeMap<String, Exchange>,
     /// What the verdict leaves out: an operation that is not offered, the cause of a detour or a retry, and the like.
     pub further_findings: Vec<Finding>,
     /// The canonical keys of generated items whose history is not the planned one, because a write got the wrong response.
@@ -111,8 +176,7 @@ pub struct Trail {
     pub unread_exports: BTreeSet<String>,
     /// The kinds of index that the case has run without.
     pub omitted_indexes: Vec<&'static str>,
-    /// For each operation, the positions of the steps at which it has succeeded.
-    pub successes: BTreeMap<String, BTreeSet<String>>,
+    pub calls: Calls,
     pub ending: Option<Ending>,
 }
 
@@ -123,7 +187,8 @@ impl Trail {
     }
 
     pub fn has_created_table(&self) -> bool {
-        self.successes.contains_key("CreateTable")
+        let steps = self.calls.by_operation.get("CreateTable");
+        steps.is_some_and(|it| it.values().any(|has_succeeded| *has_succeeded))
     }
 
     /// Notes that a check was made, which says nothing about these keys and the diverged ones.
@@ -151,15 +216,15 @@ impl Trail {
         for (id, check) in later.checks {
             self.checks.entry(id).or_insert(check);
         }
-        for (position, response) in later.responses {
-            self.responses.entry(position).or_insert(response);
+        for (position, exchange) in later.exchanges {
+            self.exchanges.entry(position).or_insert(exchange);
         }
-        for (operation, positions) in later.successes {
-            self.successes
-                .entry(operation)
-                .or_default()
-                .extend(positions);
+        for (operation, steps) in later.calls.by_operation {
+            for (position, has_succeeded) in steps {
+                self.calls.note(&operation, position, has_succeeded);
+            }
         }
+        self.calls.is_complete = later.calls.is_complete;
         self.blocking_steps.extend(later.blocking_steps);
         self.unread_exports.extend(later.unread_exports);
         (self.jobs, self.ending) = (later.jobs, later.ending);

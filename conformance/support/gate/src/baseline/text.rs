@@ -29,7 +29,11 @@ impl Entry {
             lines.line("change", &sides.change);
         }
         for (label, text) in &self.facts {
-            lines.line(label, text);
+            match label.as_str() {
+                // It is copied, so it must stay on one line.
+                "accept" => lines.command(label, text),
+                _ => lines.line(label, text),
+            }
         }
         if let Some(command) = &self.repeat {
             lines.command("repeat", command);
@@ -39,7 +43,7 @@ impl Entry {
 }
 
 impl Comparison {
-    /// The balance, the rows that have changed, every red in full, and a line for each other entry.
+    /// The balance, the rows that have changed, every failing entry in full, and a line for each other entry.
     pub fn text(&self, columns: Option<usize>) -> String {
         let mut text = format!("{}\n\n", self.conclusion());
         if !self.changed_rows.is_empty() {

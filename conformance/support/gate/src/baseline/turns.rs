@@ -2,7 +2,7 @@
 
 use lookback_command::counted;
 
-/// How wrong a result is: the number of its wrong places in each tier, the most severe first.
+/// How wrong a result is: counts of what is wrong, the most important first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Badness(pub [usize; 3]);
 

@@ -88,7 +88,12 @@ fn standing(baseline: [Build; 2], change: [Build; 2], seed: u64) -> Option<Stand
         Vec::from_iter((0..20).map(|it| it.to_string())),
         [baseline[1], change[1]],
     );
-    let mut suspects = Suspects::new(Tier::Wording, &[], run([baseline[0], change[0]], &all));
+    let mut suspects = Suspects::new(
+        Tier::Wording,
+        &[],
+        &|_| None,
+        run([baseline[0], change[0]], &all),
+    );
     let unanswered = Vec::from_iter(suspects.unanswered_ids().into_iter().map(str::to_owned));
     suspects.note_answers(run(later, &unanswered));
     while let Some(turn) = suspects.trial.next_turns(1, true).pop() {
@@ -160,7 +165,7 @@ fn a_time_out_decides_nothing() {
     const TIMES_OUT: Build = |_| None;
     for (baseline, change, expected) in [
         ([TIMES_OUT, RIGHT], [LOSES_TWO; 2], Some(Standing::Worse)),
-        ([TIMES_OUT; 2], [LOSES_TWO; 2], Some(Standing::NewlyVisible)),
+        ([TIMES_OUT; 2], [LOSES_TWO; 2], Some(Standing::Undecided)),
         ([RIGHT; 2], [TIMES_OUT, RIGHT], Some(Standing::Unsteady)),
         ([RIGHT; 2], [TIMES_OUT, LOSES_TWO], Some(Standing::Worse)),
         ([RIGHT; 2], [TIMES_OUT; 2], Some(Standing::Undecided)),
@@ -182,10 +187,31 @@ fn a_crash_that_no_case_repeats_is_never_passed_over() {
         ([0, 0], Standing::Undecided),
         ([1, 1], Standing::Unsteady),
     ] {
-        let mut suspects = Suspects::new(Tier::Data, &[], runs([0, 1]));
+        let mut suspects = Suspects::new(Tier::Data, &[], &|_| None, runs([0, 1]));
         while let Some(turn) = suspects.trial.next_turns(1, true).pop() {
             suspects.note_turn(&turn, runs(later));
         }
         assert_eq!(suspects.trial.standing(&Suspect::Crashes), Some(expected));
+    }
+}
+
+#[test]
+fn a_crash_counts_only_at_a_request_that_the_baseline_was_sent() {
+    for (sent_to_baseline, is_suspect) in [("steps/1", true), ("steps/0", false)] {
+        let run = |position: &str, crash_count| {
+            let mut result = result("a", Some(Vec::new()));
+            result
+                .trail
+                .calls
+                .note("TagResource", position.to_owned(), false);
+            result.trail.calls.fatal = (crash_count > 0).then(|| "TagResource".to_owned());
+            BuildRun {
+                results: vec![result],
+                crash_count,
+            }
+        };
+        let runs = [run(sent_to_baseline, 0), run("steps/1", CRASHES_PER_CASE)];
+        let suspects = Suspects::new(Tier::Data, &[], &|_| None, runs);
+        assert_eq!(suspects.trial.has(&Suspect::Crashes), is_suspect);
     }
 }

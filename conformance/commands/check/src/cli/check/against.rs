@@ -15,9 +15,11 @@ use tokio::sync::oneshot;
 
 use super::Check;
 use crate::case::Case;
+use crate::check::Sighting;
 use crate::check::{BuildRun, Suspects, table_probe};
 use crate::cli::args::CheckArgs;
 use crate::report::against::conclude;
+use crate::report::against::name_of_cause;
 use build::Build;
 
 /// How often a case runs again in which a time-out or a throttle has left the baseline without a verdict.
@@ -128,7 +130,7 @@ impl Builds<'_> {
     }
 
     /// Repeats cases until every suspect has its standing.
-    async fn decide(&mut self, suspects: &mut Suspects) -> Result<(), CommandError> {
+    async fn decide(&mut self, suspects: &mut Suspects<'_>) -> Result<(), CommandError> {
         for _ in 0..RETRIES {
             let ids = suspects.unanswered_ids();
             if !ids.is_empty() && !self.is_interrupted() {
@@ -224,7 +226,8 @@ impl Check<'_> {
             builds.require_tables(&runs[0]).await?;
         }
         let results = runs.each_ref().map(|it| it.results.clone());
-        let mut suspects = Suspects::new(args.tier(), &args.accept, runs);
+        let name_of = |it: &Sighting<'_>| name_of_cause(self.corpus, it);
+        let mut suspects = Suspects::new(args.tier(), &args.accept, &name_of, runs);
         Box::pin(builds.decide(&mut suspects)).await?;
         if builds.is_interrupted() {
             print_diagnostic("interrupted: the builds are not compared");
@@ -252,19 +255,19 @@ impl Check<'_> {
             .any(|it| it.standing == Standing::Worse)
         {
             print_diagnostic(
-                "hint: --accept CASE lets a case pass that may get worse (docs/ci.md)",
+                "hint: to merge a regression anyway, add the option in its line `accept` (docs/ci.md)",
             );
         }
         Ok(outcome.status)
     }
 
     /// A name may come from a commit that cannot be changed any more, so it is no error.
-    fn warn_of_needless_accepts(&self, suspects: &Suspects) {
+    fn warn_of_needless_accepts(&self, suspects: &Suspects<'_>) {
         let sightings = suspects.sightings();
         for id in &self.args.accept {
-            let is_worse = sightings
-                .iter()
-                .any(|it| it.standing == Standing::Accepted && it.case_id() == id);
+            let is_worse = sightings.iter().any(|it| {
+                it.standing == Standing::Accepted && suspects.accepting_names(it).contains(&id)
+            });
             let mut firsts = suspects.cases().filter_map(<[_]>::first);
             let why = match firsts.find(|[_, change]| change.run.id == *id) {
                 Some([baseline, change])
@@ -273,7 +276,9 @@ impl Check<'_> {
                     continue;
                 }
                 Some(_) => "that case has not got worse",
-                None => "no such case has run; give an id as the report prints it",
+                None => {
+                    "no such case has run, and no entry has that name; give it as the report prints it"
+                }
             };
             print_diagnostic(&format!("warning: --accept {id}: {why}"));
         }

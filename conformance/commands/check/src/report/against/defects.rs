@@ -4,18 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_command::counted;
 use lookback_gate::baseline::{Entry, Sides, Standing};
-use serde_json::Value;
 
 use super::Sources;
+use super::sides::{self, SHOWN_CHARS_MAX};
 use crate::case::Case;
 use crate::case::paths::flattened;
 use crate::check::Sighting;
-use crate::finding::{Blamed, Finding, Insight, Kind, Place, Shown, Tier, mask_volatile};
+use crate::corpus::Corpus;
+use crate::finding::{Aspect, Blamed, Finding, Insight, Place, Tier, checksum, mask_volatile};
 use crate::pattern::difference::shortened;
 use crate::words;
 
-/// The length limit of a request or a response, in characters.
-const SHOWN_CHARS_MAX: usize = 420;
 /// How many words of an error's message tell it from others. Its end often quotes the request.
 const MESSAGE_WORDS: usize = 14;
 /// The length limit of a message in a title, in characters.
@@ -36,8 +35,28 @@ enum Cause {
     Title(String, Option<String>),
 }
 
+impl Cause {
+    /// Commit messages hold it, so it must be the same in every run.
+    fn name(&self) -> String {
+        let text = match self {
+            Self::Message(it) => format!("rejected {it}"),
+            Self::Unchecked(it) => format!("accepted {it}"),
+            Self::Member(it) => it.clone(),
+            Self::Title(title, clause) => {
+                format!("{title} {}", clause.as_deref().unwrap_or_default())
+            }
+        };
+        format!("entry-{}", checksum("", "", &text))
+    }
+}
+
+/// The name by which `--accept` covers all differences with the cause of this one.
+pub fn name_of_cause(corpus: &Corpus, sighting: &Sighting<'_>) -> Option<String> {
+    Some(Example::of(corpus, sighting)?.cause().name())
+}
+
 struct Example<'a> {
-    sighting: Sighting<'a>,
+    sighting: &'a Sighting<'a>,
     case: &'a Case,
     finding: Finding,
 }
@@ -53,12 +72,25 @@ fn gist(message: &str) -> String {
     String::from_iter(plain.take(MESSAGE_WORDS))
 }
 
-impl Example<'_> {
+impl<'a> Example<'a> {
+    fn of(corpus: &'a Corpus, sighting: &'a Sighting<'a>) -> Option<Self> {
+        Some(Self {
+            case: corpus.cases.iter().find(|it| it.id == sighting.case_id())?,
+            finding: sighting.difference.defects.first()?.example(),
+            sighting,
+        })
+    }
+
     /// The message with which the other build rejects the invalid request that this one accepts.
-    fn lost_check(&self) -> Option<&str> {
+    fn lost_check(&self) -> Option<String> {
         let [_, other] = self.sighting.sides();
-        let (status, body) = other.run.trail.responses.get(&self.finding.step.position)?;
-        let message = body.get("message").or(body.get("Message"))?.as_str();
+        let exchange = other.run.trail.exchanges.get(&self.finding.step.position)?;
+        let ((status, _), body) = (exchange.response.as_ref()?, exchange.json()?);
+        let message = body
+            .get("message")
+            .or(body.get("Message"))?
+            .as_str()
+            .map(str::to_owned);
         // A transaction that is cancelled for another reason has got past the check too.
         let is_cancelled = self
             .finding
@@ -72,7 +104,7 @@ impl Example<'_> {
         let finding = &self.finding;
         let message = finding.got.reply().and_then(|it| it.message.as_deref());
         let message = gist(message.unwrap_or_default());
-        let lost_check = gist(self.lost_check().unwrap_or_default());
+        let lost_check = gist(&self.lost_check().unwrap_or_default());
         let is_of_any_rule = finding.is_wrong_acceptance()
             || finding.place == Place::Message
             || (finding.shows_wrong_items()
@@ -84,7 +116,9 @@ impl Example<'_> {
         {
             _ if finding.is_wrong_rejection() && !message.is_empty() => Cause::Message(message),
             _ if !lost_check.is_empty() => Cause::Unchecked(lost_check),
-            Some(pointer) if finding.tier() != Some(Tier::Data) => Cause::Member(pointer),
+            Some(pointer) if finding.tier() != Some(Tier::Data) => {
+                Cause::Member(mask_volatile(&pointer))
+            }
             _ => Cause::Title(
                 self.title(),
                 is_of_any_rule.then(|| self.clause().to_owned()),
@@ -99,9 +133,17 @@ impl Example<'_> {
             (Some(Insight::FailedImport { .. }), Some(Tier::Behaviour)) => {
                 format!("import: {cause}")
             }
-            _ => match self.lost_check() {
+            _ if self.finding.aspect == Aspect::Aftermath => format!(
+                "{} destroys data, although it has to be rejected",
+                self.finding.operation()
+            ),
+            // The baseline may have rejected the request for a wrong reason, which a title must not ask for.
+            _ => match self
+                .lost_check()
+                .filter(|_| self.sighting.standing == Standing::Better)
+            {
                 Some(message) => {
-                    let message = mask_volatile(&words::plain_names(message));
+                    let message = mask_volatile(&words::plain_names(&message));
                     format!("{cause}: {}", shortened(&message, TITLE_MESSAGE_CHARS_MAX))
                 }
                 None => cause,
@@ -136,7 +178,11 @@ impl Example<'_> {
     /// Less is more important.
     fn rank(&self) -> (Tier, bool) {
         (
-            self.sighting.difference.tier,
+            if self.sighting.is_crash() {
+                Tier::Data
+            } else {
+                self.sighting.difference.tier
+            },
             self.finding.recovery_path().is_none(),
         )
     }
@@ -159,21 +205,27 @@ fn ids_of(examples: &[Example<'_>]) -> Vec<String> {
     ids
 }
 
+/// Makes the last fact of a failing entry the option that accepts all its causes.
+fn add_cause(entry: &mut Entry, cause: &Cause, examples: &[Example<'_>]) {
+    entry.is_grave |= examples
+        .iter()
+        .any(|it| it.sighting.is_grave_and_uncompared());
+    if entry.standing <= Standing::Undecided {
+        let earlier = entry.facts.extract_if(.., |it| it.0 == "accept").next();
+        let start = earlier.map_or("--accept ".to_owned(), |it| it.1 + ",");
+        entry
+            .facts
+            .push(("accept".to_owned(), start + &cause.name()));
+    }
+}
+
 impl Sources<'_> {
     /// An entry for each cause. `command` repeats the whole run.
     pub(super) fn defects(&self, command: &str) -> Vec<Entry> {
-        let cases = BTreeMap::from_iter(self.corpus.cases.iter().map(|it| (it.id.as_str(), it)));
-        let examples = self
-            .suspects
-            .sightings()
-            .into_iter()
-            .filter_map(|sighting| {
-                Some(Example {
-                    case: cases.get(sighting.case_id())?,
-                    finding: sighting.difference.defects.first()?.example(),
-                    sighting,
-                })
-            });
+        let sightings = self.suspects.sightings();
+        let examples = sightings
+            .iter()
+            .filter_map(|it| Example::of(self.corpus, it));
         let mut groups = BTreeMap::<Standing, BTreeMap<Cause, Vec<Example<'_>>>>::new();
         for example in examples {
             let of_standing = groups.entry(example.sighting.standing).or_default();
@@ -212,6 +264,7 @@ impl Sources<'_> {
                     .filter(|_| !is_own_rule)
                 {
                     whole.facts.push(first.outline(&first.case.id));
+                    add_cause(whole, &cause, &examples);
                     continue;
                 }
                 let mut entry = self.entry(Entry::new(standing, first.title()), &examples);
@@ -230,6 +283,7 @@ impl Sources<'_> {
                         "it does not show each time, so its case alone may pass",
                     );
                 }
+                add_cause(&mut entry, &cause, &examples);
                 entries.push(self.listed(entry, ids));
             }
         }
@@ -245,12 +299,16 @@ impl Sources<'_> {
         else {
             return entry;
         };
-        let [mut baseline, mut change] = [beside(example), wrong_side(example)];
+        let [mut baseline, mut change] =
+            [sides::other, sides::wrong].map(|it| it(sighting, finding));
         if entry.standing == Standing::Better {
             std::mem::swap(&mut baseline, &mut change);
         }
         entry.sides = Some(Sides {
-            expected: words::plain_names(&words::wanted_at_place(finding)),
+            expected: words::plain_names(&match finding.aspect {
+                Aspect::Aftermath => words::wanted(finding),
+                _ => words::wanted_at_place(finding),
+            }),
             baseline,
             change,
         });
@@ -266,10 +324,7 @@ impl Sources<'_> {
             );
         }
         let clause = self.corpus.clauses.get(example.clause());
-        let request = finding
-            .request
-            .as_ref()
-            .filter(|_| finding.parts.is_empty());
+        let request = sides::request(sighting, finding);
         let run = &sighting.sides()[0].run;
         let printed = run.failure.as_ref().and_then(|it| it.first());
         let printed = printed.filter(|it| {
@@ -291,7 +346,7 @@ impl Sources<'_> {
                 clause.map(|it| format!("{}: {}", it.id, it.statement)),
             ),
             ("why", words::insight(finding).filter(|_| is_alone)),
-            ("request", request.map(|it| shortened(it, SHOWN_CHARS_MAX))),
+            ("request", request),
             (
                 "printed",
                 printed.map(last_lines).filter(|it| !it.is_empty()),
@@ -308,62 +363,5 @@ impl Sources<'_> {
             .into_iter()
             .filter_map(|(label, text)| Some((label, text?)));
         facts.fold(entry, |entry, (label, text)| entry.with(label, text))
-    }
-}
-
-/// What the build with the defect has returned. Counts are of the places at which the other build is right.
-fn wrong_side(
-    Example {
-        sighting, finding, ..
-    }: &Example<'_>,
-) -> String {
-    let defects = sighting.difference.defects.iter();
-    let keys = BTreeSet::from_iter(defects.clone().filter_map(|it| it.key()));
-    let more = match (keys.len(), defects.count()) {
-        (0, 0 | 1) => return words::got(finding),
-        (0, count) => counted(count - 1, "more wrong place"),
-        (1, _) => return words::got_alone(finding),
-        (count, _) => counted(count - 1, "more wrong item"),
-    };
-    format!("{} (and {more})", words::got_alone(finding))
-}
-
-/// What the other build has returned in the same place.
-fn beside(
-    Example {
-        sighting, finding, ..
-    }: &Example<'_>,
-) -> String {
-    let [_, other] = sighting.sides();
-    let Some(result) = sighting.difference.other else {
-        return format!("not reached: {}", other.why_ended());
-    };
-    let response = other.run.trail.responses.get(&finding.step.position);
-    let is_of_response = finding.parts.is_empty() && finding.kind == Kind::Differs;
-    let defects = result.defects();
-    match (
-        response.filter(|_| is_of_response),
-        &finding.place,
-        defects.first(),
-    ) {
-        (Some((200, body)), Place::Member(pointer), _) if !pointer.is_empty() => {
-            (body.pointer(pointer)).map_or("nothing".to_owned(), |it| Shown::of(it).json)
-        }
-        (Some((200, _)), Place::Status | Place::Error, _) => "HTTP 200".to_owned(),
-        (Some((status, body)), ..) if !matches!(finding.place, Place::Header(_)) => {
-            let text = |name| body.get(name).and_then(Value::as_str);
-            let error = text("__type").and_then(|it| it.rsplit('#').next());
-            let body = match error.zip(text("message").or(text("Message"))) {
-                Some((error, message)) => format!("{error}: {message}"),
-                None => body.to_string(),
-            };
-            shortened(&format!("HTTP {status} {body}"), SHOWN_CHARS_MAX)
-        }
-        (.., Some(defect)) if result.at(&[]).is_some() => words::got(&defect.example()),
-        (.., Some(_)) => format!(
-            "as expected here, and wrong in {}",
-            counted(defects.len(), "other place")
-        ),
-        (.., None) => "as expected".to_owned(),
     }
 }

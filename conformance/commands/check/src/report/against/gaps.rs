@@ -8,7 +8,7 @@ use lookback_gate::baseline::{Entry, Standing};
 use super::Sources;
 use crate::case::{Case, Step};
 use crate::check::{Pair, Sighting, Suspect};
-use crate::finding::{RecoveryPath, StepKind, Tier, mask_volatile};
+use crate::finding::mask_volatile;
 use crate::run::Verdict;
 
 /// How many reasons the entry about unreached steps gives.
@@ -33,11 +33,7 @@ impl Sources<'_> {
         let cases = Vec::from_iter(cases);
         let mut entries = self.unfinished(&cases, command);
         entries.extend(self.crashes(command));
-        entries.extend(
-            RecoveryPath::ALL
-                .into_iter()
-                .filter_map(|it| self.unjudged_path(it, &cases)),
-        );
+
         entries.extend(unreached(&cases));
         let mut verdicts = self.report.cases.iter().map(|it| it.verdict);
         if !verdicts.any(|it| matches!(it, Verdict::Pass | Verdict::Fail)) {
@@ -73,6 +69,9 @@ impl Sources<'_> {
                 entry.repeat = trial.needs_whole_run(&suspect).then(|| command.to_owned());
                 entry = entry.with("evidence", trial.evidence(&suspect));
             }
+            if standing == Standing::Undecided {
+                entry = entry.with("accept", format!("--accept {}", ids.join(",")));
+            }
             self.listed(entry, ids)
         });
         entries.collect()
@@ -80,10 +79,7 @@ impl Sources<'_> {
 
     fn crashes(&self, command: &str) -> Option<Entry> {
         let (trial, [baseline, change]) = (&self.suspects.trial, self.suspects.crash_counts);
-        let is_red_crash = |it: &Sighting<'_>| {
-            let mut steps = it.difference.defects.iter().map(|it| &it.finding.step.kind);
-            it.standing == Standing::Worse && steps.any(|it| matches!(it, StepKind::Crash(_)))
-        };
+        let is_red_crash = |it: &Sighting<'_>| it.standing == Standing::Worse && it.is_crash();
         // That entry names the request.
         if trial.has(&Suspect::Crashes) && self.suspects.sightings().iter().any(is_red_crash) {
             return None;
@@ -103,34 +99,6 @@ impl Sources<'_> {
             .with("crashed", counts)
             .with("evidence", trial.evidence(&Suspect::Crashes));
         Some(self.listed(entry, Vec::new()))
-    }
-
-    /// A path that the baseline offers, but on which it has no verdict. That matters unless the change is right in all its cases.
-    fn unjudged_path(&self, path: RecoveryPath, cases: &[(&Case, &[Pair])]) -> Option<Entry> {
-        let is_of_path = |case: &Case| {
-            Tier::of_case(case) == Tier::Data && RecoveryPath::all_of(case).contains(&path)
-        };
-        let cases = Vec::from_iter(cases.iter().filter(|(case, _)| is_of_path(case)));
-        let baselines = || {
-            cases
-                .iter()
-                .flat_map(|it| it.1)
-                .map(|[baseline, _]| baseline)
-        };
-        let has_verdict = baselines().any(|it| {
-            !it.is_indeterminate() && matches!(it.run.verdict, Verdict::Pass | Verdict::Fail)
-        });
-        let open = cases.iter().filter(|(case, pairs)| {
-            let is_open = |[baseline, change]: &Pair| {
-                baseline.is_indeterminate() && change.run.verdict != Verdict::Pass
-            };
-            pairs.iter().all(is_open) && !self.suspects.is_accepted(&case.id)
-        });
-        let open = Vec::from_iter(open);
-        let [baseline, _] = open.first().filter(|_| !has_verdict)?.1.first()?;
-        let title = format!("{}: the baseline has no verdict", path.display_name());
-        let entry = Entry::new(Standing::Undecided, title).with("why", baseline.why_ended());
-        Some(self.listed(entry, open.iter().map(|it| it.0.id.clone()).collect()))
     }
 }
 

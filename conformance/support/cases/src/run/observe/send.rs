@@ -70,6 +70,7 @@ impl Session<'_> {
         let mut backoff = self.options.backoff();
         // The failure and HTTP status of the last 5xx response to a non-idempotent write, which may have taken effect.
         let mut server_error = None;
+        let mut retried_error = None;
         // DescribeLimits allows one call a minute: the only documented rate limit whose period is longer than the backoff.
         let mut may_wait_a_minute = request.operation == "DescribeLimits";
         let answer = loop {
@@ -114,8 +115,13 @@ impl Session<'_> {
             if !retries.map_err(|error| Stop::Indeterminate(error.to_string()))? {
                 break answer;
             }
-            if answer.raw.status == 500 {
-                self.note_retried_error(request, &answer);
+            if answer.raw.status == 500 && self.controls.aside.is_none() {
+                let error = Finding::new(
+                    Place::Status,
+                    Wanted::words("its regular response"),
+                    (&answer).into(),
+                );
+                retried_error = Some(self.findings(vec![error]));
             }
             if answer.raw.status >= 500 && !is_idempotent && !is_read(&request.operation) {
                 let difference = Finding::new(
@@ -129,6 +135,11 @@ impl Session<'_> {
             }
         };
         self.after_request(request, &answer, now_s);
+        // An HTTP 500 that a retry gets past fails no case. But a change may have it where its baseline never does.
+        if let Some(error) = retried_error.filter(|_| answer.raw.status < 500) {
+            let step = StepId::of_any_call("steps/any", &request.operation);
+            self.trail.further_findings.extend(error.in_step(&step).0);
+        }
         if let Some((failure, status)) = server_error {
             self.delete_duplicate_backups(request, &answer).await;
             if answer.raw.status < 500 {
@@ -150,24 +161,16 @@ impl Session<'_> {
         Ok(answer)
     }
 
-    /// An HTTP 500 that a retry gets past fails no case. But a change may have it where its baseline never does.
-    fn note_retried_error(&mut self, request: &Request, answer: &Answer) {
-        let step = StepId::of_any_call("steps/any", &request.operation);
-        if self.trail.further_findings.iter().all(|it| it.step != step) {
-            let error = Finding::new(
-                Place::Status,
-                Wanted::words("its regular response"),
-                answer.into(),
-            );
-            self.trail
-                .further_findings
-                .extend(self.findings(vec![error]).in_step(&step).0);
-        }
-    }
-
     async fn send_once(&mut self, request: &Request) -> Result<Answer, Stop> {
         self.last_exchange = Some((request.clone(), None));
-        let answer = match self.call_with_second_client(request).await {
+        let raw = self.call_with_second_client(request).await;
+        if self.controls.aside.is_none() {
+            let is_ok = raw.as_ref().is_ok_and(|it| it.status == 200);
+            self.trail
+                .calls
+                .note(&request.operation, self.step_location.join("/"), is_ok);
+        }
+        let answer = match raw {
             Ok(raw) => Answer::new(raw),
             Err(stop) => {
                 // The request may have taken effect anyway.
@@ -190,10 +193,7 @@ impl Session<'_> {
         }
         if answer.is_ok() {
             self.options.shared.lacks.note_accepted(request);
-            if self.controls.aside.is_none() {
-                let positions = self.trail.successes.entry(request.operation.clone());
-                positions.or_default().insert(self.step_location.join("/"));
-            }
+
             if propagation::starts_delay(&request.operation) {
                 let now_s = self.clock_s().await?;
                 self.last_success_s.insert(request.operation.clone(), now_s);

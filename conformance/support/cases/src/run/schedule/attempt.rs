@@ -72,6 +72,7 @@ pub(in crate::run) struct AttemptPlan {
 pub(in crate::run) struct Setting<'a> {
     pub tape: &'a Tape,
     pub omitted: &'a [String],
+    pub is_watching: bool,
     pub instance: Option<&'a Instance>,
 }
 
@@ -80,6 +81,7 @@ impl<'a> Setting<'a> {
         Self {
             tape,
             omitted: &[],
+            is_watching: false,
             instance: None,
         }
     }
@@ -92,6 +94,8 @@ pub(in crate::run) struct Attempt<'a> {
     pub tape: &'a Tape,
     /// The positions of the steps that are [left out](super::omission).
     pub omitted: &'a [String],
+    /// Whether the tables are read around each write that has to be rejected.
+    pub is_watching: bool,
     /// The service, if Lookback has started it.
     pub instance: Option<&'a Instance>,
     /// Set to ask for another attempt.
@@ -135,6 +139,7 @@ pub(in crate::run) async fn run(
     Setting {
         tape,
         omitted,
+        is_watching,
         instance,
     }: Setting<'_>,
 ) -> Result<CaseResult, TargetLost> {
@@ -147,6 +152,7 @@ pub(in crate::run) async fn run(
             plan: tape.input("plan", plan),
             tape,
             omitted,
+            is_watching,
             instance,
             next_plan: &next_plan,
             ambiguous_write: None,

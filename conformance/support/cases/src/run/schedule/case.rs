@@ -23,6 +23,7 @@ use crate::run::steps::suspend;
 use crate::run::steps::teardown::clean_up;
 use crate::run::{Options, TargetLost};
 use crate::target::Target;
+use crate::verdict::Trail;
 use crate::verdict::reason::{CONTINUED_LATE, FAULTY_CASE, Prerequisite};
 use crate::verdict::{CaseResult, Verdict};
 use crate::words::summary;
@@ -112,7 +113,10 @@ pub(in crate::run) async fn run_attempt(
         observed: std::mem::take(&mut session.observed),
         // Where the right response is not known, no build can be worse than another.
         trail: match case.unspecified {
-            Some(_) => Default::default(),
+            Some(_) => Trail {
+                calls: std::mem::take(&mut session.trail.calls),
+                ..Trail::default()
+            },
             None => std::mem::take(&mut session.trail),
         },
         ..case_result(case, verdict, reason, failure, started)

@@ -1,7 +1,7 @@
 //! Beside a baseline, an invalid request that both builds accept, or answer with a server error, must not hide the rest of its case.
 //!
-//! That request may have changed anything. So the case starts again under new names, and leaves it out, which gives the state
-//! that a rejection would have left. The verdict stays that of the first attempt, and only its trail grows.
+//! That request may have changed anything. So the case starts again under new names, and from then on undoes such writes. Where that is
+//! not possible, it starts again without the request. The verdict stays that of the first attempt, and only its trail grows.
 
 use super::attempt::{self, Setting};
 use super::slots::Slot;
@@ -23,15 +23,21 @@ pub(super) async fn run(
     slot: &Slot,
     setting: Setting<'_>,
 ) -> Result<CaseResult, TargetLost> {
-    let mut omitted = Vec::new();
+    let (mut omitted, mut is_watching) = (Vec::new(), false);
     let mut first = Box::pin(attempt::run(target, case, number, options, slot, setting)).await?;
-    while let Some(Ending::NotRejected(position)) = &first.trail.ending
+    while let Some(Ending::NotRejected {
+        position,
+        can_be_watched,
+    }) = &first.trail.ending
         && options.shared.is_beside_baseline
         && omitted.len() < OMITTED_MAX
-        && !is_last(case, position)
     {
-        omitted.push(position.clone());
-        let number = number + omitted.len() * attempt::NUMBER_SPAN;
+        match *can_be_watched && !is_watching {
+            true => is_watching = true,
+            false if is_last(case, position) => break,
+            false => omitted.push(position.clone()),
+        }
+        let number = number + (omitted.len() + usize::from(is_watching)) * attempt::NUMBER_SPAN;
         let later = Box::pin(attempt::run(
             target,
             case,
@@ -40,6 +46,7 @@ pub(super) async fn run(
             slot,
             Setting {
                 omitted: &omitted,
+                is_watching,
                 ..setting
             },
         ))

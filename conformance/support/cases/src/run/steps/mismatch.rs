@@ -112,7 +112,10 @@ impl Session<'_> {
             && matches!(step, Step::Call(it) if it.until.is_none() && it.bind.is_empty() && is_invalid(it))
         {
             self.note_checked();
-            self.trail.ending = Some(Ending::NotRejected(self.step_id().position));
+            self.trail.ending = Some(Ending::NotRejected {
+                position: self.step_id().position,
+                can_be_watched: super::aftermath::can_watch(self.case, step),
+            });
         }
         if continues {
             let requested = self.last_exchange.as_ref().and_then(requested_backups);

@@ -4,12 +4,14 @@ use std::time::Instant;
 
 use futures::future::BoxFuture;
 
+use super::aftermath;
 use crate::case::generated::WRITE;
 use crate::case::{CallStep, Step, WaitStep};
 use crate::finding::StepKind;
 use crate::judge::{insight, response};
 use crate::run::observe::session::{Session, Stop};
 use crate::transcript::writes::writes_items;
+use crate::verdict::trail::Ending;
 
 impl Session<'_> {
     /// Runs the steps. If one ends the case, `step_location` and `step_path` still point to it.
@@ -49,6 +51,7 @@ impl Session<'_> {
                 let remaining = steps.get(index..).unwrap_or_default();
                 self.before_step(remaining).await;
                 self.plan_meanwhile(remaining);
+                let before = aftermath::tables_before(self, step).await;
                 self.skip_output_before(step);
                 let outcome = self.run_step(step).await;
                 self.after_step(step);
@@ -83,7 +86,15 @@ impl Session<'_> {
                         }
                         self.explain_by_import(step, &mut findings).await;
                         let was_sent = self.missing_variable.is_none();
-                        self.handle_step_failure(step, findings)?;
+                        let outcome = self.handle_step_failure(step, findings);
+                        let is_unrejected =
+                            matches!(self.trail.ending, Some(Ending::NotRejected { .. }));
+                        match is_unrejected
+                            && Box::pin(aftermath::look_and_undo(self, step, before)).await
+                        {
+                            true => self.trail.ending = None,
+                            false => outcome?,
+                        }
                         if was_sent {
                             self.note_checked();
                         }

@@ -7,12 +7,10 @@ use serde_json::Value;
 
 use crate::case::Step;
 use crate::case::paths::compares_data;
-use crate::finding::{Finding, Got, RecoveryPath, StepKind, Wanted};
+use crate::finding::{Finding, Got, RecoveryPath, Wanted};
 use crate::run::observe::session::{Session, Stop};
-use crate::verdict::trail::{CheckId, Ending, Job};
+use crate::verdict::trail::{CheckId, Ending, Exchange, Job};
 
-/// The longest response that the trail keeps.
-const KEPT_BYTES_MAX: usize = 4_096;
 /// Where the response that starts a job has its ARN.
 const JOB_ARNS: [&str; 2] = [
     "/ImportTableDescription/ImportArn",
@@ -30,14 +28,11 @@ impl Session<'_> {
 
     /// Notes that the current step has passed, or has ended the case without failing it although the service is the cause.
     pub(in crate::run) fn note_on_trail(&mut self, outcome: &Result<(), Stop>) {
-        if let (StepKind::Call(_), Some((_, Some(answer)))) = (&self.step_kind, &self.last_exchange)
-            && let Some(body) = answer
-                .json
-                .as_ref()
-                .filter(|_| answer.raw.body.len() <= KEPT_BYTES_MAX)
-        {
-            let (position, response) = (self.step_id().position, (answer.raw.status, body.clone()));
-            self.trail.responses.insert(position, response);
+        if let Some((request, answer)) = &self.last_exchange {
+            self.trail.exchanges.insert(
+                self.step_id().position,
+                Exchange::of(request, answer.as_ref()),
+            );
         }
         let (wanted, got) = match (outcome, &self.last_exchange) {
             (Ok(()), _) => return self.note_checked(),
@@ -103,10 +98,12 @@ impl Session<'_> {
     pub(in crate::run) fn note_ending(&mut self, outcome: &Result<(), Stop>) {
         self.trail.omitted_indexes = self.omitted_indexes.features();
         let ending = outcome.as_ref().err().map(|stop| match stop {
+            Stop::StateNotReached(_) => Ending::PreconditionUnmet,
             Stop::StatusMissed(_) => Ending::StatusMissed,
             Stop::Indeterminate(_) => Ending::Indeterminate,
             _ => Ending::At(self.step_id().position),
         });
+        self.trail.calls.is_complete = outcome.is_ok();
         self.trail.ending = self.trail.ending.take().or(ending);
     }
 }

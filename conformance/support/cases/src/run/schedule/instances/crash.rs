@@ -134,7 +134,8 @@ fn output(instance: &Instance, broken: &BrokenRequest) -> String {
     }
 }
 
-fn failed(case: &Case, run: CaseResult, failure: Findings) -> CaseResult {
+fn failed(case: &Case, mut run: CaseResult, failure: Findings) -> CaseResult {
+    run.trail.calls.fatal = failure.first().map(|it| it.operation().to_owned());
     match &case.unspecified {
         // Such a case counts neither for nor against a service.
         Some(why) => CaseResult {

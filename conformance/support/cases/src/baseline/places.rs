@@ -1,0 +1,149 @@
+//! Where in its result a finding is wrong, and which row of the [table](lookback_gate::baseline::table) applies there.
+
+use std::sync::Arc;
+
+use lookback_gate::baseline::table::{Address, Row};
+use serde_json::Value;
+
+use super::{Checked, Defect};
+use crate::finding::{Finding, Got, Place, ReadBy, Reply, StepKind, Tier, Wanted, mask_volatile};
+use crate::verdict::trail::Exchange;
+
+pub(super) const ITEMS: &str = "items";
+pub(super) const FORMAT: &str = "format";
+const RESPONSE: &str = "response";
+/// Stands for any element of a list, whose order may be another on each build.
+const ELEMENT: &str = "*";
+/// The fields by which a read asks for something else than the items as its table holds them.
+const SELECTORS: [&str; 10] = [
+    "AttributesToGet",
+    "ExclusiveStartKey",
+    "FilterExpression",
+    "IndexName",
+    "KeyConditionExpression",
+    "KeyConditions",
+    "Limit",
+    "ProjectionExpression",
+    "ScanFilter",
+    "Segment",
+];
+
+/// Whether the body of a read asks for a result set.
+pub fn is_selective(request: &str) -> bool {
+    SELECTORS
+        .iter()
+        .any(|it| request.contains(&format!("\"{it}\":")))
+}
+
+/// Adds each place at which a finding is wrong. `exchange` is that of its step.
+pub(super) fn add(
+    checked: &mut Checked<Defect>,
+    finding: &Arc<Finding>,
+    tier: Tier,
+    exchange: Option<&Exchange>,
+    is_incidental: bool,
+) {
+    let defect = |part| Defect {
+        finding: finding.clone(),
+        part,
+    };
+    let is_result_set = is_of_result_set(finding, exchange);
+    let of_item = |depth, is_missing| match is_result_set {
+        true => Row::ResultSet,
+        false => Row::Item { depth, is_missing },
+    };
+    for (position, part) in finding.parts.iter().enumerate() {
+        let below = Vec::from_iter(part.key.iter().chain(&part.within).cloned());
+        let whole = (!below.is_empty()).then(|| ITEMS.to_owned());
+        checked.add(
+            whole.into_iter().chain(below).collect(),
+            of_item(2, part.is_missing),
+            tier,
+            defect(Some(position)),
+        );
+    }
+    if !finding.parts.is_empty() {
+        // An export with wrong items is not matched with its pattern.
+        let is_export = finding.step.kind == StepKind::Export;
+        return checked
+            .unchecked
+            .extend(is_export.then(|| vec![RESPONSE.to_owned()]));
+    }
+    let address = address(finding);
+    let element = address.iter().position(|it| it == ELEMENT);
+    let row = match address.get(2).map(String::as_str) {
+        Some("Count") if !exchange.is_none_or(counts_its_items) => Row::Field,
+        Some("LastEvaluatedKey") => Row::Derived,
+        _ if tier == Tier::Data && finding.got != Got::OtherFormat => {
+            of_item(element.unwrap_or(2) + 1, false)
+        }
+        _ => Row::Field,
+    };
+    // Each wrong element is a place of its own, unless timing decides how often it is seen.
+    let numbered = (0..).map(|number| {
+        let name = |it: &String| match it == ELEMENT {
+            true => format!("{it}{number}"),
+            false => it.clone(),
+        };
+        Vec::from_iter(address.iter().map(name))
+    });
+    let mut free =
+        numbered.filter(|it| is_incidental || element.is_none() || checked.at(it).is_none());
+    checked.add(free.next().unwrap_or_default(), row, tier, defect(None));
+}
+
+/// Whatever read shows the loss of a path, those are items that a recovery had to bring back.
+fn is_of_result_set(finding: &Finding, exchange: Option<&Exchange>) -> bool {
+    match (&finding.place, &finding.step.kind) {
+        _ if finding.recovery_path().is_some() => false,
+        (Place::Read(read), _) => {
+            read.index.is_some() || matches!(read.by, ReadBy::Query | ReadBy::ParallelScan)
+        }
+        (_, StepKind::Items { reads_index }) => *reads_index,
+        (_, StepKind::Call(_) | StepKind::Pages(_)) => {
+            exchange.is_some_and(|it| is_selective(&it.request))
+        }
+        _ => false,
+    }
+}
+
+/// Whether Count only repeats what the result set shows, as far as that is known.
+fn counts_its_items(exchange: &Exchange) -> bool {
+    exchange.json().is_none_or(|body| {
+        let items = body.get("Items").and_then(Value::as_array);
+        items.is_some_and(|it| body.get("Count") == Some(&it.len().into()))
+    })
+}
+
+/// Where in its response a finding is.
+fn address(finding: &Finding) -> Address {
+    // Each build has table names of its own.
+    let pointer = mask_volatile(&finding.wildcard_pointer().unwrap_or_default());
+    let members = pointer.split('/').skip(1);
+    let lacks_element = matches!(finding.wanted, Wanted::Element(_));
+    // Another error is right in that it rejects. After a server error, the request may have taken effect.
+    let is_rejection = |it: &Reply| it.error.is_some() && it.status < 500;
+    let is_other_error =
+        finding.got.reply().is_some_and(is_rejection) && !finding.is_wrong_rejection();
+    let address: Vec<&str> = match &finding.place {
+        _ if finding.got == Got::OtherFormat => vec![FORMAT],
+        _ if finding.step.kind == StepKind::Preparation => vec![ELEMENT],
+        // Which of several allowed responses comes closest may differ between builds.
+        _ if !finding.variants.is_empty() && !finding.is_wrong_status_or_error() => vec![RESPONSE],
+        _ if finding.wanted == Wanted::ReadableFiles => vec![],
+        Place::Member(_) if !pointer.is_empty() || lacks_element => {
+            let element = lacks_element.then_some(ELEMENT);
+            [RESPONSE, "body"]
+                .into_iter()
+                .chain(members)
+                .chain(element)
+                .collect()
+        }
+        Place::Error | Place::Status if is_other_error => vec![RESPONSE],
+        Place::Message => vec![RESPONSE, "message"],
+        Place::Header(name) => vec![RESPONSE, "header", name],
+        Place::Rate => vec!["rate"],
+        _ => vec![],
+    };
+    address.into_iter().map(str::to_owned).collect()
+}

@@ -1,0 +1,180 @@
+//! Beside a baseline: what a request has destroyed that had to be rejected and was not.
+//!
+//! HTTP 500 and success are equally wrong responses to it, so only its effect tells two such builds apart.
+
+use serde_json::{Value, json};
+
+use crate::case::{Case, Step};
+use crate::finding::{Aspect, Finding, Got, Place, Read, Wanted};
+use crate::judge::agreement::{key_names, key_of};
+use crate::judge::generated::format_brief;
+use crate::pattern::item::{has, items_equal, unmatched};
+use crate::run::observe::session::Session;
+use crate::run::{Answer, CreatedResources};
+use crate::target::{Caller, Request};
+use crate::transcript::twin::names_table;
+use crate::transcript::writes::writes_items;
+use crate::verdict::trail::CheckId;
+
+/// For each deletion: the operation that takes the same request, where that reports the status, and what is deleted.
+const DELETIONS: [(&str, &str, &str, &str); 2] = [
+    (
+        "DeleteTable",
+        "DescribeTable",
+        "/Table/TableStatus",
+        "the table",
+    ),
+    (
+        "DeleteBackup",
+        "DescribeBackup",
+        "/BackupDescription/BackupDetails/BackupStatus",
+        "the backup",
+    ),
+];
+
+/// The names and the items of the tables that a request names.
+type Tables = Vec<(String, Vec<Value>)>;
+
+/// Whether a step has to be rejected, and would otherwise write to a small table or replace it.
+pub(super) fn can_watch(case: &Case, step: &Step) -> bool {
+    let Step::Call(call) = step else { return false };
+    let is_harmful = call
+        .expect
+        .as_ref()
+        .is_some_and(|it| match call.call.as_str() {
+            "CreateTable" | "ImportTable" => it.allows_error("ResourceInUseException"),
+            operation => {
+                it.allows_error("TableAlreadyExistsException")
+                    || (writes_items(operation) && it.wants_error())
+            }
+        });
+    is_harmful && call.raw.is_none() && call.caller.is_none() && !case.has_generated_data()
+}
+
+pub(super) async fn tables_before(session: &mut Session<'_>, step: &Step) -> Option<Tables> {
+    let Step::Call(call) = step else { return None };
+    // A reading would take the time in which the status has to be met.
+    if !session.attempt.is_watching
+        || session.attempt.transient_status.is_some()
+        || !can_watch(session.case, step)
+    {
+        return None;
+    }
+    let request = Request::of(&call.call, &session.bindings.value(&call.input).ok()?);
+    let (created, mut tables) = (CreatedResources::of(&session.created), Tables::new());
+    for (caller, table) in created.tables() {
+        if caller == Caller::Own && names_table(&request, table) {
+            tables.push((table.to_owned(), scan(session, table).await?));
+        }
+    }
+    Some(tables).filter(|it| !it.is_empty())
+}
+
+/// Notes what the request of a step has destroyed. Returns whether the tables are now as a rejection would have left them.
+pub(super) async fn look_and_undo(
+    session: &mut Session<'_>,
+    step: &Step,
+    before: Option<Tables>,
+) -> bool {
+    let Step::Call(call) = step else { return false };
+    if let Some((_, operation, pointer, noun)) = DELETIONS.iter().find(|it| it.0 == call.call)
+        && session.options.shared.is_beside_baseline
+        && let Ok(input) = session.bindings.value(&call.input)
+        && let Some(answer) = send(session, operation, input).await
+    {
+        let is_gone = answer
+            .error()
+            .is_some_and(|it| it.ends_with("NotFoundException"))
+            || answer
+                .at(pointer)
+                .is_some_and(|it| it == "DELETING" || it == "DELETED");
+        if is_gone || answer.is_ok() {
+            note(session, is_gone.then(|| (*noun).to_owned()));
+        }
+    }
+    let mut is_undone = before.is_some() && writes_items(&call.call);
+    for (table, items) in before.into_iter().flatten() {
+        let Some(now) = scan(session, &table).await else {
+            return false;
+        };
+        let (lost, added) = unmatched(items.clone(), now, items_equal);
+        let destroyed = lost
+            .iter()
+            .find(|old| !added.iter().any(|new| has(old, new)));
+        note(
+            session,
+            destroyed.map(|it| format!("the item {}", format_brief(it))),
+        );
+        if is_undone && !(lost.is_empty() && added.is_empty()) {
+            let now = undo(session, &table, lost, added).await;
+            is_undone =
+                now.is_some_and(|now| unmatched(items, now, items_equal) == (vec![], vec![]));
+        }
+    }
+    is_undone
+}
+
+fn note(session: &mut Session<'_>, destroyed: Option<String>) {
+    let id = CheckId::of_read(
+        session.step_id().position,
+        &Read::default(),
+        Aspect::Aftermath,
+    );
+    let finding = destroyed.map(|it| Finding {
+        aspect: Aspect::Aftermath,
+        ..Finding::new(
+            Place::Read(Read::default()),
+            Wanted::Words(format!("{it} is kept")),
+            Got::words("it is deleted or overwritten"),
+        )
+    });
+    session.trail.note(id, &Default::default());
+    session
+        .trail
+        .further_findings
+        .extend(session.findings(Vec::from_iter(finding)).0);
+}
+
+/// Returns the items of the table afterwards.
+async fn undo(
+    session: &mut Session<'_>,
+    table: &str,
+    lost: Vec<Value>,
+    added: Vec<Value>,
+) -> Option<Vec<Value>> {
+    let description = send(session, "DescribeTable", json!({ "TableName": table })).await?;
+    let names = Vec::from_iter(key_names(description.at("/Table")?).map(str::to_owned));
+    for item in added {
+        send(
+            session,
+            "DeleteItem",
+            json!({ "TableName": table, "Key": key_of(&names, &item)? }),
+        )
+        .await?;
+    }
+    for item in lost {
+        send(
+            session,
+            "PutItem",
+            json!({ "TableName": table, "Item": item }),
+        )
+        .await?;
+    }
+    scan(session, table).await
+}
+
+async fn send(session: &mut Session<'_>, operation: &str, input: Value) -> Option<Answer> {
+    let was = session.step_aside(Caller::Own);
+    let answer = session
+        .send(Request::of(operation, &input), |_| false)
+        .await;
+    session.step_back(was);
+    answer.ok()
+}
+
+async fn scan(session: &mut Session<'_>, table: &str) -> Option<Vec<Value>> {
+    let was = session.step_aside(Caller::Own);
+    let items = Box::pin(session.scan(table, None)).await;
+    session.step_back(was);
+    items.ok()
+}

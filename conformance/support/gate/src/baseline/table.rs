@@ -1,0 +1,287 @@
+//! The table that says when one result is worse than another of the same check.
+//!
+//! | what is compared | the change is worse if |
+//! | --- | --- |
+//! | the items that a table holds, or a recovery brings back | it lacks more of them, or has more wrong ones; among equally many, more wrong attributes |
+//! | the result set of any other read | the baseline's is right, and its own is not |
+//! | any other field, and whether a request is rejected | the baseline has it right, and the change has not |
+//!
+//! No row pays for another. What is wrong as a whole is wrong in every place below it: a build that lacks an item is not right
+//! about its attributes, and one that accepts an invalid request is not right about the message.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Badness, Standing};
+
+/// A place within a result, from the whole to its part. The empty address is the whole result.
+pub type Address = Vec<String>;
+
+/// The row of the table that applies to a wrong place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Row {
+    /// The place belongs to the item that the first `depth` parts of its address name.
+    Item {
+        depth: usize,
+        is_missing: bool,
+    },
+    ResultSet,
+    /// A field that follows from the returned items, such as a cursor. Beside other wrong items it is right only by luck.
+    Derived,
+    Field,
+}
+
+/// How many of a job's items have not come back right.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Loss {
+    Nothing,
+    Part,
+    All,
+}
+
+/// The ways to be worse, the gravest first.
+#[derive(Clone, Copy)]
+enum Respect {
+    MissingItems,
+    WrongItems,
+    ResultSet,
+    Fields,
+}
+
+#[derive(Clone, Debug)]
+struct Wrong<T, D> {
+    tier: T,
+    row: Row,
+    defect: D,
+}
+
+/// The result of one check. Each wrong place has a tier `T`, of which less is more severe, and a `D` that describes it.
+#[derive(Clone, Debug)]
+pub struct Checked<T, D> {
+    wrong: BTreeMap<Address, Wrong<T, D>>,
+    /// The places that it says nothing about.
+    pub unchecked: BTreeSet<Address>,
+    /// All if the case or the job could not go on, and a part if the job is FAILED.
+    pub admitted: Loss,
+    /// What its job has lost. It is wrong as a whole beside a result that admits to no more.
+    pub loss_of_job: Loss,
+}
+
+impl<T, D> Default for Checked<T, D> {
+    fn default() -> Self {
+        Self::RIGHT
+    }
+}
+
+fn wholes(address: &[String]) -> impl Iterator<Item = &[String]> {
+    (0..=address.len()).filter_map(|length| address.get(..length))
+}
+
+impl<T, D> Checked<T, D> {
+    pub const RIGHT: Self = Self {
+        wrong: BTreeMap::new(),
+        unchecked: BTreeSet::new(),
+        admitted: Loss::Nothing,
+        loss_of_job: Loss::Nothing,
+    };
+}
+
+impl<T: Copy + Ord, D> Checked<T, D> {
+    /// Of several defects at one place, the first of the most severe tier is kept.
+    pub fn add(&mut self, address: Address, row: Row, tier: T, defect: D) {
+        if self.wrong.get(&address).is_none_or(|it| tier < it.tier) {
+            self.wrong.insert(address, Wrong { tier, row, defect });
+        }
+    }
+
+    pub fn is_wrong(&self) -> bool {
+        !self.wrong.is_empty()
+    }
+
+    pub fn at(&self, address: &[String]) -> Option<&D> {
+        self.wrong.get(address).map(|it| &it.defect)
+    }
+
+    /// The defects, the most severe first.
+    pub fn defects(&self) -> Vec<&D> {
+        let mut places = Vec::from_iter(self.wrong.values());
+        places.sort_by_key(|it| it.tier);
+        places.into_iter().map(|it| &it.defect).collect()
+    }
+
+    /// How much of it is wrong in this tier or a more severe one.
+    pub fn loss(&self, tier: T) -> Loss {
+        // The address of the whole comes first.
+        match self.wrong.iter().find(|(_, it)| it.tier <= tier) {
+            Some((address, _)) if address.is_empty() => Loss::All,
+            Some(_) => Loss::Part,
+            None => Loss::Nothing,
+        }
+    }
+
+    /// What it gets wrong and `other` does not, in `tier` or a more severe one: whether that is `Worse`, `Different` or
+    /// `NewlyVisible`, its most severe tier, and its defects in that order.
+    pub fn beside<'a>(
+        &'a self,
+        other: Option<&'a Self>,
+        tier: T,
+    ) -> Option<(Standing, T, Vec<&'a D>)> {
+        let scale = Scale {
+            results: other.into_iter().chain([self]).collect(),
+            tier,
+        };
+        let regressions = other.into_iter().flat_map(|it| scale.regressions(self, it));
+        let mut seen = BTreeSet::new();
+        let worse = Vec::from_iter(
+            regressions
+                .flat_map(|it| it.1)
+                .filter(|it| seen.insert(it.0)),
+        );
+        let own = scale
+            .places(self)
+            .filter(|it| other.is_none_or(|other| other.at(it.0).is_none()));
+        let (new, uncovered) =
+            own.partition(|it| other.is_some_and(|other| !scale.is_wrong_at(other, it.0)));
+        let standings = [
+            (Standing::Worse, worse),
+            (Standing::Different, new),
+            (Standing::NewlyVisible, uncovered),
+        ];
+        let (standing, mut places) = standings.into_iter().find(|it| !it.1.is_empty())?;
+        places.sort_by_key(|it| it.1.tier);
+        Some((
+            standing,
+            places.first()?.1.tier,
+            places.iter().map(|it| &it.1.defect).collect(),
+        ))
+    }
+
+    /// How bad a repetition is beyond `baseline`, in the respect in which `suspect` is worse than that.
+    pub fn badness_beyond(&self, [baseline, suspect]: [&Self; 2], tier: T) -> Badness {
+        let mut scale = Scale {
+            results: vec![baseline, suspect],
+            tier,
+        };
+        let Some((respect, places)) = scale.regressions(suspect, baseline).into_iter().next()
+        else {
+            return Badness::NONE;
+        };
+        scale.results.push(self);
+        let [own, first] = [self, baseline].map(|it| scale.badness(it, respect, &places));
+        own.beyond(first)
+    }
+}
+
+type Place<'a, T, D> = (&'a Address, &'a Wrong<T, D>);
+type Regression<'a, T, D> = (Respect, Vec<Place<'a, T, D>>);
+
+/// Measures some results of one check, in the places that all of them have checked.
+struct Scale<'a, T, D> {
+    results: Vec<&'a Checked<T, D>>,
+    /// The least severe tier that counts.
+    tier: T,
+}
+
+impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
+    fn places(&self, result: &'a Checked<T, D>) -> impl Iterator<Item = Place<'a, T, D>> {
+        result.wrong.iter().filter(|(address, wrong)| {
+            let has_skipped =
+                |it: &&Checked<T, D>| wholes(address).any(|whole| it.unchecked.contains(whole));
+            wrong.tier <= self.tier && !self.results.iter().any(has_skipped)
+        })
+    }
+
+    fn places_of_items(&self, result: &'a Checked<T, D>) -> impl Iterator<Item = Place<'a, T, D>> {
+        self.places(result)
+            .filter(|it| matches!(it.1.row, Row::Item { .. } | Row::ResultSet))
+    }
+
+    fn is_wrong_at(&self, result: &Checked<T, D>, address: &[String]) -> bool {
+        let mut admitted = self.results.iter().map(|it| it.admitted);
+        admitted.any(|it| it != Loss::Nothing && it <= result.loss_of_job)
+            || wholes(address).any(|it| result.wrong.contains_key(it))
+    }
+
+    /// A result that is wrong as a whole lacks every item.
+    fn lacks(&self, result: &Checked<T, D>, item: &[String]) -> bool {
+        self.is_wrong_at(result, &[])
+            || result.wrong.get(item).is_some_and(|it| it.row.is_missing())
+    }
+
+    /// `fields` are the places that [`Respect::Fields`] is about.
+    fn badness(
+        &self,
+        result: &'a Checked<T, D>,
+        respect: Respect,
+        fields: &[Place<'a, T, D>],
+    ) -> Badness {
+        let of_items = self.results.iter().flat_map(|it| self.places_of_items(it));
+        let is_wrong = |it: &Place<'a, T, D>| self.is_wrong_at(result, it.0);
+        match respect {
+            Respect::MissingItems => {
+                let missing =
+                    of_items.filter(|it| it.1.row.is_missing() && self.lacks(result, it.0));
+                Badness([BTreeMap::from_iter(missing).len(), 0, 0])
+            }
+            Respect::WrongItems => {
+                let places = BTreeMap::from_iter(of_items.filter(is_wrong));
+                let items = places.iter().map(|(address, it)| match it.row {
+                    Row::Item { depth, .. } => address.get(..depth).unwrap_or(address),
+                    _ => address,
+                });
+                Badness([BTreeSet::from_iter(items).len(), places.len(), 0])
+            }
+            Respect::ResultSet => Badness::of(
+                self.is_wrong_at(result, &[]) || self.places_of_items(result).next().is_some(),
+            ),
+            Respect::Fields => Badness([fields.iter().copied().filter(is_wrong).count(), 0, 0]),
+        }
+    }
+
+    /// Each respect in which `own` is worse than `other`, with the places that make it so.
+    fn regressions(
+        &self,
+        own: &'a Checked<T, D>,
+        other: &'a Checked<T, D>,
+    ) -> Vec<Regression<'a, T, D>> {
+        let [own_items, other_items] =
+            [own, other].map(|it| Vec::from_iter(self.places_of_items(it).map(|it| it.0)));
+        let has_wrong_set = self.places(other).any(|it| it.1.row == Row::ResultSet);
+        let is_regression = |respect, (address, wrong): &Place<'a, T, D>| match (respect, wrong.row)
+        {
+            (Respect::MissingItems, row) => row.is_missing() && !self.lacks(other, address),
+            _ if self.is_wrong_at(other, address) => false,
+            (Respect::WrongItems, Row::Item { .. }) | (Respect::ResultSet, Row::ResultSet) => true,
+            (Respect::Fields, Row::Derived) => other_items.is_empty() || other_items == own_items,
+            // An error in place of a wrong result set loses nothing that was right.
+            (Respect::Fields, Row::Field) => !(address.is_empty() && has_wrong_set),
+            _ => false,
+        };
+        let respects = [
+            Respect::MissingItems,
+            Respect::WrongItems,
+            Respect::ResultSet,
+            Respect::Fields,
+        ];
+        let regressions = respects.into_iter().filter_map(|respect| {
+            let places = Vec::from_iter(self.places(own).filter(|it| is_regression(respect, it)));
+            let badness = |it| self.badness(it, respect, &places);
+            (!places.is_empty() && badness(own) > badness(other)).then_some((respect, places))
+        });
+        regressions.collect()
+    }
+}
+
+impl Row {
+    fn is_missing(self) -> bool {
+        matches!(
+            self,
+            Self::Item {
+                is_missing: true,
+                ..
+            }
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests;

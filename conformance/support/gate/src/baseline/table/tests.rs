@@ -1,0 +1,54 @@
+//! A wrong place is a sign and the letters of its address: `-a` is a missing item, `~av` a wrong attribute, `?a` a part of a result
+//! set, `=c` a derived field and `.f` any other.
+
+use super::*;
+
+fn result(places: &str) -> Checked<(), ()> {
+    let mut result = Checked::default();
+    for (sign, address) in places.split_whitespace().map(|it| it.split_at(1)) {
+        let row = match sign {
+            "?" => Row::ResultSet,
+            "=" => Row::Derived,
+            "." => Row::Field,
+            _ => Row::Item {
+                depth: 1,
+                is_missing: sign == "-",
+            },
+        };
+        result.add(address.chars().map(String::from).collect(), row, (), ());
+    }
+    result
+}
+
+#[test]
+fn each_row_decides_by_itself() {
+    for (baseline, change, is_worse) in [
+        ("~ax ~bx ~cx", "-c", true),
+        ("~cx", "-c", true),
+        ("~ax ~bx -c", "-b", false),
+        ("~ax ~ay ~az", "~av ~bv", true),
+        ("~av ~bv", "~ax ~ay ~az", false),
+        ("~ax", "~ax ~ay", true),
+        ("~", "-b -c", false),
+        ("", "?a", true),
+        ("?a", "?b ?c ?d", false),
+        ("?a", ".", false),
+        ("-a", ".", true),
+        (".c", "?a ?c", true),
+        ("?a", "?b =c", false),
+        ("?a", "?a =c", true),
+        ("?a", "?b .f", true),
+        ("-a .f .g", ".h", true),
+        (".f", ".fg", false),
+        (".", "-a ?b .f", false),
+    ] {
+        let first @ [before, now] = [&result(baseline), &result(change)];
+        let standing = now.beside(Some(before), ()).map(|it| it.0);
+        let recurs = now.badness_beyond(first, ()) > before.badness_beyond(first, ());
+        assert_eq!(
+            [standing == Some(Standing::Worse), recurs],
+            [is_worse; 2],
+            "{baseline} -> {change}"
+        );
+    }
+}
