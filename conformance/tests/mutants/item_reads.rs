@@ -6,6 +6,19 @@ use crate::prelude::*;
 pub fn mutants() -> Vec<Mutant> {
     let empty_page = json!({ "Items": [], "Count": 0, "ScannedCount": 0 });
     vec![
+        mutant("placeholder-of-a-reserved-word-rejected", "ITEM-046")
+            .does("A filter may not name `status`, even by a placeholder.")
+            .with_members("FilterExpression")
+            .when(|_, call| {
+                call.body["ExpressionAttributeNames"]
+                    .to_string()
+                    .contains(r#":"status""#)
+            })
+            .rejects("ValidationException"),
+        mutant("line-break-in-a-projection-rejected", "ITEM-048")
+            .does("A line break is no white space in a projection.")
+            .when(|_, call| call.text("ProjectionExpression").contains('\n'))
+            .rejects("ValidationException"),
         mutant("get-item-returns-empty-item-if-absent", "ITEM-011")
             .does("GetItem on an absent key answers an empty Item.")
             .on("GetItem")

@@ -5,6 +5,11 @@ use crate::settings::keep_first_value;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
+        mutant("capacity-of-an-on-demand-index-ignored", "TABLE-005")
+            .does("CreateTable ignores the capacity of an index of an on-demand table.")
+            .on("CreateTable")
+            .on_error("should not be specified for index")
+            .ignores("GlobalSecondaryIndexes/0/ProvisionedThroughput"),
         mutant("tables-are-active-at-once", "TABLE-001")
             .does("CreateTable answers ACTIVE.")
             .on("CreateTable")

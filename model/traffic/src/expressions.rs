@@ -9,6 +9,7 @@
 mod conditions;
 mod faults;
 mod key_conditions;
+mod lexical;
 mod path;
 mod projections;
 mod spelling;
@@ -22,17 +23,19 @@ pub type Place = (&'static str, Value);
 /// Generates the cases of one kind of expression.
 type Generator = fn() -> Vec<Place>;
 
-const KINDS: [(&str, Generator); 6] = [
+const KINDS: [(&str, Generator); 8] = [
     ("faults", faults::places),
     ("conditions", conditions::of_writes),
     ("filters", conditions::of_reads),
     ("key-conditions", key_conditions::places),
     ("projections", projections::places),
+    ("reserved-words", lexical::with_reserved_words),
     ("updates", updates::places),
+    ("white-space", lexical::with_white_space),
 ];
 
 /// The kinds of expression.
-pub fn kinds() -> [&'static str; 6] {
+pub fn kinds() -> [&'static str; 8] {
     KINDS.map(|(name, _)| name)
 }
 

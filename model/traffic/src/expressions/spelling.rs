@@ -14,6 +14,8 @@ pub(super) enum Spelling {
     Plain,
     /// A placeholder for each name.
     Placeholders,
+    /// The same with numbers, so that no name shows in the expression.
+    Numbered,
     /// As generators write it: numbered placeholders, keywords in lower case, and no spaces around signs.
     Compact,
 }
@@ -36,7 +38,7 @@ impl Spelling {
                     && !tokens.peek().is_some_and(|it| it.starts_with('('));
                 text += &match (token.strip_prefix(':'), self) {
                     (Some(value), _) => self.placeholder(':', value, &mut values),
-                    (None, Self::Placeholders | Self::Compact) if is_name => {
+                    (None, Self::Placeholders | Self::Numbered | Self::Compact) if is_name => {
                         self.placeholder('#', token, &mut names)
                     }
                     (None, Self::Compact) if token.contains(['=', '<', '>', '+', '-', ',']) => {
@@ -71,7 +73,7 @@ impl Spelling {
 
     fn label(self, mark: char, word: &str, index: usize) -> String {
         match self {
-            Self::Compact => format!("{mark}{index}"),
+            Self::Numbered | Self::Compact => format!("{mark}{index}"),
             _ => format!("{mark}{word}"),
         }
     }
