@@ -16,6 +16,7 @@ jobs:
       - uses: OWNER/REPOSITORY/.github/actions/check@COMMIT # yours: where you keep a copy of Lookback
         with:
           baseline-ref: HEAD^ # a pull request is checked out as its merge, whose first parent is main
+          profile: gate # the data of smoke and all cheap cases; quick has more generated data
           build-cmd: make # yours: it runs in both checkouts, and must write only there
           start-cmd: ./emulator --port {port} # yours: it starts the build of its folder, and stays in the foreground
       - uses: actions/upload-artifact@v4

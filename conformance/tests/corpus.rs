@@ -431,7 +431,8 @@ fn every_bug_in_the_track_record_is_still_an_expected_failure() {
 }
 
 #[test]
-fn the_case_of_each_real_fix_is_in_the_quick_profile() {
+fn the_case_of_each_real_fix_is_in_the_gate_profile() {
+    let smoke = lookback_runner::check::SmokeProfile::read(&source()).unwrap();
     let (corpus, fixes) = (corpus(), page("corpus/fixes.tsv"));
     let ids = fixes
         .lines()
@@ -439,7 +440,10 @@ fn the_case_of_each_real_fix_is_in_the_quick_profile() {
         .map(|it| it.split('\t').nth(4).unwrap());
     for id in ids.filter(|it| *it != "none") {
         let case = corpus.cases.iter().find(|it| it.id == id);
-        assert!(case.is_some_and(|it| !it.is_slow()), "{id}");
+        assert!(
+            case.is_some_and(|it| !it.is_slow() && smoke.gate_includes(it)),
+            "{id}"
+        );
     }
 }
 

@@ -33,7 +33,7 @@ inputs:
     description: Without baseline-ref, the file with the verdicts that are known and not a pass
     default: lookback.json
   profile:
-    description: smoke checks only the data of each recovery path; quick takes a few minutes; full runs the whole catalogue
+    description: smoke checks only the data of each recovery path; gate adds all cheap cases, for pull requests; quick adds more generated data; full runs the whole catalogue
     default: quick
   options:
     description: More options of `lookback check`, such as --filter 'restore*'

@@ -92,6 +92,9 @@ pub struct Options {
     /// If set, this decides in place of [`RerunPolicy::expects`], and sees the findings themselves.
     #[doc(hidden)]
     pub policy: Option<Arc<crate::expectations::Policy>>,
+    /// Whether a case does without a further attempt that could only say whose fault its wrong items are.
+    #[doc(hidden)]
+    pub spares_blame: bool,
 }
 
 /// State that all cases of a run share.
@@ -253,6 +256,7 @@ impl Options {
             keeper: None,
             expecting: None,
             policy: None,
+            spares_blame: false,
         }
     }
 

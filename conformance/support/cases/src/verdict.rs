@@ -6,7 +6,7 @@ pub mod trail;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::finding::{Finding, Findings, Kind, Tier};
+use crate::finding::{Blamed, Finding, Findings, Kind, Tier};
 use crate::words;
 use reason::ReasonKind;
 pub use reason::{CONTINUED_LATE, CUT_SHORT, NOT_SHOWN};
@@ -113,6 +113,13 @@ impl CaseResult {
             Some(failure) => failure.0.iter().all(|it| it.tier() > Some(Tier::Data)),
             None => self.verdict == Verdict::Pass,
         }
+    }
+
+    /// Whether wrong items are not judged, and no path is blamed anyway.
+    pub fn lacks_controls(&self) -> bool {
+        let data = self.failure.iter().flat_map(Findings::counted);
+        let blames = Vec::from_iter(data.filter(|it| it.shows_wrong_items()).map(|it| it.blamed));
+        blames.contains(&Blamed::Unjudged) && !blames.iter().any(|it| matches!(it, Blamed::Path(_)))
     }
 
     /// Whether the case failed with HTTP 5xx.

@@ -116,3 +116,31 @@ async fn one_name_accepts_all_cases_of_an_entry_and_no_other_defect_in_them() {
     )
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_item_is_written_for_a_recovery_that_is_known_to_be_missing() {
+    let no_writes: Habit =
+        |operation, _, _| rejected("too costly").filter(|_| operation == "BatchWriteItem");
+    gate(
+        [FAITHFUL, no_writes],
+        &format!("{FILTERS} --lacks exports --case data-export/json-many"),
+        0,
+    )
+    .await;
+    let no_backups: Habit = |operation, request, _| match operation {
+        "CreateBackup" => Some((501, json!({}))),
+        _ => request.get("RequestItems").and(rejected("too costly")),
+    };
+    let text = gate(
+        [FAITHFUL, no_backups],
+        &format!("{RESTORE} --case data-backup/complete-when-active-text"),
+        1,
+    )
+    .await;
+    assert!(
+        text.contains("also in   data-backup/")
+            && !text.contains("too costly")
+            && !text.contains("not judged:"),
+        "{text}"
+    );
+}

@@ -68,6 +68,9 @@ pub struct Selection {
     /// If set, the case must belong to this profile.
     #[doc(hidden)]
     pub smoke: Option<SmokeProfile>,
+    /// If set, the case must belong to the profile for pull requests that follows from this one.
+    #[doc(hidden)]
+    pub gate: Option<SmokeProfile>,
 }
 
 impl Selection {
@@ -100,6 +103,7 @@ impl Selection {
                 })
             })
             && self.smoke.as_ref().is_none_or(|it| it.includes(case))
+            && self.gate.as_ref().is_none_or(|it| it.gate_includes(case))
             && Tier::of_case(case) <= self.tier
             && self.passes_filters(&case.id)
     }

@@ -42,4 +42,10 @@ impl SmokeProfile {
     pub fn includes(&self, case: &Case) -> bool {
         self.cases.contains_key(&case.id)
     }
+
+    /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only that of smoke.
+    #[doc(hidden)]
+    pub fn gate_includes(&self, case: &Case) -> bool {
+        self.includes(case) || !(case.has_generated_data() || case.is_slow())
+    }
 }

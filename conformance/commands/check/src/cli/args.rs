@@ -94,8 +94,8 @@ pub struct CheckArgs {
     /// Whether `--profile` is `smoke`. This comes before `profile`, whose parser removes the value.
     #[command(flatten)]
     pub smoke: Smoke,
-    /// smoke shows which recovery paths bring back the right data; quick leaves out the largest datasets, and on a real clock
-    /// cases that wait more than a minute; full runs all [default: full]
+    /// smoke shows which recovery paths bring back the right data; gate adds all cheap cases, for pull requests; quick leaves out
+    /// the largest datasets, and on a real clock cases that wait more than a minute; full runs all [default: full]
     #[arg(
         long,
         value_parser = profile_parser(),

@@ -16,6 +16,7 @@ const QUICK_WAITS_S: f64 = 61.0;
 const QUICK_POLLS_S: f64 = 15.0;
 
 const SMOKE: &str = "smoke";
+const GATE: &str = "gate";
 const QUICK: &str = "quick";
 const FULL: &str = "full";
 
@@ -29,22 +30,24 @@ pub enum Profile {
     Full,
 }
 
-/// Parses `--profile`. The smoke profile is a part of the quick one, with the same time limits.
+/// Parses `--profile`. The profiles smoke and gate are parts of the quick one, with the same time limits.
 pub(super) fn profile_parser() -> impl TypedValueParser<Value = Profile> {
-    PossibleValuesParser::new([SMOKE, QUICK, FULL]).map(|name| match name.as_str() {
+    PossibleValuesParser::new([SMOKE, GATE, QUICK, FULL]).map(|name| match name.as_str() {
         FULL => Profile::Full,
         _ => Profile::Quick,
     })
 }
 
-/// Whether `--profile` is `smoke`, which the released enum [`Profile`] cannot say. It adds no option of its own.
+/// Whether `--profile` is `smoke` or `gate`, which the released enum [`Profile`] cannot say. It adds no option of its own.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Smoke(bool);
+pub struct Smoke(Option<&'static str>);
 
 impl FromArgMatches for Smoke {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let mut names = matches.get_raw("profile").into_iter().flatten();
-        Ok(Self(names.any(|name| name == SMOKE)))
+        Ok(Self(names.find_map(|name| {
+            [SMOKE, GATE].into_iter().find(|it| name == *it)
+        })))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -65,15 +68,18 @@ impl Args for Smoke {
 
 impl CheckArgs {
     pub(super) fn is_smoke(&self) -> bool {
-        self.smoke.0
+        self.smoke.0 == Some(SMOKE)
+    }
+
+    pub(super) fn is_gate_profile(&self) -> bool {
+        self.smoke.0 == Some(GATE)
     }
 
     pub(super) fn profile_name(&self) -> &'static str {
-        match self.profile {
-            _ if self.is_smoke() => SMOKE,
+        self.smoke.0.unwrap_or(match self.profile {
             Profile::Quick => QUICK,
             Profile::Full => FULL,
-        }
+        })
     }
 
     /// Whether `--profile` includes a case. With a movable clock waits are free: at `--endpoint` all cases are included, and

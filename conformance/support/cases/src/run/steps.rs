@@ -9,6 +9,7 @@ pub(super) mod call;
 pub(super) mod catch_up;
 pub(super) mod continuation;
 pub(super) mod each;
+mod early_skip;
 pub(super) mod export;
 mod export_files;
 mod failed_import;

@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use futures::FutureExt as _;
 use futures::future::join_all;
+use lookback_cases::baseline::{CheckId, Examined};
 use lookback_command::Bar;
 use lookback_command::{CommandError, INTERRUPTED, Signals, counted, listen, print_diagnostic};
 use lookback_gate::baseline::{Comparison, Scope, Standing};
@@ -18,8 +19,10 @@ use crate::case::Case;
 use crate::check::Sighting;
 use crate::check::{BuildRun, Suspects, table_probe};
 use crate::cli::args::CheckArgs;
+use crate::finding::Tier;
 use crate::report::against::conclude;
 use crate::report::against::name_of_cause;
+use crate::run::CaseResult;
 use build::Build;
 
 /// How often a case runs again in which a time-out or a throttle has left the baseline without a verdict.
@@ -44,6 +47,18 @@ async fn both<T>(
 ) -> Result<[T; 2], CommandError> {
     let (baseline, change) = tokio::join!(baseline, change);
     Ok([baseline.map_err(of_baseline)?, change?])
+}
+
+/// The checks in which the first run is worse than the second, and those in which it is better.
+fn differing_checks(runs: [&CaseResult; 2]) -> [Vec<CheckId>; 2] {
+    let [one, other] = &runs.map(|it| Examined::new(it.clone()).results);
+    [(one, other), (other, one)].map(|(own, other)| {
+        Vec::from_iter(
+            own.worse_than(other, Tier::Wording)
+                .iter()
+                .map(|it| it.id.clone()),
+        )
+    })
 }
 
 impl Builds<'_> {
@@ -73,6 +88,32 @@ impl Builds<'_> {
             .map(|it| (it.id.clone(), it.took_s))
             .collect();
         Ok(runs)
+    }
+
+    /// Finds out whose fault wrong bulk data is, which takes another run, only where the builds differ.
+    async fn complete_blame(
+        &self,
+        [baseline, change]: &mut [BuildRun; 2],
+    ) -> Result<(), CommandError> {
+        let spare = |spares| [&self.baseline, &self.change].map(|it| it.spares_blame.set(spares));
+        spare(false);
+        for (before, now) in baseline.results.iter_mut().zip(&mut change.results) {
+            let is_bulk = || {
+                self.cases
+                    .iter()
+                    .any(|it| it.id == now.id && it.has_bulk_data())
+            };
+            if (before.lacks_controls() || now.lacks_controls()) && is_bulk() && !self.change.is_interrupted.get()
+&& let differing = differing_checks([before, now]) && differing.iter().any(|it| !it.is_empty())
+&& let [Some(one), Some(other)] = self.turn(&[&now.id]).await?.map(|mut it| it.results.pop())
+// A defect that comes and goes stays a suspect.
+&& differing_checks([&one, &other]) == differing
+            {
+                (*before, *now) = (one, other);
+            }
+        }
+        spare(true);
+        Ok(())
     }
 
     /// Rejects a baseline that cannot create a table, beside which every change would pass.
@@ -221,9 +262,10 @@ impl Check<'_> {
             signals,
             started,
         };
-        let runs = builds.first_runs().await?;
+        let mut runs = builds.first_runs().await?;
         if !builds.is_interrupted() {
             builds.require_tables(&runs[0]).await?;
+            Box::pin(builds.complete_blame(&mut runs)).await?;
         }
         let results = runs.each_ref().map(|it| it.results.clone());
         let name_of = |it: &Sighting<'_>| name_of_cause(self.corpus, it);

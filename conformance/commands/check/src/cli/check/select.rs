@@ -97,6 +97,9 @@ impl CheckArgs {
         if self.is_smoke() && selection.ids.is_empty() {
             selection.smoke = Some(SmokeProfile::read(corpus_source)?);
         }
+        if self.is_gate_profile() && selection.ids.is_empty() {
+            selection.gate = Some(SmokeProfile::read(corpus_source)?);
+        }
         if !selection.ids.is_empty() {
             // Lint the cases that were named, which may just have been edited.
             // With a misspelt clause id, a case would count as only weakly supported, and

@@ -25,6 +25,8 @@ pub struct UnsupportedCapabilities {
 #[derive(Debug, Default)]
 struct ObservedUsage {
     accepted: BTreeSet<String>,
+    /// The response that has called a request not implemented, by the capabilities that it used.
+    unimplemented: BTreeMap<Vec<String>, Answer>,
     /// For each case with an unexpectedly rejected request: the capabilities that it uses, and the response.
     rejected: BTreeMap<String, (Vec<String>, String)>,
 }
@@ -118,6 +120,24 @@ impl UnsupportedCapabilities {
         self.usage()
             .accepted
             .extend(capabilities_used(request).map(str::to_owned));
+    }
+
+    pub(in crate::run) fn note_unimplemented(&self, request: &Request, answer: &Answer) {
+        let names = capabilities_used(request).map(str::to_owned).collect();
+        self.usage().unimplemented.insert(names, answer.clone());
+    }
+
+    /// The response that has called such a request not implemented, unless its operation has ever succeeded.
+    pub(in crate::run) fn known_refusal(&self, request: &Request) -> Option<Answer> {
+        let (usage, names) = (
+            self.usage(),
+            Vec::from_iter(capabilities_used(request).map(str::to_owned)),
+        );
+        usage
+            .unimplemented
+            .get(&names)
+            .filter(|_| !usage.accepted.contains(&request.operation))
+            .cloned()
     }
 
     /// Records the first unexpected rejection in a case, for [`Self::suggestions`].

@@ -256,7 +256,13 @@ impl Session<'_> {
             && request.method.is_none()
             && request.path.is_none();
         match answer.not_implemented().filter(|_| is_well_formed) {
-            Some(why) => Err(Stop::Unsupported(format!("{}: {why}", request.operation))),
+            Some(why) => {
+                self.options
+                    .shared
+                    .lacks
+                    .note_unimplemented(request, answer);
+                Err(Stop::Unsupported(format!("{}: {why}", request.operation)))
+            }
             None => Ok(()),
         }
     }

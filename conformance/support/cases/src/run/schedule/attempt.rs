@@ -19,7 +19,7 @@ use lookback_launch::started::Instance;
 use super::case::run_attempt;
 use super::slots::Slot;
 use crate::case::Case;
-use crate::finding::{Blamed, Finding, Findings, Insight, Kind};
+use crate::finding::{Finding, Findings, Insight, Kind};
 use crate::recording::{Event, Tape};
 use crate::run::observe::session::Session;
 use crate::run::observe::transient::{DurationCheck, TransientStatus};
@@ -185,13 +185,6 @@ pub(in crate::run) async fn run(
     }
 }
 
-/// Whether wrong items are not judged, and no path is blamed anyway.
-fn lacks_controls(run: &CaseResult) -> bool {
-    let data = run.failure.iter().flat_map(Findings::counted);
-    let blames = Vec::from_iter(data.filter(|it| it.shows_wrong_items()).map(|it| it.blamed));
-    blames.contains(&Blamed::Unjudged) && !blames.iter().any(|it| matches!(it, Blamed::Path(_)))
-}
-
 /// Whether a path has returned wrong items of a story for no known reason.
 fn may_be_chance(run: &CaseResult) -> bool {
     let findings = Vec::from_iter(run.failure.iter().flat_map(Findings::counted));
@@ -273,7 +266,8 @@ impl Session<'_> {
                 });
             } else if !attempt.plan.reads_bulk_controls
                 && self.controls.can_read
-                && ((self.case.has_bulk_data() && lacks_controls(&run))
+                && !self.options.spares_blame
+                && ((self.case.has_bulk_data() && run.lacks_controls())
                     || (self.options.shared.is_first_look && may_be_chance(&run)))
             {
                 let findings = run.failure.iter().flat_map(Findings::counted);

@@ -23,6 +23,7 @@ impl Session<'_> {
         if let Some(why) = self.options.shared.lacks.reason_to_skip(self.case) {
             return Err(Stop::Unsupported(why));
         }
+        super::early_skip::skip_if_unsupported(self)?;
         if self.attempt.tape.flag("unique_names", true) {
             self.bindings.make_names_unique(&self.prefix);
         }

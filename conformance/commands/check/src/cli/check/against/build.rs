@@ -29,6 +29,8 @@ pub struct Build<'a> {
     /// A start takes seconds of CPU, and has a time limit.
     starts: Semaphore,
     pub is_interrupted: Cell<bool>,
+    /// See [`Options::spares_blame`].
+    pub spares_blame: Cell<bool>,
 }
 
 impl<'a> Build<'a> {
@@ -46,6 +48,7 @@ impl<'a> Build<'a> {
             spares: RefCell::default(),
             starts: Semaphore::new(core_count.div_ceil(2)),
             is_interrupted: Cell::new(false),
+            spares_blame: Cell::new(true),
         })
     }
 
@@ -135,6 +138,7 @@ impl<'a> Build<'a> {
         let options = args.options_without_reruns(self.corpus, setup)?;
         let options = Options {
             shared: shared.cloned().unwrap_or(options.shared),
+            spares_blame: self.spares_blame.get(),
             ..options
         };
         let progress = Progress::of(shows_progress.then_some("cases"), cases.len(), &options);

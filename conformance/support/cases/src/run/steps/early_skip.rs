@@ -1,0 +1,57 @@
+//! Beside a baseline, a case does not write its generated items for a recovery that the service is known to lack.
+//!
+//! Any other run does, because its expectations may hold what those writes show.
+
+use super::step::kind_of;
+use crate::case::Step;
+use crate::case::paths::{compares_data, flattened};
+use crate::run::observe::session::{Session, Stop};
+use crate::target::Request;
+
+const RECOVERY_OPERATIONS: [&str; 6] = [
+    "CreateBackup",
+    "RestoreTableFromBackup",
+    "UpdateContinuousBackups",
+    "RestoreTableToPointInTime",
+    "ExportTableToPointInTime",
+    "ImportTable",
+];
+
+/// Ends the case as it would end before its first comparison of items, if that is known.
+pub(super) fn skip_if_unsupported(session: &mut Session<'_>) -> Result<(), Stop> {
+    let (case, shared) = (session.case, &session.options.shared);
+    if !shared.is_beside_baseline || !case.has_generated_data() {
+        return Ok(());
+    }
+    let compares = |step| {
+        flattened(std::slice::from_ref(step))
+            .into_iter()
+            .any(compares_data)
+    };
+    for (index, step) in case
+        .steps
+        .iter()
+        .take_while(|it| !compares(*it))
+        .enumerate()
+    {
+        let Step::Call(call) = step else { continue };
+        if !RECOVERY_OPERATIONS.contains(&call.call.as_str()) {
+            continue;
+        }
+        let mut input = call.input.clone();
+        session.omitted_indexes.remove_from(&mut input);
+        let request = Request::of(&call.call, &input);
+        if let Some(why) = shared.lacks.reason_not_to_send(&request) {
+            return Err(Stop::Unsupported(why));
+        }
+        // The other build may offer it, so the refusal is the result of that very step.
+        if let Some(answer) = shared.lacks.known_refusal(&request) {
+            (session.step_location, session.step_path) =
+                (vec![format!("steps/{index}")], vec![index]);
+            (session.step_label, session.step_kind) = (step.label(), kind_of(step));
+            session.last_exchange = Some((request.clone(), Some(answer.clone())));
+            return session.check_supported(&request, &answer);
+        }
+    }
+    Ok(())
+}
