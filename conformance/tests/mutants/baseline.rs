@@ -1,7 +1,6 @@
 //! Properties of the gate's table, over random sets of mutants. `PROPTEST_RNG_SEED` draws others, and `PROPTEST_CASES` more.
 
-use std::hash::{DefaultHasher, Hasher as _};
-
+use fastrand::Rng;
 use libtest_mimic::Trial;
 use lookback_cases::baseline::Examined;
 use lookback_conformance::case::Case;
@@ -11,8 +10,19 @@ use crate::mutant::Layer;
 use crate::prelude::*;
 use crate::{cases_citing, runner, trial};
 
-/// The true exceptions: the first mutant hides a defect of the second, so that a repair of the first alone looks worse.
-const MASKS: [(&str, &str); 0] = [];
+/// The true exceptions in the first 500 sets: the first mutant hides a defect of the second, so that a repair of the first alone looks worse.
+const MASKS: [(&str, &str); 4] = [
+    (
+        "backup-includes-next-two-minutes",
+        "backup-misses-last-two-minutes",
+    ),
+    ("conditions-are-ignored", "string-size-counted-in-bytes"),
+    ("the-lower-bound-is-exclusive", "time-bounds-are-ignored"),
+    (
+        "ttl-never-deletes-items",
+        "ttl-expires-timestamps-over-five-years-old",
+    ),
+];
 
 const LOSE_ITEMS: [&str; 3] = [
     "backup-holds-only-changed-items",
@@ -36,9 +46,8 @@ fn setting(name: &str, default: u64) -> u64 {
     std::env::var(name).map_or(default, |it| it.parse().unwrap())
 }
 
-fn take_any<T>(random: &mut DefaultHasher, list: &mut Vec<T>) -> T {
-    random.write_u8(0);
-    list.swap_remove(random.finish() as usize % list.len())
+fn take_any<T>(random: &mut Rng, list: &mut Vec<T>) -> T {
+    list.swap_remove(random.usize(..list.len()))
 }
 
 fn run(mutants: &[Mutant], case: &Case) -> Examined {
@@ -70,8 +79,7 @@ fn regressions(baseline: &Examined, change: &Examined) -> Vec<String> {
 
 /// Compares a build with itself, and with one that lacks its first mutant, in a case about that mutant.
 fn check_set(number: u64, cases: &[Case]) {
-    let mut random = DefaultHasher::new();
-    random.write_u64(setting("PROPTEST_RNG_SEED", 0) << 32 | number);
+    let mut random = Rng::with_seed(setting("PROPTEST_RNG_SEED", 0) << 32 | number);
     let mut group = take_any(&mut random, &mut groups().into());
     let mut set = [(); 4].map(|()| take_any(&mut random, &mut group));
     let loses_items = number.is_multiple_of(4);

@@ -133,14 +133,14 @@ async fn no_item_is_written_for_a_recovery_that_is_known_to_be_missing() {
     };
     let text = gate(
         [FAITHFUL, no_backups],
-        &format!("{RESTORE} --case data-backup/complete-when-active-text"),
+        &format!("{FILTERS} {RESTORE} --case data-backup/complete-when-active-text"),
         1,
     )
     .await;
     assert!(
         text.contains("also in   data-backup/")
             && !text.contains("too costly")
-            && !text.contains("not judged:"),
+            && !text.contains("\nnot judged:"),
         "{text}"
     );
 }

@@ -312,8 +312,9 @@ impl Check<'_> {
             });
             let mut firsts = suspects.cases().filter_map(<[_]>::first);
             let why = match firsts.find(|[_, change]| change.run.id == *id) {
+                _ if is_worse => continue,
                 Some([baseline, change])
-                    if is_worse || change.is_behind(baseline) || baseline.is_indeterminate() =>
+                    if change.is_behind(baseline) || baseline.is_indeterminate() =>
                 {
                     continue;
                 }
