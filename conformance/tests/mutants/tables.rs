@@ -5,6 +5,11 @@ use crate::settings::keep_first_value;
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
+        mutant("table-of-an-import-can-be-deleted", "IMPORT-009")
+            .does("DeleteTable succeeds while an import fills the table.")
+            .on("DeleteTable")
+            .while_table("TableName", "CREATING")
+            .handles(|model, call| model.table_description(&call)),
         mutant("capacity-of-an-on-demand-index-ignored", "TABLE-005")
             .does("CreateTable ignores the capacity of an index of an on-demand table.")
             .on("CreateTable")

@@ -103,6 +103,9 @@ pub fn relies_on_transient_status(steps: &[Step]) -> bool {
             Step::Call(step) => {
                 let transient = tracked.take().map(|it| it.before_step(step));
                 let expectation = step.expect.clone().unwrap_or_default();
+                if transient.is_none() && TransientStatus::is_sighted_by(step) {
+                    return true;
+                }
                 if step.until.is_none()
                     && let Some(transient) = &transient
                     && transient.affects_answer(step, &expectation)
@@ -141,6 +144,27 @@ impl TransientStatus {
             .is_some_and(|it| it == "UPDATING");
         transient.was_reported = is_updating || transient.is_reported_in(answer);
         Some(transient)
+    }
+
+    /// Whether a step has the precondition that a table is CREATING. That of an import appears long after its request.
+    pub fn is_sighted_by(step: &CallStep) -> bool {
+        let status = step
+            .expect
+            .as_ref()
+            .and_then(|it| it.body.as_ref()?.pointer("/Table/TableStatus"));
+        step.else_unspecified.is_some() && status.is_some_and(|it| it == "CREATING")
+    }
+
+    /// The status that such a step is about to see.
+    pub fn sighted(request: &Request, triggered_at_s: f64) -> Option<Self> {
+        let creation = Request {
+            operation: "CreateTable".to_owned(),
+            ..request.clone()
+        };
+        Some(Self {
+            was_reported: true,
+            ..Self::after_accepted(&creation, None, triggered_at_s)?
+        })
     }
 
     /// The status that a step triggers if it gets the expected response.

@@ -29,7 +29,9 @@ impl Session<'_> {
             .transient_status
             .take()
             .map(|it| it.before_step(step));
-        let sent_at_s = match TransientStatus::may_be_triggered_by(&request) {
+        let is_sighting = transient.is_none() && TransientStatus::is_sighted_by(step);
+        let is_sighting = self.attempt.tape.flag("sights_status", is_sighting);
+        let sent_at_s = match TransientStatus::may_be_triggered_by(&request) || is_sighting {
             true => self.clock_s().await?,
             false => 0.0,
         };
@@ -49,6 +51,7 @@ impl Session<'_> {
             .and_then(|answer| TransientStatus::triggered_by(&request, answer, sent_at_s));
         self.attempt.transient_status = triggered
             .or(transient)
+            .or_else(|| is_sighting.then(|| TransientStatus::sighted(&request, sent_at_s))?)
             .and_then(|transient| transient.after_step(step));
         let answer = answer?;
         if answer.is_ok() {
