@@ -115,6 +115,18 @@ fn blame_follows_what_has_happened_between_two_readings(corpus: &Corpus) {
         }
         model.forward(&call)
     });
+    let by_prefix = mutant("", "").on("DeleteTable").handles(|model, call| {
+        for table in model.call("ListTables", json!({})).body.list("/TableNames") {
+            if table != call.table_name() && table.text("").starts_with(call.table_name()) {
+                delete(model, table.text(""), |_| true);
+            }
+        }
+        model.forward(&call)
+    });
+    let copies_ignore_updates = mutant("", "")
+        .on("UpdateItem")
+        .on_restored_tables()
+        .returns(json!({}));
     let with_refusal = mutant("", "").on("CreateTable").handles(|model, call| {
         if !model.describe_table(call.table_name()).is_null() {
             delete(model, call.table_name(), |position| position == 0);
@@ -127,6 +139,12 @@ fn blame_follows_what_has_happened_between_two_readings(corpus: &Corpus) {
             with_refusal,
             "data-backup/story-refusals",
             Blamed::LiveTable,
+        ),
+        (by_prefix, "data-backup/story-removals", Blamed::LiveTable),
+        (
+            copies_ignore_updates,
+            "data-system-backup/story-time-to-live",
+            Blamed::Path(RecoveryPath::SystemBackup),
         ),
         (while_idle, "data-backup/story-long", Blamed::LiveTable),
         (

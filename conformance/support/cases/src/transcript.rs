@@ -23,7 +23,7 @@ use lookback_client::Caller;
 use lookback_traffic::dataset::Dataset;
 use serde_json::Value;
 
-use crate::finding::RecoveryPath;
+use crate::finding::{RecoveryPath, StepId};
 pub use crate::judge::agreement::key_of;
 use control::Control;
 use filter::Filter;
@@ -91,6 +91,8 @@ pub struct Table {
     recoverable_from: Option<usize>,
     /// The attribute by which its items expire, or once did.
     pub(crate) expiry_attribute: Option<String>,
+    /// The number of the first state in which they could.
+    expiring_from: Option<usize>,
     is_deleted: bool,
 }
 
@@ -102,6 +104,8 @@ struct Span {
     /// When the next write came, if recovery was on.
     ended_s: Option<f64>,
     readings: Vec<Reading>,
+    /// The steps that have deleted other tables, in this state or an earlier one.
+    deletions: Vec<StepId>,
 }
 
 #[derive(Debug, Default)]
@@ -110,6 +114,8 @@ pub struct Transcript {
     pub reads_first: bool,
     /// False in the replay of a release that did not read [`bystanders`], and took the indexes of a backup from the present.
     pub reads_bystanders: bool,
+    /// False in the replay of a release whose twins did not expire items.
+    pub expires_in_twins: bool,
     tables: Vec<Table>,
     /// For each ARN, every state for which the service has returned it. A correct service returns it for one.
     backups: BTreeMap<String, Vec<State>>,
@@ -127,6 +133,7 @@ impl Transcript {
         Self {
             reads_first,
             reads_bystanders: true,
+            expires_in_twins: true,
             other_region: format!(":{other_region}:"),
             ..Self::default()
         }
@@ -230,6 +237,7 @@ impl Transcript {
         let next = Span {
             write_count: last.write_count,
             ended_s: None,
+            deletions: last.deletions.clone(),
             readings: Vec::from_iter(last.readings.last().filter(|_| !expire).cloned()),
         };
         if let Some(table) = self.tables.get_mut(state.table) {

@@ -15,6 +15,7 @@ use crate::judge::wrong::{Compared, Wrong};
 use crate::pattern::item::{are_equal, canonical_item};
 use crate::transcript::control::Control;
 use crate::transcript::readings::Lack;
+use crate::transcript::readings::Reading;
 use crate::transcript::writes::Effect;
 use crate::transcript::{State, Transcript};
 
@@ -26,15 +27,47 @@ struct Handover<'t> {
     controls: [&'t Control; 3],
 }
 
+/// Whether one of these DeleteTable steps has taken items from a live table. It then does so whatever a table's origin is.
+pub(super) fn has_hit_live_table(transcript: &Transcript, deletions: &[StepId]) -> bool {
+    let live = transcript
+        .tables()
+        .filter(|(_, it)| it.source.is_none())
+        .flat_map(|(state, _)| state.and_earlier());
+    let count = |it: &Reading| {
+        Some(
+            it.control
+                .as_ref()
+                .filter(|_| it.has_scanned())?
+                .items()
+                .count(),
+        )
+    };
+    live.flat_map(|it| transcript.readings(it).array_windows())
+        .any(|[before, after]| {
+            before.holder() == Some(Blamed::LiveTable)
+                && before.deletions.iter().any(|it| deletions.contains(it))
+                && count(after).is_some()
+                && count(after) < count(before)
+        })
+}
+
+/// Who is blamed for a change after a reading.
+pub(super) fn suspect(transcript: &Transcript, reading: &Reading) -> Blamed {
+    match reading.holder() {
+        Some(_) if has_hit_live_table(transcript, &reading.deletions) => Blamed::LiveTable,
+        holder => holder.unwrap_or(Blamed::Unjudged),
+    }
+}
+
 /// The handovers of a table up to a state, after which it was read twice.
 fn handovers(transcript: &Transcript, latest: State) -> impl Iterator<Item = Handover<'_>> {
     let is_steady = transcript.table(latest).is_some_and(|it| !it.is_unsteady);
     let states = latest.and_earlier().filter(move |_| is_steady);
-    states.flat_map(|state| {
+    states.flat_map(move |state| {
         let windows = transcript.readings(state).array_windows();
         windows.filter_map(move |[before, after, again]| {
             let (_, step) = before.handed_to.as_ref().filter(|_| !after.is_handed())?;
-            let blamed = before.suspect();
+            let blamed = suspect(transcript, before);
             let [before, after, again] = [before, after, again].map(|it| it.control.as_deref());
             Some(Handover {
                 state,
@@ -79,7 +112,7 @@ pub fn changer(transcript: &Transcript, state: State, key: &Value) -> Result<Opt
         && let Some(before) = readings.iter().rfind(|it| it.has_scanned())
         && before.is_handed()
     {
-        return Ok(Some(before.suspect()));
+        return Ok(Some(suspect(transcript, before)));
     }
     let changer = handovers(transcript, state).find(|it| it.change(transcript, key).is_some());
     Ok(changer.map(|it| it.blamed))

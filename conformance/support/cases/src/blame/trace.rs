@@ -133,37 +133,25 @@ impl<'t> Tracer<'t> {
         {
             return Ok(blamed);
         }
+        if blamed == own
+            && it.found.is_empty()
+            && source::has_hit_live_table(transcript, transcript.deletions_in(state))
+        {
+            return Ok(Blamed::LiveTable);
+        }
         // A write to one key may damage another.
         if blamed != own || !(is_upload(source) || transcript.write_count(state) > 0) {
             return Ok(blamed);
         }
         let twin = transcript.twin(state, false)?;
         Ok(match self.shows(twin, Some(state), it)? {
-            Some(true) => match self.before_writes(state, it)? {
-                Some(earlier) => self.table(earlier, it)?,
-                None => of_live_table(transcript, state, it.key),
-            },
+            Some(true) => of_live_table(transcript, state, it.key),
             Some(false) => own,
             None if transcript.is_misanswered(state, it.key) && !it.found.is_empty() => {
                 Blamed::MisansweredWrite
             }
             None => Blamed::Unjudged,
         })
-    }
-
-    /// The state before the first write, if a table whose items expire had the symptom then. The twin of such a table starts from
-    /// the table's own items, so it inherits the symptom, and proves nothing about the writes.
-    fn before_writes(&self, state: State, it: Symptom<'_>) -> Result<Option<State>, Lack> {
-        let transcript = self.transcript;
-        let table = transcript.table(state);
-        let is_inherited = table.is_some_and(|it| it.expiry_attribute.is_some())
-            && !(it.is_repeated || it.failure.is_some() || transcript.is_written(state, it.key));
-        let read = (state.and_earlier().skip(1))
-            .filter(|it| is_inherited && transcript.write_count(*it) == 0)
-            .find_map(|it| Some((it, transcript.control(it).ok()??)));
-        let (earlier, control) = read.unzip();
-        let is_shown = self.shows(control, None, it)?;
-        Ok(earlier.filter(|_| is_shown == Some(true)))
     }
 
     /// Who is blamed if expiry explains why a copy that was never written to differs from its source.
@@ -295,7 +283,7 @@ impl<'t> Tracer<'t> {
             .is_some_and(|it| !it.is_unsteady);
         for [before, after] in self.transcript.readings(state).array_windows() {
             if is_steady && self.shows(after.control.as_deref(), None, it)? == Some(true) {
-                return Ok(Some(before.suspect()));
+                return Ok(Some(source::suspect(self.transcript, before)));
             }
         }
         Ok(None)

@@ -81,11 +81,23 @@ impl Transcript {
 
     /// Notes that the event of a step has taken place since the last reading of its bystanders.
     pub fn note_bystanders(&mut self, bystanders: &[Bystander], step: &StepId) {
+        let tables = self
+            .tables
+            .iter_mut()
+            .filter(|_| step.operation() == "DeleteTable");
+        for span in tables.filter_map(|it| it.spans.last_mut()) {
+            span.deletions.push(step.clone());
+        }
         for (state, suspect) in bystanders {
             if let Some(last) = self.span_mut(*state).and_then(|it| it.readings.last_mut()) {
                 last.hand_to(*suspect, step);
             }
         }
+    }
+
+    /// The DeleteTable steps that a table has lived through by a state.
+    pub fn deletions_in(&self, state: State) -> &[StepId] {
+        self.span(state).map_or(&[], |it| &it.deletions)
     }
 
     /// The state that the table of an earlier one is in now.

@@ -25,6 +25,8 @@ pub struct Reading {
     pub handed_to: Option<(Blamed, StepId)>,
     /// Whether anything else has got the table before the next reading.
     pub is_shared: bool,
+    /// The steps that have deleted another table before the next reading.
+    pub deletions: Vec<StepId>,
     /// Whether it is the first that differs from the reading before a path. A read may go wrong by chance.
     is_unconfirmed: bool,
 }
@@ -39,12 +41,9 @@ impl Reading {
         Some(self.handed_to.as_ref().filter(|_| !self.is_shared)?.0)
     }
 
-    /// Who is blamed for a change before the next reading.
-    pub fn suspect(&self) -> Blamed {
-        self.holder().unwrap_or(Blamed::Unjudged)
-    }
-
     pub(super) fn hand_to(&mut self, holder: Blamed, step: &StepId) {
+        self.deletions
+            .extend((step.operation() == "DeleteTable").then(|| step.clone()));
         self.is_shared |= self.handed_to.get_or_insert((holder, step.clone())).0 != holder;
     }
 
@@ -118,6 +117,7 @@ impl Transcript {
             control: control.map(Arc::new),
             handed_to: None,
             is_shared: false,
+            deletions: Vec::new(),
             is_unconfirmed,
         });
     }

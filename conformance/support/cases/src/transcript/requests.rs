@@ -311,6 +311,7 @@ impl Table {
                 let name = input.pointer("/TimeToLiveSpecification/AttributeName");
                 let name = name.and_then(Value::as_str).unwrap_or_default();
                 (self.expiry_attribute, self.is_unsteady) = (Some(name.to_owned()), true);
+                self.expiring_from.get_or_insert(self.spans.len() - 1);
             }
             "UpdateTable" => {
                 self.revise();

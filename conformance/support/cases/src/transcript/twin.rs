@@ -35,8 +35,39 @@ pub struct Twin {
 pub struct Recipe {
     /// What is put first.
     pub items: Vec<Value>,
-    /// The writes after that, already addressed to the twin.
-    pub writes: Vec<Request>,
+    pub history: Vec<Event>,
+}
+
+#[derive(Debug)]
+pub enum Event {
+    /// It is already addressed to the twin.
+    Write(Request),
+    Expiry(Expiry),
+}
+
+/// The items that have vanished from a table with a time to live. A twin cannot wait for days, so it deletes its own.
+#[derive(Debug)]
+pub struct Expiry {
+    attribute: String,
+    /// Each key, with its item as it was last seen, unless it was written after that.
+    vanished: Vec<(Value, Option<Value>)>,
+}
+
+impl Expiry {
+    /// The keys that expire in a twin too: those to which its own writes have given the same time.
+    pub fn keys_in<'e>(&'e self, twin: &Control) -> Vec<&'e Value> {
+        let vanished = self.vanished.iter().filter(|(key, last_seen)| {
+            let own = twin
+                .item(key)
+                .flatten()
+                .and_then(|it| it.get(&self.attribute));
+            own.is_some()
+                && last_seen
+                    .as_ref()
+                    .is_none_or(|it| it.get(&self.attribute) == own)
+        });
+        vanished.map(|(key, _)| key).collect()
+    }
 }
 
 impl Items {
@@ -75,6 +106,9 @@ impl Transcript {
 
     /// What a twin, or its sample, has shown; `None` if that will never be known.
     pub fn twin(&self, state: State, is_sample: bool) -> Result<Option<&Control>, Lack> {
+        if self.may_have_expired(state) {
+            self.control(state)?;
+        }
         let twin = Twin {
             is_sample,
             ..self.twin_of(state)
@@ -90,12 +124,10 @@ impl Transcript {
     /// How to make the table `name` this twin. `None` if the items that its table began with are not known.
     pub fn recipe(&self, twin: Twin, name: &str) -> Option<Recipe> {
         let (state, table) = (twin.state, self.table(twin.state)?);
-        // No write repeats the deletion of expired items, so the twin starts from the last state that was read.
-        let mut earlier = state
-            .and_earlier()
-            .filter(|_| table.expiry_attribute.is_some());
+
+        let mut earlier = state.and_earlier().filter(|_| self.copies_into_twin(state));
         let read = earlier.find_map(|it| Some((it, self.control(it).ok()??)));
-        let (mut recipe, written_count) = match (read, &table.source) {
+        let (mut recipe, mut written_count) = match (read, &table.source) {
             (Some((read, control)), _) => {
                 let items = control.items().cloned().collect();
                 (Recipe::of(items), self.write_count(read))
@@ -109,16 +141,67 @@ impl Transcript {
         if twin.is_sample {
             recipe.items.truncate(BATCH_ITEMS_MAX);
         }
-        for write in (table.writes.list).get(written_count..self.write_count(state))? {
-            let mut others = self.tables.iter().filter(|it| it.name != table.name);
-            let is_shared = others.any(|it| names_table(&write.request, &it.name));
-            // Another table may be the reason for a rejection.
-            if write.is_accepted || !is_shared {
-                let addressed = addressed_to(&write.request, &table.name, name, is_shared);
-                recipe.writes.extend(addressed);
+
+        for state in Vec::from_iter(state.and_earlier()).into_iter().rev() {
+            for write in table
+                .writes
+                .list
+                .iter()
+                .take(self.write_count(state))
+                .skip(written_count)
+            {
+                let mut others = self.tables.iter().filter(|it| it.name != table.name);
+                let is_shared = others.any(|it| names_table(&write.request, &it.name));
+                // Another table may be the reason for a rejection.
+                if write.is_accepted || !is_shared {
+                    let addressed = addressed_to(&write.request, &table.name, name, is_shared);
+                    recipe.history.extend(addressed.map(Event::Write));
+                }
             }
+            written_count = written_count.max(self.write_count(state));
+            recipe
+                .history
+                .extend(self.expiry_in(state).map(Event::Expiry));
         }
         Some(recipe)
+    }
+
+    /// Whether the twin starts from its table's own items, as in recordings up to release 0.5.0. It then inherits their defects.
+    pub fn copies_into_twin(&self, state: State) -> bool {
+        !self.expires_in_twins
+            && self
+                .table(state)
+                .is_some_and(|it| it.expiry_attribute.is_some())
+    }
+
+    /// Whether items may have expired by a state, so that its twin needs a reading of it.
+    pub fn may_have_expired(&self, state: State) -> bool {
+        let from = self.table(state).and_then(|it| it.expiring_from);
+        self.expires_in_twins && from.is_some_and(|it| it <= state.number)
+    }
+
+    fn expiry_in(&self, state: State) -> Option<Expiry> {
+        let reading = |it: State| self.readings(it).last()?.control.as_deref();
+        let now = reading(state).filter(|_| self.may_have_expired(state))?;
+        let before = state
+            .and_earlier()
+            .skip(1)
+            .find_map(|it| Some((it, reading(it)?)));
+        let absent = self
+            .keys(state, &Vec::new)
+            .into_values()
+            .filter(|it| now.item(it) == Some(None));
+        let vanished = Vec::from_iter(absent.filter_map(|key| {
+            match before.filter(|it| self.last_write(it.0, &key) == self.last_write(state, &key)) {
+                Some((_, before)) => before.item(&key)?.map(|it| (key, Some(it.clone()))),
+                None => Some((key, None)),
+            }
+        }));
+        let attribute = self.table(state)?.expiry_attribute.clone()?;
+        (!vanished.is_empty()).then_some(Expiry {
+            attribute,
+            vanished,
+        })
     }
 }
 
@@ -126,7 +209,7 @@ impl Recipe {
     pub fn of(items: Vec<Value>) -> Self {
         Self {
             items,
-            writes: Vec::new(),
+            history: Vec::new(),
         }
     }
 }

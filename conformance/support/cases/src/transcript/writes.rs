@@ -158,7 +158,7 @@ impl Transcript {
     }
 
     /// The last effect on a key in its own table, and the number of that write.
-    fn last_write(&self, state: State, key: &Value) -> Option<&(usize, Effect)> {
+    pub(super) fn last_write(&self, state: State, key: &Value) -> Option<&(usize, Effect)> {
         let table = self.table(state)?;
         let (all, key) = (table.by_key(), canonical_key(&table.key_names(), key));
         let own = key.and_then(|it| all.known.get(&it));

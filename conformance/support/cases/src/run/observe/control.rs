@@ -69,6 +69,7 @@ impl Controls {
             && (attempt.plan.reads_bulk_controls || !case.has_bulk_data());
         let mut transcript = Transcript::new(other_region, reads_first);
         transcript.reads_bystanders = attempt.tape.flag("reads_bystanders", takes_a_path);
+        transcript.expires_in_twins = attempt.tape.flag("expires_in_twins", takes_a_path);
         Self {
             transcript: has_transcript.then_some(transcript),
             can_read,

@@ -13,7 +13,7 @@ use crate::pattern::item::are_equal;
 use crate::run::{Answer, TABLE_WITHIN_S};
 use crate::target::{Caller, Request};
 use crate::transcript::control::Control;
-use crate::transcript::twin::{BATCH_ITEMS_MAX, Recipe, Twin, names_table, renamed};
+use crate::transcript::twin::{BATCH_ITEMS_MAX, Event, Recipe, Twin, names_table, renamed};
 use crate::transcript::{State, Table};
 
 #[derive(Default)]
@@ -38,7 +38,10 @@ impl Session<'_> {
         }
         self.step_back(was);
         if let Some(transcript) = &mut self.controls.transcript {
-            transcript.note_twin(twin, control);
+            transcript.note_twin(
+                twin,
+                control.filter(|_| !transcript.copies_into_twin(twin.state)),
+            );
         }
     }
 
@@ -83,7 +86,7 @@ impl Session<'_> {
             true => Vec::new(),
             false => self.scan(name, None).await.unwrap_or_default(),
         };
-        let start = Control::of_scan(key_names, Ok(scan));
+        let start = Control::of_scan(key_names.clone(), Ok(scan));
         for item in &recipe.items {
             if !are_equal(start.item(item).flatten(), Some(item)) {
                 let input = json!({ "TableName": name, "Item": item });
@@ -93,8 +96,20 @@ impl Session<'_> {
                 }
             }
         }
-        for write in recipe.writes {
-            self.try_write(write).await.ok()?;
+        for event in recipe.history {
+            let writes = match event {
+                Event::Write(write) => vec![write],
+                Event::Expiry(expiry) => {
+                    let own =
+                        Control::of_scan(key_names.clone(), Ok(self.scan(name, None).await.ok()?));
+                    let deletion =
+                        |key| Request::of("DeleteItem", &json!({ "TableName": name, "Key": key }));
+                    expiry.keys_in(&own).into_iter().map(deletion).collect()
+                }
+            };
+            for write in writes {
+                self.try_write(write).await.ok()?;
+            }
         }
         Some(())
     }
