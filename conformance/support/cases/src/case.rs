@@ -38,6 +38,7 @@ use serde::Deserialize;
 
 pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
 pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
+pub(crate) use step::kinds;
 pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
 #[doc(hidden)]
 pub use stories::ion_line;

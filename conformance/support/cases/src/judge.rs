@@ -4,7 +4,7 @@
 //! - [`listed`]: items and records against the lists of a step;
 //! - [`generated`] and [`export`]: a read and an export against a dataset, with the [`allowed_versions`] of recent writes;
 //! - [`agreement`]: an index against the Scan of its table;
-//! - [`export_content`]: the lines of an export's data files;
+//! - [`export_files`]: an export's files against its manifests and its request, and [`export_content`]: their lines;
 //! - [`wrong`]: the result of comparing items, which keeps each wrong one so that it can be blamed;
 //! - [`insight`]: what those have in common, and [`parts`]: each thing that is wrong with them.
 
@@ -12,6 +12,7 @@ pub mod agreement;
 pub mod allowed_versions;
 pub mod export;
 pub mod export_content;
+pub mod export_files;
 pub mod generated;
 pub mod insight;
 pub mod listed;

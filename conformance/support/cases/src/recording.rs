@@ -6,7 +6,7 @@
 
 #[cfg(feature = "embedded")]
 mod analysis;
-mod earlier_controls;
+pub(crate) mod earlier_releases;
 pub(crate) mod file;
 mod header;
 mod redact;

@@ -6,7 +6,7 @@
 //!                     └── crate::blame     whose fault that is, by the transcript
 //! ```
 //!
-//! A step ends its case early by returning a `Stop`. Time-outs and broken connections never fail a case.
+//! The steps write a journal, from which the result follows. A step ends its case early by returning a `Stop`. Time-outs and broken connections never fail a case.
 
 pub mod answer;
 mod observe;

@@ -83,6 +83,29 @@ pub struct CaseResult {
 }
 
 impl CaseResult {
+    pub fn new(id: &str, verdict: Verdict, reason: Option<String>) -> Self {
+        Self {
+            id: id.to_owned(),
+            verdict,
+            reason,
+            failure: None,
+            observed: Vec::new(),
+            leftovers: Vec::new(),
+            took_s: 0.0,
+            trail: Trail::default(),
+        }
+    }
+
+    /// Withdraws the verdict.
+    pub(crate) fn not_judged(self, why: String) -> Self {
+        Self {
+            verdict: Verdict::Indeterminate,
+            reason: Some(why),
+            failure: None,
+            ..self
+        }
+    }
+
     /// Whether a failure was discarded because the case was resumed too late.
     pub fn is_late(&self) -> bool {
         self.is_indeterminate_for(ReasonKind::ResumedLate)

@@ -1,6 +1,7 @@
 //! The modules of this crate are the stages of one run: none uses a later stage.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 const STAGES: [&[&str]; 11] = [
@@ -8,7 +9,7 @@ const STAGES: [&[&str]; 11] = [
     &["bind", "case", "corpus", "pattern", "tier"],
     &["judge", "released"],
     &["transcript"],
-    &["blame"],
+    &["blame", "journal"],
     &["baseline", "expectations"],
     &["recording", "resume", "target"],
     &["run"],
@@ -77,4 +78,20 @@ fn only_a_run_and_its_recording_talk_to_a_service() {
         let text = std::fs::read_to_string(&path).unwrap();
         assert!(!(is_pure && text.contains(".await")), "{}", path.display());
     }
+}
+
+#[test]
+fn no_type_of_the_runner_is_implemented_in_more_than_five_files() {
+    let implemented = regex::Regex::new(r"(?m)^impl(?:<.*?>)? (?:.* for )?(\w+)").unwrap();
+    let mut files = BTreeMap::<String, BTreeSet<PathBuf>>::new();
+    for path in sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/run")) {
+        for found in implemented.captures_iter(&std::fs::read_to_string(&path).unwrap()) {
+            let (_, [name]) = found.extract();
+            files
+                .entry(name.to_owned())
+                .or_default()
+                .insert(path.clone());
+        }
+    }
+    assert!(files.values().all(|it| it.len() <= 5), "{files:#?}");
 }

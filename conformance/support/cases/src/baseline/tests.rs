@@ -26,21 +26,17 @@ fn run_of(steps: Vec<(StepKind, Vec<Finding>)>, edit: impl FnOnce(&mut Trail)) -
             label: String::new(),
             kind,
         };
-        trail.note(CheckId::of_step(&step.position), &BTreeSet::new());
+        trail.note(CheckId::of_step(&step.position), BTreeSet::new());
         all.extend(Findings(findings).in_step(&step).0);
     }
     trail.note_findings(&all);
     edit(&mut trail);
     let failure = Some(Findings(all)).filter(|it| !it.0.is_empty());
+    let verdict = failure.as_ref().map_or(Verdict::Pass, |_| Verdict::Fail);
     Examined::new(CaseResult {
-        id: "own/a".to_owned(),
-        verdict: failure.as_ref().map_or(Verdict::Pass, |_| Verdict::Fail),
-        reason: None,
         failure,
-        observed: Vec::new(),
-        leftovers: Vec::new(),
-        took_s: 0.0,
         trail,
+        ..CaseResult::new("own/a", verdict, None)
     })
 }
 

@@ -1,5 +1,7 @@
 //! The steps of a case: each has exactly one *verb*, the JSON member (such as `call` or `wait_s`) that determines its kind.
 
+pub(crate) mod kinds;
+
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;

@@ -111,7 +111,7 @@ impl CaseAnalysis {
             prefix: format!("lb-{}", "z".repeat(id_chars)),
             ..Options::new()
         };
-        drop(run_on_tape(&tape.wrap_target(&model), case, &options, &tape).await);
+        drop(run_on_tape(&tape.wrap_target(&model), case, 0, &options, &tape).await);
         let model_events = tape.into_events();
         let model_answers = last_answers(&model_events);
         for (key, (request, answer)) in last_answers(recorded) {

@@ -172,7 +172,7 @@ impl Header {
             shared_bucket: self.shared_bucket,
             inner: &Offline(&description),
         };
-        let run = run_on_tape(&target, case, &options, &tape).await;
+        let run = run_on_tape(&target, case, 0, &options, &tape).await;
         match tape.divergence() {
             Some(missing_event) => Err(format!(
                 "the recording lacks {missing_event}: the case has changed or was interrupted; record it again"

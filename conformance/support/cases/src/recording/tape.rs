@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
-use super::earlier_controls::without_earlier_controls;
+use super::earlier_releases::without_former_requests;
 use super::redact::without_accounts;
 use crate::finding::reads_items;
 use crate::target::buckets::S3Error;
@@ -192,7 +192,7 @@ impl Tape {
         Self {
             mode: Mode::Replay,
             state: Mutex::new(State {
-                events: without_earlier_controls(last_attempt_events(events).cloned().collect()),
+                events: without_former_requests(last_attempt_events(events).cloned().collect()),
                 ..State::default()
             }),
         }

@@ -1,13 +1,16 @@
 //! Sends the requests of a running case, and observes the service.
 //!
-//! [`session`] is the state of the case. [`send`] and [`poll`] make its requests, and allow for [`propagation`], [`real_time`],
+//! [`session`] is the state of the case, with its [`mod@env`], its [`cursor`] and its [`variables`].
+//! [`send`], [`reads`] and [`poll`] make its requests, and allow for [`propagation`], [`real_time`],
 //! [`overtime`], [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] and [`twins`] gather the evidence that blame
 //! needs. [`detour`], [`lacks`] and [`omitted_indexes`] get past what the service does not offer. [`meanwhile`] is a second client, and
 //! [`printed`] keeps the output of a failing step.
 
 pub(super) mod assembled;
 pub(super) mod control;
+pub(super) mod cursor;
 pub(super) mod detour;
+pub(super) mod env;
 pub(super) mod identity;
 pub(super) mod lacks;
 pub(super) mod meanwhile;
@@ -16,6 +19,7 @@ mod overtime;
 pub(super) mod poll;
 pub(super) mod printed;
 pub(super) mod propagation;
+mod reads;
 pub(super) mod real_time;
 pub(super) mod relations;
 mod scratch_model;
@@ -25,4 +29,5 @@ pub(super) mod session;
 pub(super) mod short_page;
 pub(super) mod throttling;
 pub(super) mod transient;
-mod twins;
+pub(super) mod twins;
+pub(super) mod variables;

@@ -1,7 +1,7 @@
 //! The steps of a case, one file for each kind. Each observes, hands what it saw to [`crate::judge`], and has wrong items blamed.
 //!
 //! [`prepare`] comes before the first step and [`teardown`] after the last. [`step`] runs them in order, [`mismatch`] decides
-//! whether a case goes on after a finding, and [`suspend`] saves one that waits for days. [`trail`] notes what was checked.
+//! whether a case goes on after a finding, and [`suspend`] saves one that waits for days. [`notes`] fills the journal.
 
 mod aftermath;
 mod agreement;
@@ -17,13 +17,13 @@ pub(super) mod files;
 pub(super) mod generated;
 pub(super) mod items;
 pub(super) mod mismatch;
+pub(super) mod notes;
 pub(super) mod pages;
 pub(super) mod prepare;
-mod shared_prefix;
+pub(super) mod shared_prefix;
 pub(super) mod step;
 pub(super) mod suspend;
 pub(super) mod table;
 pub(super) mod teardown;
-mod trail;
 pub(super) mod values;
 pub(super) mod wait;

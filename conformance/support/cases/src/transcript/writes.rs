@@ -8,16 +8,9 @@ use lookback_traffic::story::without_statements;
 use serde_json::Value;
 
 use super::{Items, State, Table, Transcript, elements, key_of, plain_name};
+pub use crate::case::kinds::writes_items;
 use crate::finding::RecoveryPath;
 use crate::pattern::item::{Canonical, canonical_item, canonical_key};
-
-pub fn writes_items(operation: &str) -> bool {
-    let starts = ["PutItem", "UpdateItem", "DeleteItem", "Execute"];
-    matches!(
-        operation,
-        "BatchWriteItem" | "TransactWriteItems" | "BatchExecuteStatement"
-    ) || starts.iter().any(|it| operation.starts_with(it))
-}
 
 /// What a key has to hold after a write.
 #[derive(Clone, Debug, PartialEq)]

@@ -26,21 +26,21 @@ pub enum Subject {
     Calls(String),
 }
 
+impl Subject {
+    pub fn of_read(read: &Read, aspect: Aspect) -> Self {
+        match *read == Read::default() && aspect == Aspect::default() {
+            true => Self::Step,
+            false => Self::Read(read.clone(), aspect),
+        }
+    }
+}
+
 impl CheckId {
     pub fn of_step(position: impl Into<String>) -> Self {
         Self {
             position: position.into(),
             subject: Subject::Step,
         }
-    }
-
-    pub fn of_read(position: String, read: &Read, aspect: Aspect) -> Self {
-        let is_first = *read == Read::default() && aspect == Aspect::default();
-        let subject = match is_first {
-            true => Subject::Step,
-            false => Subject::Read(read.clone(), aspect),
-        };
-        Self { position, subject }
     }
 
     /// The check that has led to a finding.
@@ -51,7 +51,10 @@ impl CheckId {
                 position,
                 subject: Subject::Calls(step.operation().to_owned()),
             },
-            Place::Read(read) => Self::of_read(position, read, finding.aspect),
+            Place::Read(read) => Self {
+                position,
+                subject: Subject::of_read(read, finding.aspect),
+            },
             _ => Self::of_step(position),
         }
     }
@@ -167,8 +170,7 @@ pub struct Trail {
     pub exchanges: BTreeMap<String, Exchange>,
     /// What the verdict leaves out: an operation that is not offered, the cause of a detour or a retry, and the like.
     pub further_findings: Vec<Finding>,
-    /// The canonical keys of generated items whose history is not the planned one, because a write got the wrong response.
-    pub diverged_keys: BTreeSet<String>,
+
     pub jobs: Vec<Job>,
     /// The positions of the steps whose failure has kept a job from returning its items.
     pub blocking_steps: BTreeSet<String>,
@@ -191,9 +193,8 @@ impl Trail {
         steps.is_some_and(|it| it.values().any(|has_succeeded| *has_succeeded))
     }
 
-    /// Notes that a check was made, which says nothing about these keys and the diverged ones.
-    pub(crate) fn note(&mut self, id: CheckId, wrong_keys: &BTreeSet<String>) {
-        let unchecked_keys = self.diverged_keys.union(wrong_keys).cloned().collect();
+    /// Notes that a check was made, which says nothing about these keys.
+    pub(crate) fn note(&mut self, id: CheckId, unchecked_keys: BTreeSet<String>) {
         self.checks.entry(id).or_insert(Check {
             has_findings: false,
             unchecked_keys,

@@ -10,7 +10,7 @@ const SHOWN_CHARS_MAX: usize = 1500;
 
 /// What a document is made of.
 #[derive(Clone, Copy, PartialEq)]
-pub(in crate::run) enum Assembled {
+pub enum Assembled {
     Files,
     Pages,
 }
@@ -39,7 +39,7 @@ impl Assembled {
 }
 
 /// A response, or a document with its origin, for a report.
-pub(in crate::run) fn shown(answer: &Answer) -> String {
+pub fn shown(answer: &Answer) -> String {
     let Some(origin) = Assembled::of(answer) else {
         return answer.shown();
     };

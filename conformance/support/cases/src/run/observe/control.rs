@@ -9,16 +9,20 @@
 use futures::future::BoxFuture;
 use serde_json::{Value, json};
 
-use super::session::{Session, Stop};
+use super::env::Env;
+use super::session::Session;
+use super::twins::read_twin;
 use crate::blame;
 use crate::blame::trace::Subject;
 use crate::case::generated::WRITE;
 use crate::case::paths::{calls, flattened};
-use crate::case::{CallStep, Case, Step};
+use crate::case::{CallStep, Step};
 use crate::finding::{Blamed, RecoveryPath, Tier};
+use crate::journal::Stop;
 use crate::judge::wrong::Compared;
+use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
-use crate::run::schedule::attempt::{AmbiguousWrite, Attempt};
+use crate::run::schedule::attempt::AttemptPlan;
 use crate::target::{Caller, Request};
 use crate::transcript::bystanders::Bystander;
 use crate::transcript::control::Control;
@@ -28,7 +32,7 @@ use crate::transcript::writes::writes_items;
 use crate::transcript::{Items, State, Transcript};
 
 /// The maximum number of keys in a BatchGetItem (ITEM-017).
-pub(in crate::run) const BATCH_KEYS_MAX: usize = 100;
+pub const BATCH_KEYS_MAX: usize = 100;
 /// How many keys of one table are looked up one by one.
 const SINGLE_LOOKUPS_MAX: usize = 1000;
 /// The operations by which a path can damage a table without bringing anything back.
@@ -42,7 +46,7 @@ const BYSTANDER_EVENTS: [&str; 4] = [
 const IDLE_S_MIN: f64 = 3600.0;
 
 #[derive(Default)]
-pub(in crate::run) struct Controls {
+pub struct Controls {
     /// `None` if the case takes no recovery path.
     pub transcript: Option<Transcript>,
     /// While requests are sent that are no part of the case, in whose name.
@@ -57,19 +61,20 @@ pub(in crate::run) struct Controls {
 }
 
 impl Controls {
-    pub fn of(case: &Case, other_region: &str, attempt: &Attempt<'_>) -> Self {
+    pub fn of(env: Env<'_>, plan: &AttemptPlan) -> Self {
+        let (case, other_region) = (env.case, &env.target.describe().identities.other_region);
         let has_bystanders =
             BYSTANDER_EVENTS.iter().any(|it| calls(case, it)) && Tier::of_case(case) == Tier::Data;
         let takes_a_path = has_bystanders || !RecoveryPath::all_of(case).is_empty();
-        let has_transcript = attempt.tape.flag("has_controls", takes_a_path);
-        let can_read = attempt.tape.flag("reads_controls", takes_a_path);
+        let has_transcript = env.tape.does(Added::TRANSCRIPT, takes_a_path);
+        let can_read = env.tape.does(Added::CONTROLS, takes_a_path);
         let reads_first = can_read
             && case.unspecified.is_none()
             && Tier::of_case(case) == Tier::Data
-            && (attempt.plan.reads_bulk_controls || !case.has_bulk_data());
+            && (plan.reads_bulk_controls || !case.has_bulk_data());
         let mut transcript = Transcript::new(other_region, reads_first);
-        transcript.reads_bystanders = attempt.tape.flag("reads_bystanders", takes_a_path);
-        transcript.expires_in_twins = attempt.tape.flag("expires_in_twins", takes_a_path);
+        transcript.reads_bystanders = env.tape.does(Added::BYSTANDERS, takes_a_path);
+        transcript.expires_in_twins = env.tape.does(Added::EXPIRY_IN_TWINS, takes_a_path);
         Self {
             transcript: has_transcript.then_some(transcript),
             can_read,
@@ -80,6 +85,23 @@ impl Controls {
     /// The transcript, unless the current request is no part of the case.
     pub fn of_case(&mut self) -> Option<&mut Transcript> {
         self.transcript.as_mut().filter(|_| self.aside.is_none())
+    }
+
+    pub fn state_of(&self, table: &str) -> Option<State> {
+        self.transcript.as_ref()?.state_of(table)
+    }
+
+    fn say(&self, question: impl FnOnce(&Transcript) -> bool) -> bool {
+        self.transcript.as_ref().is_some_and(question)
+    }
+
+    pub fn after_step(&mut self, step: &Step) {
+        let is_beside_job = &mut self.is_beside_job;
+        *is_beside_job = match step {
+            Step::Call(it) if starts_job(&it.call) => true,
+            Step::Call(it) => *is_beside_job && is_read(&it.call) && it.until.is_none(),
+            step => *is_beside_job && matches!(step, Step::Let(_)),
+        };
     }
 
     /// The transcript, if it follows this request.
@@ -96,326 +118,302 @@ fn as_call(step: &Step) -> Option<&CallStep> {
     }
 }
 
-/// What a case had before it sent requests that are no part of it.
-pub(in crate::run) struct Aside {
-    last_exchange: Option<(Request, Option<Answer>)>,
-    ambiguous_write: Option<AmbiguousWrite>,
-    transient_status: Option<super::transient::TransientStatus>,
-    aside: Option<Caller>,
-    was_reading_bulk: bool,
+/// If the first of these steps starts a job, reads what the calls that follow at once will need.
+pub async fn before_step(session: &mut Session<'_>, steps: &[Step]) {
+    let calls = steps
+        .iter()
+        .filter(|it| !matches!(it, Step::Let(_)))
+        .map_while(as_call);
+    if session.controls.is_beside_job
+        || !steps
+            .first()
+            .and_then(as_call)
+            .is_some_and(|it| starts_job(&it.call))
+    {
+        return;
+    }
+    let mut states = Vec::new();
+    for call in calls.skip(1) {
+        let operation = if call.call == WRITE {
+            "PutItem"
+        } else {
+            &call.call
+        };
+        let input = session.bindings.value(&call.input).unwrap_or_default();
+        let request = Request::of(operation, &input);
+        if let Some(transcript) = session.controls.of_case() {
+            states.extend(transcript.states_ended_by(&request));
+            states.extend(transcript.states_to_read_before(&request));
+        }
+        if writes_items(operation) || call.until.is_some() {
+            break;
+        }
+    }
+    for state in states {
+        read_in_time(session, state).await;
+    }
 }
 
-impl Session<'_> {
-    /// Begins requests that are no part of the case.
-    pub(in crate::run) fn step_aside(&mut self, caller: Caller) -> Aside {
-        Aside {
-            last_exchange: self.last_exchange.take(),
-            ambiguous_write: self.attempt.ambiguous_write.take(),
-            transient_status: self.attempt.transient_status.take(),
-            aside: self.controls.aside.replace(caller),
-            was_reading_bulk: std::mem::replace(&mut self.is_reading_bulk, true),
-        }
+/// Reads and ends the states that a request is about to change or hand to a path. Returns the time, if the transcript needs
+/// it for this request.
+pub(super) async fn before_request(
+    session: &mut Session<'_>,
+    request: &Request,
+) -> Result<Option<f64>, Stop> {
+    let Some(transcript) = session.controls.following(request) else {
+        return Ok(None);
+    };
+    let (ended, needs_time) = (
+        transcript.states_ended_by(request),
+        transcript.needs_time_of(request),
+    );
+    let mut others = transcript.states_to_read_before(request);
+    others.retain(|it| !ended.contains(it));
+    end_states(session, ended, may_start_expiry(request)).await?;
+    for state in others {
+        read_in_time(session, state).await;
     }
-
-    pub(in crate::run) fn step_back(&mut self, was: Aside) {
-        self.last_exchange = was.last_exchange;
-        self.attempt.ambiguous_write = was.ambiguous_write;
-        self.attempt.transient_status = was.transient_status;
-        self.controls.aside = was.aside;
-        self.is_reading_bulk = was.was_reading_bulk;
+    session.controls.bystanders = [
+        read_bystanders(session, |it| it.bystanders_of_removal(request)).await,
+        read_bystanders(session, |it| it.bystanders_of_refusal(request)).await,
+    ];
+    match needs_time {
+        true => session.env.service_clock_s().await.map(Some),
+        false => Ok(None),
     }
+}
 
-    /// If the first of these steps starts a job, reads what the calls that follow at once will need.
-    pub(in crate::run) async fn before_step(&mut self, steps: &[Step]) {
-        let calls = steps
-            .iter()
-            .filter(|it| !matches!(it, Step::Let(_)))
-            .map_while(as_call);
-        if self.controls.is_beside_job
-            || !steps
-                .first()
-                .and_then(as_call)
-                .is_some_and(|it| starts_job(&it.call))
-        {
-            return;
-        }
-        let mut states = Vec::new();
-        for call in calls.skip(1) {
-            let operation = if call.call == WRITE {
-                "PutItem"
-            } else {
-                &call.call
-            };
-            let input = self.bindings.value(&call.input).unwrap_or_default();
-            let request = Request::of(operation, &input);
-            if let Some(transcript) = self.controls.of_case() {
-                states.extend(transcript.states_ended_by(&request));
-                states.extend(transcript.states_to_read_before(&request));
-            }
-            if writes_items(operation) || call.until.is_some() {
-                break;
-            }
-        }
-        for state in states {
-            self.read_in_time(state).await;
-        }
-    }
-
-    pub(in crate::run) fn after_step(&mut self, step: &Step) {
-        let is_beside_job = &mut self.controls.is_beside_job;
-        *is_beside_job = match step {
-            Step::Call(it) if starts_job(&it.call) => true,
-            Step::Call(it) => *is_beside_job && is_read(&it.call) && it.until.is_none(),
-            step => *is_beside_job && matches!(step, Step::Let(_)),
+pub(super) fn after_request(
+    session: &mut Session<'_>,
+    request: &Request,
+    answer: &Answer,
+    now_s: Option<f64>,
+) {
+    let step = session.at.id();
+    let [of_success, of_rejection] = match session.controls.aside {
+        None => std::mem::take(&mut session.controls.bystanders),
+        Some(_) => Default::default(),
+    };
+    if let Some(transcript) = session.controls.following(request) {
+        let bystanders = if answer.raw.status == 400 {
+            of_rejection
+        } else {
+            of_success
         };
-    }
-
-    /// Reads and ends the states that a request is about to change or hand to a path. Returns the time, if the transcript needs
-    /// it for this request.
-    pub(super) async fn before_request(&mut self, request: &Request) -> Result<Option<f64>, Stop> {
-        let Some(transcript) = self.controls.following(request) else {
-            return Ok(None);
-        };
-        let (ended, needs_time) = (
-            transcript.states_ended_by(request),
-            transcript.needs_time_of(request),
-        );
-        let mut others = transcript.states_to_read_before(request);
-        others.retain(|it| !ended.contains(it));
-        self.end_states(ended, may_start_expiry(request)).await?;
-        for state in others {
-            self.read_in_time(state).await;
+        transcript.note_bystanders(&bystanders, &step);
+        if answer.is_ok() || answer.is_server_error() {
+            transcript.note_handover(request, &step);
         }
-        self.controls.bystanders = [
-            self.read_bystanders(|it| it.bystanders_of_removal(request))
-                .await,
-            self.read_bystanders(|it| it.bystanders_of_refusal(request))
-                .await,
-        ];
-        match needs_time {
-            true => self.service_clock_s().await.map(Some),
-            false => Ok(None),
-        }
+        transcript.note(request, answer, now_s);
     }
+}
 
-    pub(super) fn after_request(&mut self, request: &Request, answer: &Answer, now_s: Option<f64>) {
-        let step = self.step_id();
-        let [of_success, of_rejection] = match self.controls.aside {
-            None => std::mem::take(&mut self.controls.bystanders),
-            Some(_) => Default::default(),
-        };
-        if let Some(transcript) = self.controls.following(request) {
-            let bystanders = if answer.raw.status == 400 {
-                of_rejection
-            } else {
-                of_success
-            };
+/// Reads the tables that a long wait has to leave alone.
+pub async fn before_wait(session: &mut Session<'_>, seconds: f64) {
+    if seconds >= IDLE_S_MIN {
+        let bystanders = read_bystanders(session, Transcript::bystanders_of_time).await;
+        let step = session.at.id();
+        if let Some(transcript) = session.controls.of_case() {
             transcript.note_bystanders(&bystanders, &step);
-            if answer.is_ok() || answer.is_server_error() {
-                transcript.note_handover(request, &step);
-            }
-            transcript.note(request, answer, now_s);
         }
     }
+}
 
-    /// Reads the tables that a long wait has to leave alone.
-    pub(in crate::run) async fn before_wait(&mut self, seconds: f64) {
-        if seconds >= IDLE_S_MIN {
-            let bystanders = self.read_bystanders(Transcript::bystanders_of_time).await;
-            let step = self.step_id();
-            if let Some(transcript) = self.controls.of_case() {
-                transcript.note_bystanders(&bystanders, &step);
-            }
-        }
-    }
-
-    /// Reads the tables that an event has to leave alone, and returns them. Beside a job, it is the job that has them.
-    async fn read_bystanders(
-        &mut self,
-        of_event: impl FnOnce(&Transcript) -> Vec<Bystander>,
-    ) -> Vec<Bystander> {
-        let transcript = self
+/// Reads the tables that an event has to leave alone, and returns them. Beside a job, it is the job that has them.
+async fn read_bystanders(
+    session: &mut Session<'_>,
+    of_event: impl FnOnce(&Transcript) -> Vec<Bystander>,
+) -> Vec<Bystander> {
+    let transcript = session
+        .controls
+        .transcript
+        .as_ref()
+        .filter(|_| !session.controls.is_beside_job);
+    let bystanders = transcript.map(of_event).unwrap_or_default();
+    for (state, suspect) in &bystanders {
+        if session
             .controls
-            .transcript
-            .as_ref()
-            .filter(|_| !self.controls.is_beside_job);
-        let bystanders = transcript.map(of_event).unwrap_or_default();
-        for (state, suspect) in &bystanders {
-            if self.transcript_says(|it| it.holder(*state) != Some(*suspect)) {
-                self.read_in_time(*state).await;
-            }
-        }
-        bystanders
-    }
-
-    /// `expire`: items may expire from now on, without any write.
-    pub(in crate::run) async fn end_states(
-        &mut self,
-        states: Vec<State>,
-        expire: bool,
-    ) -> Result<(), Stop> {
-        for state in states {
-            let ended_s = match self.transcript_says(|it| it.is_timed(state)) {
-                true => Some(self.service_clock_s().await?),
-                false => None,
-            };
-            self.read_in_time(state).await;
-            if let Some(transcript) = &mut self.controls.transcript {
-                transcript.end(state, ended_s, expire);
-            }
-        }
-        Ok(())
-    }
-
-    /// Reads every table that a path has had since its last reading, and records what the paths have changed.
-    pub(in crate::run) async fn check_sources(&mut self) {
-        let tables = self.controls.transcript.iter().flat_map(Transcript::tables);
-        for state in Vec::from_iter(tables.map(|(state, _)| state)) {
-            self.settle(state).await;
-        }
-        let changes = self
-            .controls
-            .transcript
-            .as_ref()
-            .map(blame::source::changes);
-        for findings in changes.unwrap_or_default() {
-            self.record_mismatch(findings);
+            .say(|it| it.holder(*state) != Some(*suspect))
+        {
+            read_in_time(session, *state).await;
         }
     }
+    bystanders
+}
 
-    /// Whose fault each wrong item of a table or an export is, once the transcript has all that can be had.
-    pub(in crate::run) async fn blames(
-        &mut self,
-        subject: Subject<'_>,
-        compared: &Compared,
-        expected: Option<&Items>,
-    ) -> Vec<Blamed> {
-        while let Some(transcript) = self.controls.of_case() {
-            match blame::trace::blames(transcript, subject, compared, expected) {
-                Ok(blames) => return blames,
-                Err(Lack::Reading(state)) => self.read_table(state).await,
-                Err(Lack::Twin(twin)) => self.read_twin(twin).await,
-            }
-        }
-        vec![Blamed::Unjudged; compared.wrongs.len()]
-    }
-
-    fn transcript_says(&self, question: impl FnOnce(&Transcript) -> bool) -> bool {
-        self.controls.transcript.as_ref().is_some_and(question)
-    }
-
-    async fn read_in_time(&mut self, state: State) {
-        let is_put_off =
-            |it: &Transcript| self.controls.is_beside_job && !it.readings(state).is_empty();
-        let is_due = |it: &Transcript| it.reads_first && !it.is_read(state) && !is_put_off(it);
-        if self.transcript_says(is_due) && !self.may_be_ahead() {
-            self.read_table(state).await;
-            self.settle(state).await;
-        }
-    }
-
-    async fn settle(&mut self, state: State) {
-        while self.transcript_says(|it| it.is_unsettled(state)) {
-            self.read_table(state).await;
-        }
-    }
-
-    fn read_table(&mut self, state: State) -> BoxFuture<'_, ()> {
-        Box::pin(async move {
-            let table = self
-                .controls
-                .transcript
-                .as_ref()
-                .and_then(|it| it.readable(state));
-            let control = match table.map(|it| (it.caller, it.name.clone())) {
-                Some((caller, name)) => self.read_control(caller, &name, state, true).await,
-                None => None,
-            };
-            if let Some(transcript) = &mut self.controls.transcript {
-                transcript.note_reading(state, control);
-            }
-        })
-    }
-
-    /// Scans a table, and `looks_up` the keys that the Scan lacks of those that `state` may hold.
-    pub(super) async fn read_control(
-        &mut self,
-        caller: Caller,
-        table: &str,
-        state: State,
-        looks_up: bool,
-    ) -> Option<Control> {
-        let transcript = self.controls.transcript.as_ref();
-        let transcript = transcript.filter(|_| self.controls.can_read)?;
-        let key_names = transcript.table(state)?.key_names();
-        let keys = looks_up.then(|| transcript.keys(state, &|| self.listed_items()));
-        let was = self.step_aside(caller);
-        let scan = match self.scan(table, None).await {
-            Ok(items) => Some(Ok(items)),
-            Err(Stop::Fail(findings)) => findings.first().map(|it| Err(it.got.clone())),
-            Err(_) => None,
+/// `expire`: items may expire from now on, without any write.
+pub async fn end_states(
+    session: &mut Session<'_>,
+    states: Vec<State>,
+    expire: bool,
+) -> Result<(), Stop> {
+    for state in states {
+        let ended_s = match session.controls.say(|it| it.is_timed(state)) {
+            true => Some(session.env.service_clock_s().await?),
+            false => None,
         };
-        let mut control = scan.map(|it| Control::of_scan(key_names, it));
-        if let Some((control, keys)) = control.as_mut().zip(keys) {
-            // A key of the source of an import may have other attributes.
-            let lacked = keys
-                .into_iter()
-                .filter(|(id, key)| !control.has_key(id) && control.entry(key).is_none());
-            let keys = Vec::from_iter(lacked.map(|(_, key)| key));
-            control.has_gaps = !self.look_up(table, &keys, control).await;
+        read_in_time(session, state).await;
+        if let Some(transcript) = &mut session.controls.transcript {
+            transcript.end(state, ended_s, expire);
         }
-        self.step_back(was);
-        control
     }
+    Ok(())
+}
 
-    /// Adds the items with these keys to a control. Returns whether every key has got an answer.
-    async fn look_up(&mut self, table: &str, keys: &[Value], control: &mut Control) -> bool {
-        let mut single_keys = Vec::new();
-        for keys in keys.chunks(BATCH_KEYS_MAX) {
-            let input =
-                json!({ "RequestItems": { table: { "Keys": keys, "ConsistentRead": true } } });
-            let mut items = Vec::new();
-            let on_page = |answer: &Answer| {
-                let page = answer
-                    .at("/Responses")
-                    .and_then(|it| it.get(table)?.as_array());
-                items.extend(page.into_iter().flatten().cloned());
-            };
-            let request = Request::of("BatchGetItem", &input);
-            let answer = self.send_batch(request, "/UnprocessedKeys", on_page).await;
-            let is_answered = answer.is_ok_and(|it| it.is_ok());
-            control.add(items, false);
-            let lacking = keys.iter().filter(|it| control.entry(it).is_none());
-            single_keys.extend(lacking.map(|key| (key, is_answered)));
-        }
-        // A batch may share the defect of the Scan.
-        let mut is_answered = single_keys.len() <= SINGLE_LOOKUPS_MAX;
-        for (key, was_answered) in single_keys.into_iter().take(SINGLE_LOOKUPS_MAX) {
-            let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
-            let answer = self.send(Request::of("GetItem", &input), |_| false).await;
-            let answer = answer.ok().filter(Answer::is_ok);
-            is_answered &= was_answered || answer.is_some();
-            control.add(
-                Vec::from_iter(answer.and_then(|it| it.at("/Item").cloned())),
-                false,
-            );
-        }
-        is_answered
+/// Reads every table that a path has had since its last reading, and records what the paths have changed.
+pub async fn check_sources(session: &mut Session<'_>) {
+    let tables = session
+        .controls
+        .transcript
+        .iter()
+        .flat_map(Transcript::tables);
+    for state in Vec::from_iter(tables.map(|(state, _)| state)) {
+        settle(session, state).await;
     }
+    let changes = session
+        .controls
+        .transcript
+        .as_ref()
+        .map(blame::source::changes);
+    for findings in changes.unwrap_or_default() {
+        session.record_mismatch(findings);
+    }
+}
 
-    /// The items that the steps of the case expect.
-    fn listed_items(&self) -> Vec<Value> {
-        let lists = flattened(&self.case.steps)
+/// Whose fault each wrong item of a table or an export is, once the transcript has all that can be had.
+pub async fn blames(
+    session: &mut Session<'_>,
+    subject: Subject<'_>,
+    compared: &Compared,
+    expected: Option<&Items>,
+) -> Vec<Blamed> {
+    while let Some(transcript) = session.controls.of_case() {
+        match blame::trace::blames(transcript, subject, compared, expected) {
+            Ok(blames) => return blames,
+            Err(Lack::Reading(state)) => read_table(session, state).await,
+            Err(Lack::Twin(twin)) => read_twin(session, twin).await,
+        }
+    }
+    vec![Blamed::Unjudged; compared.wrongs.len()]
+}
+
+async fn read_in_time(session: &mut Session<'_>, state: State) {
+    let is_put_off =
+        |it: &Transcript| session.controls.is_beside_job && !it.readings(state).is_empty();
+    let is_due = |it: &Transcript| it.reads_first && !it.is_read(state) && !is_put_off(it);
+    if session.controls.say(is_due) && !session.meanwhile.may_be_ahead(&session.at) {
+        read_table(session, state).await;
+        settle(session, state).await;
+    }
+}
+
+async fn settle(session: &mut Session<'_>, state: State) {
+    while session.controls.say(|it| it.is_unsettled(state)) {
+        read_table(session, state).await;
+    }
+}
+
+fn read_table<'s>(session: &'s mut Session<'_>, state: State) -> BoxFuture<'s, ()> {
+    Box::pin(async move {
+        let table = session
+            .controls
+            .transcript
+            .as_ref()
+            .and_then(|it| it.readable(state));
+        let control = match table.map(|it| (it.caller, it.name.clone())) {
+            Some((caller, name)) => read_control(session, caller, &name, state, true).await,
+            None => None,
+        };
+        if let Some(transcript) = &mut session.controls.transcript {
+            transcript.note_reading(state, control);
+        }
+    })
+}
+
+/// Scans a table, and `looks_up` the keys that the Scan lacks of those that `state` may hold.
+pub(super) async fn read_control(
+    session: &mut Session<'_>,
+    caller: Caller,
+    table: &str,
+    state: State,
+    looks_up: bool,
+) -> Option<Control> {
+    let transcript = session.controls.transcript.as_ref();
+    let transcript = transcript.filter(|_| session.controls.can_read)?;
+    let key_names = transcript.table(state)?.key_names();
+    let keys = looks_up.then(|| transcript.keys(state, &|| listed_items(session)));
+    let was = session.step_aside(caller);
+    let scan = match session.scan(table, None).await {
+        Ok(items) => Some(Ok(items)),
+        Err(Stop::Fail(findings)) => findings.first().map(|it| Err(it.got.clone())),
+        Err(_) => None,
+    };
+    let mut control = scan.map(|it| Control::of_scan(key_names, it));
+    if let Some((control, keys)) = control.as_mut().zip(keys) {
+        // A key of the source of an import may have other attributes.
+        let lacked = keys
             .into_iter()
-            .map(|step| match step {
-                Step::Items(step) => json!([step.are, step.contain]),
-                Step::Export(step) => json!([step.are, step.contain]),
-                _ => Value::Null,
-            });
-        let lists = lists.flat_map(|it| it.as_array().cloned().unwrap_or_default());
-        let items = lists.flat_map(|it| it.as_array().cloned().unwrap_or_default());
-        items
-            .filter_map(|it| self.bindings.value(&it).ok())
-            .collect()
+            .filter(|(id, key)| !control.has_key(id) && control.entry(key).is_none());
+        let keys = Vec::from_iter(lacked.map(|(_, key)| key));
+        control.has_gaps = !look_up(session, table, &keys, control).await;
     }
+    session.step_back(was);
+    control
+}
+
+/// Adds the items with these keys to a control. Returns whether every key has got an answer.
+async fn look_up(
+    session: &mut Session<'_>,
+    table: &str,
+    keys: &[Value],
+    control: &mut Control,
+) -> bool {
+    let mut single_keys = Vec::new();
+    for keys in keys.chunks(BATCH_KEYS_MAX) {
+        let input = json!({ "RequestItems": { table: { "Keys": keys, "ConsistentRead": true } } });
+        let mut items = Vec::new();
+        let on_page = |answer: &Answer| {
+            let page = answer
+                .at("/Responses")
+                .and_then(|it| it.get(table)?.as_array());
+            items.extend(page.into_iter().flatten().cloned());
+        };
+        let request = Request::of("BatchGetItem", &input);
+        let answer = session
+            .send_batch(request, "/UnprocessedKeys", on_page)
+            .await;
+        let is_answered = answer.is_ok_and(|it| it.is_ok());
+        control.add(items, false);
+        let lacking = keys.iter().filter(|it| control.entry(it).is_none());
+        single_keys.extend(lacking.map(|key| (key, is_answered)));
+    }
+    // A batch may share the defect of the Scan.
+    let mut is_answered = single_keys.len() <= SINGLE_LOOKUPS_MAX;
+    for (key, was_answered) in single_keys.into_iter().take(SINGLE_LOOKUPS_MAX) {
+        let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
+        let answer = session.send(Request::of("GetItem", &input)).await;
+        let answer = answer.ok().filter(Answer::is_ok);
+        is_answered &= was_answered || answer.is_some();
+        control.add(
+            Vec::from_iter(answer.and_then(|it| it.at("/Item").cloned())),
+            false,
+        );
+    }
+    is_answered
+}
+
+/// The items that the steps of the case expect.
+fn listed_items(session: &Session<'_>) -> Vec<Value> {
+    let lists = flattened(&session.env.case.steps)
+        .into_iter()
+        .map(|step| match step {
+            Step::Items(step) => json!([step.are, step.contain]),
+            Step::Export(step) => json!([step.are, step.contain]),
+            _ => Value::Null,
+        });
+    let lists = lists.flat_map(|it| it.as_array().cloned().unwrap_or_default());
+    let items = lists.flat_map(|it| it.as_array().cloned().unwrap_or_default());
+    items
+        .filter_map(|it| session.bindings.value(&it).ok())
+        .collect()
 }

@@ -8,12 +8,15 @@ use serde_json::{Value, json};
 
 use super::poll::{Poll, is_item_operation};
 use super::scratch_model::ScratchModel;
-use super::session::{Session, Stop};
+use super::session::Session;
+use super::twins::try_write;
 use crate::case::paths::is_data_case_id;
 use crate::case::{CallStep, Step};
 use crate::finding::{Finding, Place, StepId, StepKind, Wanted};
+use crate::journal::Stop;
 use crate::judge::response::statement_errors;
 use crate::pattern::item::has;
+use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::target::{RawAnswer, Request};
 use crate::transcript::key_of;
@@ -32,7 +35,7 @@ const BUSY_S_MAX: f64 = 60.0;
 
 /// The detours that a case has taken.
 #[derive(Default)]
-pub(in crate::run) struct Detours {
+pub struct Detours {
     /// The operations and errors that have been reported.
     reported: BTreeSet<(String, Option<String>)>,
     /// Why a write that the case lists was not sent.
@@ -44,257 +47,262 @@ pub(in crate::run) struct Detours {
     stays_busy: bool,
 }
 
-impl Session<'_> {
-    /// Lets a case go on after a write that prepares a recovery has ended with `stop`, if it can.
-    pub(in crate::run) async fn past_write(&mut self, step: &Step, stop: Stop) -> Result<(), Stop> {
-        let Step::Call(call) = step else {
-            return Err(stop);
-        };
-        let is_plain = call.raw.is_none() && call.caller.is_none() && call.bind.is_empty();
-        let is_judged = self.case.unspecified.is_none() && self.missing_variable.is_none();
-        if !(writes_items(&call.call) && is_plain && is_judged) {
-            return Err(stop);
-        }
-        if self.controls.of_case().is_none() {
-            return self.past_rejected_write(call, stop).await;
-        }
-        let sent = self
-            .last_exchange
-            .as_ref()
-            .map(|(it, _)| String::from_utf8_lossy(&it.body));
-        let names_arn = sent.is_some_and(|it| it.contains(":table/"));
-        let has_effect = !call.expect.iter().any(|it| it.wants_error());
-        match stop {
-            Stop::Unsupported(why)
-                if (is_data_case_id(&self.case.id) || self.case.takes_detours())
-                    && !call.observe =>
-            {
-                if has_effect && !self.write_plainly(call).await? {
-                    return Err(Stop::Unsupported(why));
-                }
-                self.detours.unsupported.get_or_insert(why);
+/// Lets a case go on after a write that prepares a recovery has ended with `stop`, if it can.
+pub async fn past_write(session: &mut Session<'_>, step: &Step, stop: Stop) -> Result<(), Stop> {
+    let Step::Call(call) = step else {
+        return Err(stop);
+    };
+    let is_plain = call.raw.is_none() && call.caller.is_none() && call.bind.is_empty();
+    let is_judged = session.env.case.unspecified.is_none() && session.missing_variable.is_none();
+    if !(writes_items(&call.call) && is_plain && is_judged) {
+        return Err(stop);
+    }
+    if session.controls.of_case().is_none() {
+        return past_rejected_write(session, call, stop).await;
+    }
+    let sent = session
+        .last_exchange
+        .as_ref()
+        .map(|(it, _)| String::from_utf8_lossy(&it.body));
+    let names_arn = sent.is_some_and(|it| it.contains(":table/"));
+    let has_effect = !call.expect.iter().any(|it| it.wants_error());
+    match stop {
+        Stop::Unsupported(why)
+            if (is_data_case_id(&session.env.case.id) || session.env.case.takes_detours())
+                && !call.observe =>
+        {
+            if has_effect && !write_plainly(session, call).await? {
+                return Err(Stop::Unsupported(why));
             }
-            // A service may leave the same writes of a batch unprocessed each time.
-            Stop::StateNotReached(_) | Stop::StatusMissed(_)
-                if self.case.takes_detours() && self.write_plainly(call).await? => {}
-            Stop::Fail(findings)
-                if findings
-                    .0
-                    .iter()
-                    .any(|it| is_defect_of_the_write(it, names_arn)) =>
-            {
-                self.note_misanswered();
-                let error = findings.error().and_then(|it| it.error.clone());
-                if self.detours.reported.insert((call.call.clone(), error)) {
-                    self.record_mismatch(findings);
-                }
-                if has_effect {
-                    self.write_plainly(call).await?;
-                }
+            session.detours.unsupported.get_or_insert(why);
+        }
+        // A service may leave the same writes of a batch unprocessed each time.
+        Stop::StateNotReached(_) | Stop::StatusMissed(_)
+            if session.env.case.takes_detours() && write_plainly(session, call).await? => {}
+        Stop::Fail(findings)
+            if findings
+                .0
+                .iter()
+                .any(|it| is_defect_of_the_write(it, names_arn)) =>
+        {
+            note_misanswered(session);
+            let error = findings.error().and_then(|it| it.error.clone());
+            if session.detours.reported.insert((call.call.clone(), error)) {
+                session.record_mismatch(findings);
             }
-            stop => return Err(stop),
+            if has_effect {
+                write_plainly(session, call).await?;
+            }
         }
-        Ok(())
+        stop => return Err(stop),
     }
+    Ok(())
+}
 
-    /// Beside a baseline, a valid write that both builds reject must not hide the rest of a case about the live table.
-    async fn past_rejected_write(&mut self, call: &CallStep, stop: Stop) -> Result<(), Stop> {
-        let findings = match &stop {
-            Stop::Fail(it) if self.options.shared.is_beside_baseline => it,
-            _ => return Err(stop),
+/// Beside a baseline, a valid write that both builds reject must not hide the rest of a case about the live table.
+async fn past_rejected_write(
+    session: &mut Session<'_>,
+    call: &CallStep,
+    stop: Stop,
+) -> Result<(), Stop> {
+    let findings = match &stop {
+        Stop::Fail(it) if session.env.shared().is_beside_baseline => it,
+        _ => return Err(stop),
+    };
+    let is_rejected = |it: &Finding| it.is_wrong_rejection() && is_defect_of_the_write(it, true);
+    let exchange = session.last_exchange.clone();
+    if findings.0.iter().any(is_rejected)
+        && matches!(store_results_of(session, call).await, Ok(Some(true)))
+    {
+        session.record_mismatch(findings.clone());
+        return Ok(());
+    }
+    session.last_exchange = exchange;
+    Err(stop)
+}
+
+/// The name and the definition of a table that the case has created.
+fn definition_of(session: &Session<'_>, table: &str) -> Option<(String, Value)> {
+    if let Some(transcript) = &session.controls.transcript {
+        let table = transcript.table(transcript.state_of(table)?)?;
+        return Some((table.name.clone(), table.definition.clone()?));
+    }
+    let mut prepared = session.env.case.tables.iter();
+    let (_, spec) = prepared.find(|(name, _)| format!("{}-{name}", session.prefix) == table)?;
+    Some((table.to_owned(), spec.create_body(table)))
+}
+
+/// Notes that the last request was a write that got the wrong response.
+pub fn note_misanswered(session: &mut Session<'_>) {
+    if let Some((transcript, (request, _))) = session
+        .controls
+        .of_case()
+        .zip(session.last_exchange.as_ref())
+    {
+        transcript.note_misanswered(request);
+    }
+}
+
+/// Gives the items of a write the values that the model gives them. Returns whether the model knows those.
+async fn write_plainly(session: &mut Session<'_>, call: &CallStep) -> Result<bool, Stop> {
+    Ok(store_results_of(session, call).await?.is_some())
+}
+
+/// Like [`write_plainly`]. Returns whether the service has accepted all those values, or `None` if they are not known.
+async fn store_results_of(
+    session: &mut Session<'_>,
+    call: &CallStep,
+) -> Result<Option<bool>, Stop> {
+    let mut input = session.value(&call.input).await?;
+    let answer = session.last_answer();
+    let mut errors = answer.map(statement_errors).unwrap_or_default().into_iter();
+    if let Some(Value::Array(statements)) = input.get_mut("Statements") {
+        statements.retain(|_| errors.next() != Some(None));
+    }
+    let (operation, input) = match lookback_traffic::story::without_statements(&input) {
+        Some(transaction) => ("TransactWriteItems", transaction),
+        None => (call.call.as_str(), input),
+    };
+    let keys = actions(operation, &input).into_iter().map(|action| {
+        let (table, definition) = definition_of(session, action.table)?;
+        let schema = definition.get("KeySchema")?.as_array()?.iter();
+        let names = schema.filter_map(|it| Some(it.get("AttributeName")?.as_str()?.to_owned()));
+        let key = key_of(&Vec::from_iter(names), action.item)?;
+        Some(Keyed {
+            table,
+            definition,
+            key,
+            item: None,
+        })
+    });
+    let Some(mut before) = keys.collect::<Option<Vec<_>>>().filter(|it| !it.is_empty()) else {
+        return Ok(None);
+    };
+    for keyed in &mut before {
+        let input = json!({ "TableName": keyed.table, "Key": keyed.key, "ConsistentRead": true });
+        let answer = session.send(Request::of("GetItem", &input)).await?;
+        keyed.item = answer.at("/Item").cloned();
+    }
+    let Some(after) = on_the_model(&before, operation, &input).await else {
+        return Ok(None);
+    };
+    let mut is_stored = true;
+    for (Keyed { table, key, .. }, item) in before.into_iter().zip(after) {
+        let request = match item {
+            Some(item) => Request::of("PutItem", &json!({ "TableName": table, "Item": item })),
+            None => Request::of("DeleteItem", &json!({ "TableName": table, "Key": key })),
         };
-        let is_rejected =
-            |it: &Finding| it.is_wrong_rejection() && is_defect_of_the_write(it, true);
-        let exchange = self.last_exchange.clone();
-        if findings.0.iter().any(is_rejected)
-            && matches!(self.store_results_of(call).await, Ok(Some(true)))
-        {
-            self.record_mismatch(findings.clone());
-            return Ok(());
-        }
-        self.last_exchange = exchange;
-        Err(stop)
+        is_stored &= try_write(session, request)
+            .await?
+            .is_some_and(|it| it.is_ok());
     }
+    Ok(Some(is_stored))
+}
 
-    /// The name and the definition of a table that the case has created.
-    fn definition_of(&self, table: &str) -> Option<(String, Value)> {
-        if let Some(transcript) = &self.controls.transcript {
-            let table = transcript.table(transcript.state_of(table)?)?;
-            return Some((table.name.clone(), table.definition.clone()?));
-        }
-        let mut prepared = self.case.tables.iter();
-        let (_, spec) = prepared.find(|(name, _)| format!("{}-{name}", self.prefix) == table)?;
-        Some((table.to_owned(), spec.create_body(table)))
+/// Waits if a read of all items or a generated write finds its table busy, as during an UpdateTable. Returns whether to send
+/// the request again. Which requests meet that status depends on the speed of the machine, so the finding names no step.
+pub async fn waits_for_busy_table(
+    session: &mut Session<'_>,
+    request: &Request,
+    answer: &Answer,
+    poll: &mut Option<Poll>,
+) -> Result<bool, Stop> {
+    let is_busy = answer.error() == Some("ResourceInUseException")
+        && is_item_operation(&request.operation)
+        && matches!(
+            session.at.kind,
+            StepKind::GeneratedWrites | StepKind::Items { .. }
+        )
+        && session.env.case.unspecified.is_none();
+    if !is_busy
+        || session.detours.stays_busy
+        || !session.env.tape.does(Added::WAIT_FOR_BUSY_TABLE, true)
+    {
+        return Ok(false);
     }
+    let poll = poll.get_or_insert_with(|| Poll::new(session, BUSY_S_MAX, None));
+    session.detours.stays_busy = !Box::pin(poll.pause(session)).await?;
+    if !session.detours.stays_busy
+        && !std::mem::replace(&mut session.detours.has_met_busy_table, true)
+    {
+        let (wanted, step) = (
+            Wanted::Success(request.operation.to_string()),
+            StepId::of_any_call("steps/any", &request.operation),
+        );
+        let rejection = session.findings(vec![Finding::new(Place::Error, wanted, answer.into())]);
+        session.record_mismatch(rejection.in_step(&step));
+    }
+    Ok(!session.detours.stays_busy)
+}
 
-    /// Notes that the last request was a write that got the wrong response.
-    pub(in crate::run) fn note_misanswered(&mut self) {
-        if let Some((transcript, (request, _))) =
-            self.controls.of_case().zip(self.last_exchange.as_ref())
-        {
-            transcript.note_misanswered(request);
-        }
+/// A story calls GetItem only to learn whether an item is there. If that is rejected, a Scan supplies the response.
+pub async fn past_rejected_lookup(
+    session: &mut Session<'_>,
+    request: &Request,
+    answer: Answer,
+) -> Result<Answer, Stop> {
+    let is_rejected = answer.error() == Some("ValidationException");
+    if !(is_rejected && request.operation == "GetItem" && session.env.case.is_story()) {
+        return Ok(answer);
     }
+    let input: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+    let (Some(Value::String(table)), Some(key)) = (input.get("TableName"), input.get("Key")) else {
+        return Ok(answer);
+    };
+    let (operation, error) = ("GetItem".to_owned(), answer.error().map(str::to_owned));
+    if session.detours.reported.insert((operation.clone(), error)) {
+        let finding = Finding::new(Place::Error, Wanted::Success(operation), (&answer).into());
+        session.record_mismatch(session.findings(vec![finding]));
+    }
+    let items = Box::pin(session.scan(table, None)).await?;
+    let item = items.into_iter().find(|it| has(key, it));
+    let body = Value::from_iter(item.map(|it| ("Item", it)));
+    Ok(Answer::new(RawAnswer {
+        status: 200,
+        body: body.to_string().into_bytes(),
+        ..answer.raw
+    }))
+}
 
-    /// Gives the items of a write the values that the model gives them. Returns whether the model knows those.
-    async fn write_plainly(&mut self, call: &CallStep) -> Result<bool, Stop> {
-        Ok(self.store_results_of(call).await?.is_some())
+/// Sends one page's request of a Scan or a Query.
+pub async fn send_read(
+    session: &mut Session<'_>,
+    operation: &str,
+    input: &Value,
+) -> Result<Answer, Stop> {
+    let mut plain = input.clone();
+    let is_consistent = plain
+        .as_object_mut()
+        .and_then(|it| it.remove("ConsistentRead"))
+        .is_some();
+    let plain = Request::of(operation, &plain);
+    let request = match session.detours.omits_consistent_read {
+        true => plain.clone(),
+        false => Request::of(operation, input),
+    };
+    let may_omit =
+        is_consistent && session.controls.transcript.is_some() && request.body != plain.body;
+    let answer = match session.send(request.clone()).await {
+        Err(Stop::Unsupported(_)) if may_omit => return session.send(plain).await,
+        answer => answer?,
+    };
+    session.check_supported(&request, &answer)?;
+    if !may_omit || answer.error() != Some("ValidationException") {
+        return Ok(answer);
     }
-
-    /// Like [`Self::write_plainly`]. Returns whether the service has accepted all those values, or `None` if they are not known.
-    async fn store_results_of(&mut self, call: &CallStep) -> Result<Option<bool>, Stop> {
-        let mut input = self.value(&call.input).await?;
-        let answer = self.last_exchange.as_ref().and_then(|it| it.1.as_ref());
-        let mut errors = answer.map(statement_errors).unwrap_or_default().into_iter();
-        if let Some(Value::Array(statements)) = input.get_mut("Statements") {
-            statements.retain(|_| errors.next() != Some(None));
-        }
-        let (operation, input) = match lookback_traffic::story::without_statements(&input) {
-            Some(transaction) => ("TransactWriteItems", transaction),
-            None => (call.call.as_str(), input),
-        };
-        let keys = actions(operation, &input).into_iter().map(|action| {
-            let (table, definition) = self.definition_of(action.table)?;
-            let schema = definition.get("KeySchema")?.as_array()?.iter();
-            let names = schema.filter_map(|it| Some(it.get("AttributeName")?.as_str()?.to_owned()));
-            let key = key_of(&Vec::from_iter(names), action.item)?;
-            Some(Keyed {
-                table,
-                definition,
-                key,
-                item: None,
-            })
-        });
-        let Some(mut before) = keys.collect::<Option<Vec<_>>>().filter(|it| !it.is_empty()) else {
-            return Ok(None);
-        };
-        for keyed in &mut before {
-            let input =
-                json!({ "TableName": keyed.table, "Key": keyed.key, "ConsistentRead": true });
-            let answer = self.send(Request::of("GetItem", &input), |_| false).await?;
-            keyed.item = answer.at("/Item").cloned();
-        }
-        let Some(after) = on_the_model(&before, operation, &input).await else {
-            return Ok(None);
-        };
-        let mut is_stored = true;
-        for (Keyed { table, key, .. }, item) in before.into_iter().zip(after) {
-            let request = match item {
-                Some(item) => Request::of("PutItem", &json!({ "TableName": table, "Item": item })),
-                None => Request::of("DeleteItem", &json!({ "TableName": table, "Key": key })),
-            };
-            is_stored &= self.try_write(request).await?.is_some_and(|it| it.is_ok());
-        }
-        Ok(Some(is_stored))
+    let wanted = Wanted::Success(operation.to_owned());
+    let rejection = session.findings(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
+    let last_exchange = session.last_exchange.take();
+    let second = session.send(plain).await?;
+    if !second.is_ok() {
+        session.last_exchange = last_exchange;
+        return Ok(answer);
     }
-
-    /// Waits if a read of all items or a generated write finds its table busy, as during an UpdateTable. Returns whether to send
-    /// the request again. Which requests meet that status depends on the speed of the machine, so the finding names no step.
-    pub(in crate::run) async fn waits_for_busy_table(
-        &mut self,
-        request: &Request,
-        answer: &Answer,
-        poll: &mut Option<Poll>,
-    ) -> Result<bool, Stop> {
-        let is_busy = answer.error() == Some("ResourceInUseException")
-            && is_item_operation(&request.operation)
-            && matches!(
-                self.step_kind,
-                StepKind::GeneratedWrites | StepKind::Items { .. }
-            )
-            && self.case.unspecified.is_none();
-        // Recordings of earlier releases lack the further requests.
-        if !is_busy
-            || self.detours.stays_busy
-            || !self.attempt.tape.flag("waits_for_busy_table", true)
-        {
-            return Ok(false);
-        }
-        let poll = poll.get_or_insert_with(|| Poll::new(self, BUSY_S_MAX, None));
-        self.detours.stays_busy = !Box::pin(poll.pause(self)).await?;
-        if !self.detours.stays_busy
-            && !std::mem::replace(&mut self.detours.has_met_busy_table, true)
-        {
-            let (wanted, step) = (
-                Wanted::Success(request.operation.to_string()),
-                StepId::of_any_call("steps/any", &request.operation),
-            );
-            let rejection = self.findings(vec![Finding::new(Place::Error, wanted, answer.into())]);
-            self.record_mismatch(rejection.in_step(&step));
-        }
-        Ok(!self.detours.stays_busy)
+    if session.controls.aside.is_none() {
+        session.detours.omits_consistent_read = true;
+        session.record_mismatch(rejection.in_step(&StepId::of_any_call("steps/any", operation)));
     }
-
-    /// A story calls GetItem only to learn whether an item is there. If that is rejected, a Scan supplies the response.
-    pub(in crate::run) async fn past_rejected_lookup(
-        &mut self,
-        request: &Request,
-        answer: Answer,
-    ) -> Result<Answer, Stop> {
-        let is_rejected = answer.error() == Some("ValidationException");
-        if !(is_rejected && request.operation == "GetItem" && self.case.is_story()) {
-            return Ok(answer);
-        }
-        let input: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-        let (Some(Value::String(table)), Some(key)) = (input.get("TableName"), input.get("Key"))
-        else {
-            return Ok(answer);
-        };
-        let (operation, error) = ("GetItem".to_owned(), answer.error().map(str::to_owned));
-        if self.detours.reported.insert((operation.clone(), error)) {
-            let finding = Finding::new(Place::Error, Wanted::Success(operation), (&answer).into());
-            self.record_mismatch(self.findings(vec![finding]));
-        }
-        let items = Box::pin(self.scan(table, None)).await?;
-        let item = items.into_iter().find(|it| has(key, it));
-        let body = Value::from_iter(item.map(|it| ("Item", it)));
-        Ok(Answer::new(RawAnswer {
-            status: 200,
-            body: body.to_string().into_bytes(),
-            ..answer.raw
-        }))
-    }
-
-    /// Sends one page's request of a Scan or a Query.
-    pub(in crate::run) async fn send_read(
-        &mut self,
-        operation: &str,
-        input: &Value,
-    ) -> Result<Answer, Stop> {
-        let mut plain = input.clone();
-        let is_consistent = plain
-            .as_object_mut()
-            .and_then(|it| it.remove("ConsistentRead"))
-            .is_some();
-        let plain = Request::of(operation, &plain);
-        let request = match self.detours.omits_consistent_read {
-            true => plain.clone(),
-            false => Request::of(operation, input),
-        };
-        let may_omit =
-            is_consistent && self.controls.transcript.is_some() && request.body != plain.body;
-        let answer = match self.send(request.clone(), |_| false).await {
-            Err(Stop::Unsupported(_)) if may_omit => return self.send(plain, |_| false).await,
-            answer => answer?,
-        };
-        self.check_supported(&request, &answer)?;
-        if !may_omit || answer.error() != Some("ValidationException") {
-            return Ok(answer);
-        }
-        let wanted = Wanted::Success(operation.to_owned());
-        let rejection = self.findings(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
-        let last_exchange = self.last_exchange.take();
-        let second = self.send(plain, |_| false).await?;
-        if !second.is_ok() {
-            self.last_exchange = last_exchange;
-            return Ok(answer);
-        }
-        if self.controls.aside.is_none() {
-            self.detours.omits_consistent_read = true;
-            self.record_mismatch(rejection.in_step(&StepId::of_any_call("steps/any", operation)));
-        }
-        Ok(second)
-    }
+    Ok(second)
 }
 
 /// Whether a write was rejected or accepted by mistake, or was left partly undone. A service that does not take a table's ARN

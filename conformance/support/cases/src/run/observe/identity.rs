@@ -2,14 +2,15 @@
 
 use serde_json::{Value, json};
 
-use super::session::{Session, Stop};
+use super::session::Session;
 use crate::bind::mentions;
 use crate::case::TableSpec;
+use crate::journal::Stop;
 use crate::target::Request;
 
 /// The owner of a resource, according to its ARN.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub(in crate::run) struct Identity {
+pub struct Identity {
     pub partition: String,
     pub region: String,
     pub account: String,
@@ -30,70 +31,66 @@ impl Identity {
     }
 }
 
-impl Session<'_> {
-    /// Binds `${account}`, `${region}` and `${partition}` from `arn`. If there is no ARN and the case uses these variables, a
-    /// table is created just to learn its ARN, once per run.
-    pub(in crate::run) async fn bind_identity(
-        &mut self,
-        arn: Option<&str>,
-        case_source: &Value,
-    ) -> Result<(), Stop> {
-        let identity = match arn.and_then(Identity::of_arn) {
-            Some(identity) => identity,
-            None if ["account", "region", "partition"]
-                .iter()
-                .any(|name| mentions(case_source, name)) =>
-            {
-                let shared = self.options.shared.clone();
-                let tape = self.attempt.tape;
-                tape.shared_input(
-                    "identity",
-                    &shared.identity,
-                    self.identity_from_probe_table(),
-                )
-                .await?
-            }
-            None => return Ok(()),
-        };
-        self.bindings.set("account", identity.account);
-        self.bindings.set("region", identity.region);
-        self.bindings.set("partition", identity.partition);
-        Ok(())
-    }
+/// Binds `${account}`, `${region}` and `${partition}` from `arn`. If there is no ARN and the case uses these variables, a
+/// table is created just to learn its ARN, once per run.
+pub async fn bind_identity(
+    session: &mut Session<'_>,
+    arn: Option<&str>,
+    case_source: &Value,
+) -> Result<(), Stop> {
+    let identity = match arn.and_then(Identity::of_arn) {
+        Some(identity) => identity,
+        None if ["account", "region", "partition"]
+            .iter()
+            .any(|name| mentions(case_source, name)) =>
+        {
+            let shared = session.env.options.shared.clone();
+            let tape = session.env.tape;
+            tape.shared_input(
+                "identity",
+                &shared.identity,
+                identity_from_probe_table(session),
+            )
+            .await?
+        }
+        None => return Ok(()),
+    };
+    session.bindings.set("account", identity.account);
+    session.bindings.set("region", identity.region);
+    session.bindings.set("partition", identity.partition);
+    Ok(())
+}
 
-    /// Creates a table and parses its ARN. If no valid ARN is returned, guesses from the configured region and access key.
-    async fn identity_from_probe_table(&mut self) -> Result<Identity, Stop> {
-        let spec: TableSpec = serde_json::from_value(json!({}))
-            .map_err(|error| Stop::Indeterminate(error.to_string()))?;
-        let name = format!("{}-probe", self.prefix);
-        let answer = self
-            .send(Request::of("CreateTable", &spec.create_body(&name)), |_| {
-                false
-            })
-            .await?;
-        let arn = answer
-            .at("/TableDescription/TableArn")
-            .and_then(Value::as_str)
-            .unwrap_or_default();
-        let configured = &self.target.describe().identities;
-        let is_account_number = configured.access_key.len() == 12
-            && configured
-                .access_key
-                .bytes()
-                .all(|byte| byte.is_ascii_digit());
-        let account = if is_account_number {
-            configured.access_key.as_str()
-        } else {
-            "123456789012"
-        };
-        Ok(Identity::of_arn(arn).unwrap_or_else(|| Identity {
-            partition: lookback_client::partition::of(&configured.region)
-                .name
-                .to_owned(),
-            region: configured.region.clone(),
-            account: account.to_owned(),
-        }))
-    }
+/// Creates a table and parses its ARN. If no valid ARN is returned, guesses from the configured region and access key.
+async fn identity_from_probe_table(session: &mut Session<'_>) -> Result<Identity, Stop> {
+    let spec: TableSpec = serde_json::from_value(json!({}))
+        .map_err(|error| Stop::Indeterminate(error.to_string()))?;
+    let name = format!("{}-probe", session.prefix);
+    let answer = session
+        .send(Request::of("CreateTable", &spec.create_body(&name)))
+        .await?;
+    let arn = answer
+        .at("/TableDescription/TableArn")
+        .and_then(Value::as_str)
+        .unwrap_or_default();
+    let configured = &session.env.target.describe().identities;
+    let is_account_number = configured.access_key.len() == 12
+        && configured
+            .access_key
+            .bytes()
+            .all(|byte| byte.is_ascii_digit());
+    let account = if is_account_number {
+        configured.access_key.as_str()
+    } else {
+        "123456789012"
+    };
+    Ok(Identity::of_arn(arn).unwrap_or_else(|| Identity {
+        partition: lookback_client::partition::of(&configured.region)
+            .name
+            .to_owned(),
+        region: configured.region.clone(),
+        account: account.to_owned(),
+    }))
 }
 
 #[cfg(test)]

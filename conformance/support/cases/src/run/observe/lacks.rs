@@ -96,12 +96,12 @@ impl UnsupportedCapabilities {
             .collect()
     }
 
-    pub(in crate::run) fn is_declared(&self, name: &str) -> bool {
+    pub(crate) fn is_declared(&self, name: &str) -> bool {
         self.declared.contains(name)
     }
 
     /// The reason to skip a case, if it needs a capability that is declared missing.
-    pub(in crate::run) fn reason_to_skip(&self, case: &Case) -> Option<String> {
+    pub(crate) fn reason_to_skip(&self, case: &Case) -> Option<String> {
         let group = case.capability();
         let needs = case.needs.iter().map(|need| need.name());
         let names: Vec<&str> = capability::of_group(group).chain(needs).collect();
@@ -116,19 +116,19 @@ impl UnsupportedCapabilities {
     }
 
     /// Records that the target supports the capabilities that this request uses.
-    pub(in crate::run) fn note_accepted(&self, request: &Request) {
+    pub(crate) fn note_accepted(&self, request: &Request) {
         self.usage()
             .accepted
             .extend(capabilities_used(request).map(str::to_owned));
     }
 
-    pub(in crate::run) fn note_unimplemented(&self, request: &Request, answer: &Answer) {
+    pub(crate) fn note_unimplemented(&self, request: &Request, answer: &Answer) {
         let names = capabilities_used(request).map(str::to_owned).collect();
         self.usage().unimplemented.insert(names, answer.clone());
     }
 
     /// The response that has called such a request not implemented, unless its operation has ever succeeded.
-    pub(in crate::run) fn known_refusal(&self, request: &Request) -> Option<Answer> {
+    pub(crate) fn known_refusal(&self, request: &Request) -> Option<Answer> {
         let (usage, names) = (
             self.usage(),
             Vec::from_iter(capabilities_used(request).map(str::to_owned)),
@@ -141,7 +141,7 @@ impl UnsupportedCapabilities {
     }
 
     /// Records the first unexpected rejection in a case, for [`Self::suggestions`].
-    pub(in crate::run) fn note_rejected(&self, case: &Case, request: &Request, answer: &Answer) {
+    pub(crate) fn note_rejected(&self, case: &Case, request: &Request, answer: &Answer) {
         // An error about one resource shows that the request was understood: the target has a defect, and not a gap.
         let endings = ["NotFoundException", "InUseException", "ExistsException"];
         if answer

@@ -9,8 +9,11 @@ use std::time::Duration;
 use lookback_traffic::machine::TOGETHER;
 use lookback_traffic::story::MEANWHILE;
 
-use super::session::{Session, Stop};
+use super::cursor::Cursor;
+use super::env::Env;
+use crate::bind::Bindings;
 use crate::case::Step;
+use crate::journal::Stop;
 use crate::recording::Event;
 use crate::target::{RawAnswer, Request, Unreachable};
 
@@ -18,7 +21,7 @@ use crate::target::{RawAnswer, Request, Unreachable};
 const FIRST_PAUSE: Duration = Duration::from_micros(500);
 
 #[derive(Default)]
-pub(in crate::run) struct Meanwhile {
+pub struct Meanwhile {
     /// The writes that go with the next request of the case.
     planned: Vec<Request>,
     /// Whether each has a client of its own.
@@ -29,88 +32,83 @@ pub(in crate::run) struct Meanwhile {
     positions: std::ops::Range<usize>,
 }
 
-impl Session<'_> {
+impl Meanwhile {
     /// Prepares the writes that overlap with the first of these steps, which is the current one.
-    pub(in crate::run) fn plan_meanwhile(&mut self, steps: &[Step]) {
-        let [position] = *self.step_path.as_slice() else {
+    pub fn plan(&mut self, env: Env<'_>, at: &Cursor, bindings: &Bindings, steps: &[Step]) {
+        let [position] = *at.path.as_slice() else {
             return;
         };
         let count = |kind| {
-            self.case
+            env.case
                 .source
                 .get(kind)?
                 .get(position.to_string())?
                 .as_u64()
         };
-        self.meanwhile.at_once = count(TOGETHER).is_some();
+        self.at_once = count(TOGETHER).is_some();
         let count = count(TOGETHER).or(count(MEANWHILE));
         let writes = steps.iter().skip(1).take(count.unwrap_or(0) as usize);
         let writes = writes.map_while(|step| {
             let Step::Call(call) = step else { return None };
-            Some(Request::of(
-                &call.call,
-                &self.bindings.value(&call.input).ok()?,
-            ))
+            Some(Request::of(&call.call, &bindings.value(&call.input).ok()?))
         });
         let mut writes = Vec::from_iter(writes);
         if !writes.is_empty() {
-            self.meanwhile.positions = position + 1..position + 1 + writes.len();
+            self.positions = position + 1..position + 1 + writes.len();
         }
         // A restart before the call would break the connection of a write.
-        let is_restarted = self.attempt.instance.is_some_and(|it| it.is_persistent());
-        let is_lacking = |it| self.options.shared.lacks.reason_not_to_send(it).is_some();
-        if is_restarted || self.attempt.tape.is_replay() || writes.iter().any(is_lacking) {
+        let is_restarted = env.instance.is_some_and(|it| it.is_persistent());
+        let is_lacking = |it| env.options.shared.lacks.reason_not_to_send(it).is_some();
+        if is_restarted || env.tape.is_replay() || writes.iter().any(is_lacking) {
             writes.clear();
         }
-        self.meanwhile.planned = writes;
+        self.planned = writes;
     }
 
     /// Whether the table may already have later writes than that of the current step, so that a reading would mislead.
-    pub(super) fn may_be_ahead(&self) -> bool {
-        let position = self.step_path.first();
-        position.is_some_and(|it| self.meanwhile.positions.contains(it))
+    pub(super) fn may_be_ahead(&self, at: &Cursor) -> bool {
+        let position = at.path.first();
+        position.is_some_and(|it| self.positions.contains(it))
     }
 
     /// Whether the case has ended before the turn of writes that may have been sent ahead, of which the transcript knows nothing.
-    pub(in crate::run) fn has_ended_amid_writes(&self) -> bool {
-        let position = self.step_path.first();
-        position.is_some_and(|it| self.meanwhile.positions.contains(&(it + 1)))
+    pub fn has_ended_amid_writes(&self, at: &Cursor) -> bool {
+        let position = at.path.first();
+        position.is_some_and(|it| self.positions.contains(&(it + 1)))
     }
 
     /// Sends a request, together with the planned writes, unless it was sent ahead itself.
-    pub(super) async fn call_with_second_client(
+    pub(super) async fn call(
         &mut self,
+        env: Env<'_>,
+        at: &Cursor,
         request: &Request,
     ) -> Result<RawAnswer, Stop> {
-        if self.controls.aside.is_some() {
-            return self.call_with_reconnect(request).await;
-        }
         let was_sent = |it: &mut (Request, _, _)| it.0.body == request.body;
-        if let Some((_, answer, event)) = self.meanwhile.sent.pop_front_if(was_sent) {
+        if let Some((_, answer, event)) = self.sent.pop_front_if(was_sent) {
             event
                 .into_iter()
-                .for_each(|it| self.attempt.tape.record_event(|| it));
-            return answer
-                .map_err(|error| Stop::Indeterminate(format!("{}: {error}", self.step())));
+                .for_each(|it| env.tape.record_event(|| it));
+            return answer.map_err(|error| Stop::Indeterminate(format!("{at}: {error}")));
         }
-        let writes = std::mem::take(&mut self.meanwhile.planned);
+        let writes = std::mem::take(&mut self.planned);
         if writes.is_empty() {
-            return self.call_with_reconnect(request).await;
+            return env.call(at, request).await;
         }
         let (answered, mut has_answer) = tokio::sync::watch::channel(false);
         let first = async {
-            let answer = self.call_with_reconnect(request).await;
+            let answer = env.call(at, request).await;
             answered.send_replace(true);
             answer
         };
         let send = |write: Request| async {
-            let answer = self.target.call(&write).await;
-            let event = self.attempt.tape.take_last_exchange(&write.operation);
+            let answer = env.target.call(&write).await;
+            let event = env.tape.take_last_exchange(&write.operation);
             // The turn of a write that has not reached the service sends it again.
             (!matches!(answer, Err(Unreachable::Refused(_)))).then_some((write, answer, event))
         };
         let others = async {
-            if self.meanwhile.at_once {
+            if self.at_once {
                 let sent = futures::future::join_all(writes.into_iter().map(send)).await;
                 return sent.into_iter().flatten().collect();
             }
@@ -131,7 +129,7 @@ impl Session<'_> {
             sent
         };
         let (answer, sent) = futures::join!(first, others);
-        self.meanwhile.sent = sent;
+        self.sent = sent;
         answer
     }
 }

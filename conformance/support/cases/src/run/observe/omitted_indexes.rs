@@ -33,7 +33,7 @@ const LOCAL: IndexKind = IndexKind {
 
 /// The indexes that one case runs without.
 #[derive(Default)]
-pub(in crate::run) struct OmittedIndexes {
+pub struct OmittedIndexes {
     kinds: Vec<IndexKind>,
     names: Vec<Value>,
 }

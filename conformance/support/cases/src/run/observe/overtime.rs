@@ -2,13 +2,9 @@
 //!
 //! A poll whose limit has passed therefore goes on while the service says that it is at work. That is its *overtime*.
 
-use std::sync::atomic::Ordering;
-
-use lookback_client::wait::Wait;
 use serde_json::Value;
 
-use super::poll::{STUCK_POLLS_MAX, is_item_operation};
-use super::session::Session;
+use super::poll::is_item_operation;
 use crate::run::Answer;
 
 /// A limit of this many seconds or more is an allowance. A case that sets a shorter one is about that time.
@@ -25,7 +21,7 @@ const BUSY_ERRORS: [&str; 6] = [
 ];
 
 /// The status, such as CREATING, or the error by which a response says that the service is at work.
-fn work_in_progress<'a>(operation: &str, answer: &'a Answer) -> Option<&'a str> {
+pub(super) fn work_in_progress<'a>(operation: &str, answer: &'a Answer) -> Option<&'a str> {
     match answer.error() {
         Some(error) if BUSY_ERRORS.contains(&error) => Some(error),
         // Only the message tells this rejection from others.
@@ -51,19 +47,5 @@ fn pending_status(value: &Value) -> Option<&str> {
                 _ => pending_status(value),
             }),
         _ => None,
-    }
-}
-
-impl Session<'_> {
-    /// See [`work_in_progress`]; for the last response.
-    pub(super) fn work_in_progress(&self) -> Option<&str> {
-        let (request, answer) = self.last_exchange.as_ref()?;
-        work_in_progress(&request.operation, answer.as_ref()?)
-    }
-
-    /// The wait of an overtime: hours on a movable clock, and `real_s` if earlier polls do not show that nothing ends here.
-    pub(super) fn overtime(&self, real_s: f64) -> Wait {
-        let is_stuck = self.options.shared.stuck_polls.load(Ordering::Relaxed) >= STUCK_POLLS_MAX;
-        Wait::of_seconds(if is_stuck { 0.0 } else { real_s })
     }
 }

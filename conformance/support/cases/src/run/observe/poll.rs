@@ -8,19 +8,19 @@
 //! On either clock, a service that is still at work then gets [overtime](super::overtime).
 
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use lookback_client::wait::Wait;
 
-use super::overtime::ALLOWANCE_S_MIN;
+use super::overtime::{ALLOWANCE_S_MIN, work_in_progress};
 use super::real_time::RealTime;
-use super::session::{Session, Stop};
+use super::session::Session;
 use crate::case::paths::flattened;
 use crate::case::{Case, Step, generated};
+use crate::journal::{Stop, Suspension};
 use crate::run::Answer;
 use crate::run::schedule::slots::LEND_SLOT_AFTER;
 use crate::run::steps::items::INDEX_WITHIN_S;
-use crate::run::steps::suspend::Suspension;
 use crate::verdict::reason::CUT_SHORT;
 
 /// The default first pause, in seconds.
@@ -46,10 +46,10 @@ const DESCRIPTION_STALE_S: f64 = 10.0;
 /// How long a listing of tags or backups may be stale, in seconds. The cases that test this delay use the same limit.
 const LISTING_STALE_S: f64 = 60.0;
 /// After this many extended polls have timed out on a pending status, no further poll is extended.
-pub(in crate::run) const STUCK_POLLS_MAX: usize = 8;
+pub const STUCK_POLLS_MAX: usize = 8;
 
 /// Whether a response says that the service is still working on something.
-pub(in crate::run) fn is_pending(answer: &Answer) -> bool {
+pub fn is_pending(answer: &Answer) -> bool {
     let text = String::from_utf8_lossy(&answer.raw.body);
     // `ING"` matches the end of a status such as CREATING or DELETING.
     ["ING\"", "IN_PROGRESS", "backfilling"]
@@ -57,7 +57,7 @@ pub(in crate::run) fn is_pending(answer: &Answer) -> bool {
         .any(|marker| text.contains(marker))
 }
 
-pub(in crate::run) fn is_item_operation(operation: &str) -> bool {
+pub fn is_item_operation(operation: &str) -> bool {
     operation.contains("Item") || matches!(operation, "Query" | "Scan")
 }
 
@@ -79,7 +79,7 @@ fn final_after_s(operation: &str, answer: &Answer) -> Option<f64> {
 
 /// Estimates the seconds that a case is idle on a real clock: its waits, and its longest poll assuming that it never succeeds.
 /// The estimate only decides the order in which cases start.
-pub(in crate::run) fn estimated_idle_s(case: &Case) -> f64 {
+pub fn estimated_idle_s(case: &Case) -> f64 {
     let polls = flattened(&case.steps).into_iter().map(|step| match step {
         Step::Call(call) if call.until.is_some() => {
             let limit_s = if call.call.starts_with("Describe") {
@@ -103,7 +103,7 @@ pub(in crate::run) fn estimated_idle_s(case: &Case) -> f64 {
 }
 
 /// A bounded series of pauses.
-pub(in crate::run) struct Poll {
+pub struct Poll {
     /// The case's time limit.
     within_s: f64,
     /// How long the poll may last in this invocation of the program: the rest of `within_s`, or less under the run's limit.
@@ -138,7 +138,7 @@ pub(in crate::run) struct Poll {
 impl Poll {
     /// A poll of at most `within_s`. On a real clock the run's limit also applies.
     pub fn new(session: &mut Session<'_>, within_s: f64, every_s: Option<f64>) -> Self {
-        let has_movable_clock = session.has_movable_clock();
+        let has_movable_clock = session.env.has_movable_clock();
         session.attempt.transient_status = None;
         let resume_point = session.resume_point.take();
         let earlier_invocations_s = resume_point.map_or(0.0, |resume_point| resume_point.polled_s);
@@ -146,12 +146,12 @@ impl Poll {
         let allowed_s = if has_movable_clock {
             left_s
         } else {
-            left_s.min(session.options.poll_s_max())
+            left_s.min(session.env.options.poll_s_max())
         };
         // Suspending needs the state file of `--resume` (`keeper`), and is impossible while the case's tables are being prepared
-        // (`step_path` is still empty).
-        let can_suspend = session.options.keeper.is_some()
-            && !session.step_path.is_empty()
+        // (the path of the cursor is still empty).
+        let can_suspend = session.env.options.keeper.is_some()
+            && !session.at.path.is_empty()
             && within_s >= SUSPENDABLE_S_MIN;
         let next_pause_s = every_s.unwrap_or(FIRST_PAUSE_S);
         let started = Instant::now();
@@ -206,17 +206,17 @@ impl Poll {
         let Some((request, Some(answer))) = &session.last_exchange else {
             return false;
         };
-        let wait_s_max = session.options.wait_s_max;
+        let wait_s_max = session.env.options.wait_s_max;
         let case_remaining_s = self.within_s - self.earlier_invocations_s;
         let extended_s = case_remaining_s.min(wait_s_max).max(self.allowed_s);
         if is_pending(answer) {
             self.last_answer = None;
-            let stuck = &session.options.shared.stuck_polls;
+            let stuck = &session.env.shared().stuck_polls;
             if self.elapsed_at_request_s >= extended_s {
                 stuck.fetch_add(1, Ordering::Relaxed);
             } else if self.can_fail
                 && session
-                    .attempt
+                    .env
                     .tape
                     .input("stuck_polls", stuck.load(Ordering::Relaxed))
                     < STUCK_POLLS_MAX
@@ -249,7 +249,7 @@ impl Poll {
 
     /// Pauses before the next request. Returns `false` instead if no time is left, or if more polling cannot change the result.
     pub async fn pause(&mut self, session: &Session<'_>) -> Result<bool, Stop> {
-        session.check_interrupted()?;
+        session.env.check_interrupted()?;
         if self.overtime.is_none() && self.pause_within_limit(session).await? {
             return Ok(true);
         }
@@ -257,7 +257,8 @@ impl Poll {
     }
 
     async fn pause_in_overtime(&mut self, session: &Session<'_>) -> bool {
-        let (tape, work) = (session.attempt.tape, session.work_in_progress());
+        let (tape, last) = (session.env.tape, session.last_exchange.as_ref());
+        let work = last.and_then(|it| work_in_progress(&it.0.operation, it.1.as_ref()?));
         // On a real clock, the run's own limit may have ended the poll.
         let has_time = self.has_movable_clock || !self.is_limited_by_run();
         let is_due = work.is_some() && self.can_fail && !self.is_strict && has_time;
@@ -271,26 +272,28 @@ impl Poll {
         };
         // On a movable clock, real time that has ended before the case's limit was not worth more.
         let is_exhausted = self.has_movable_clock && real_s < self.within_s;
-        let left_s = if is_exhausted {
+        // Nor is it if earlier polls show that nothing ends here.
+        let stuck_count = session.env.shared().stuck_polls.load(Ordering::Relaxed);
+        let left_s = if is_exhausted || stuck_count >= STUCK_POLLS_MAX {
             0.0
         } else {
-            session.options.wait_s_max - real_s
+            session.env.options.wait_s_max - real_s
         };
         let overtime = self
             .overtime
-            .get_or_insert_with(|| session.overtime(left_s));
+            .get_or_insert_with(|| Wait::of_seconds(left_s));
         let paused = match tape.is_replay() {
             true => Ok(()),
-            false => overtime.pause(session.target).await,
+            false => overtime.pause(session.env.target).await,
         };
         let Some(timed_out) = tape.input("timed_out", paused.err().map(|it| it.to_string())) else {
             return true;
         };
         // A step says that the work ends at all, and hours have passed on a movable clock.
-        self.unjudged = (!self.has_movable_clock || session.step_path.is_empty()).then(|| {
+        self.unjudged = (!self.has_movable_clock || session.at.path.is_empty()).then(|| {
             format!(
                 "{CUT_SHORT}: {}: the service still reports {} {timed_out} beyond the case's {} s; raise --max-wait",
-                session.step(),
+                session.at,
                 work.unwrap_or_default(),
                 self.within_s
             )
@@ -300,9 +303,9 @@ impl Poll {
 
     async fn pause_within_limit(&mut self, session: &Session<'_>) -> Result<bool, Stop> {
         if self.has_movable_clock && self.elapsed_at_request_s >= self.allowed_s {
-            let tape = session.attempt.tape;
+            let tape = session.env.tape;
             let (mut goes_on, mut is_cut_short) = (false, false);
-            if session.may_need_real_time() && !tape.is_replay() {
+            if session.env.may_need_real_time() && !tape.is_replay() {
                 let real_time = self
                     .real_time
                     .get_or_insert_with(|| RealTime::new(session, self.within_s, self.can_fail));
@@ -313,7 +316,7 @@ impl Poll {
             return Ok(tape.flag("polls_in_real_time", goes_on));
         }
         let is_bounded_by_the_run = !self.has_movable_clock
-            && self.within_s - self.earlier_invocations_s > session.options.poll_s_max();
+            && self.within_s - self.earlier_invocations_s > session.env.options.poll_s_max();
         if (is_bounded_by_the_run && self.should_stop_else_extend(session))
             || self.elapsed_at_request_s >= self.allowed_s
         {
@@ -324,24 +327,17 @@ impl Poll {
         if self.last_answer.as_ref().is_some_and(|(_, since_s)| {
             self.elapsed_at_request_s - since_s > RELEASE_SLOT_UNCHANGED_S
         }) {
-            session.slot.release();
+            session.env.slot.release();
         }
         let pause_s = self
             .next_pause_s
             .min(self.allowed_s - self.elapsed_s())
             .max(0.001);
-        session
-            .target
-            .wait(Duration::from_secs_f64(pause_s))
-            .await
-            .map_err(|error| Stop::Indeterminate(error.to_string()))?;
+        session.env.sleep(pause_s).await?;
         self.elapsed_at_request_s += pause_s;
-        self.elapsed_at_request_s = session
-            .attempt
-            .tape
-            .input_seconds("polled_s", self.elapsed_s());
+        self.elapsed_at_request_s = session.env.tape.input_seconds("polled_s", self.elapsed_s());
         if self.elapsed_at_request_s > LEND_SLOT_AFTER.as_secs_f64() {
-            session.slot.lend();
+            session.env.slot.lend();
         }
         if self.every_s.is_none() {
             let pause_s_max = match self.has_movable_clock {

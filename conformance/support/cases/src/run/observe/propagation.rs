@@ -16,8 +16,9 @@
 //! If `--max-wait` is shorter than such a delay, the case is indeterminate.
 
 use super::poll::Poll;
-use super::session::{Session, Stop};
+use super::session::Session;
 use crate::case::Expectation;
+use crate::journal::Stop;
 use crate::run::Answer;
 
 /// A known kind of temporarily stale response.
@@ -131,7 +132,7 @@ fn is_unexpected_success_body(answer: &Answer, expectation: &Expectation) -> boo
 }
 
 /// Whether the response itself says that the operation is not possible yet. Such a response is not worth observing.
-pub(in crate::run) fn is_temporary_error(operation: &str, answer: &Answer) -> bool {
+pub fn is_temporary_error(operation: &str, answer: &Answer) -> bool {
     DELAYS.iter().any(|delay| {
         delay.started_by.is_empty()
             && delay.affects.contains(&operation)
@@ -139,60 +140,61 @@ pub(in crate::run) fn is_temporary_error(operation: &str, answer: &Answer) -> bo
     })
 }
 
-pub(in crate::run) fn starts_delay(operation: &str) -> bool {
+pub fn starts_delay(operation: &str) -> bool {
     DELAYS
         .iter()
         .any(|delay| delay.started_by.contains(&operation))
 }
 
-impl Session<'_> {
-    /// If a propagation delay may explain the last response, pauses and returns true: the request should be retried. All tries of a
-    /// step share `poll`.
-    pub(in crate::run) async fn wait_for_propagation(
-        &mut self,
-        expectation: &Expectation,
-        poll: &mut Option<Poll>,
-    ) -> Result<bool, Stop> {
-        let Some(left_s) = self.delay_left_s(expectation).await? else {
-            return Ok(false);
-        };
-        if poll.is_none() {
-            *poll = Some(Poll::new(self, left_s, None).without_overtime());
-        }
-        let Some(poll) = poll else { return Ok(false) };
-        if poll.pause(self).await? {
-            return Ok(true);
-        }
-        match poll.timed_out(self.fail_with("another answer", "this one again and again")) {
-            Stop::Fail(_) => Ok(false),
-            other_stop => Err(other_stop),
-        }
+/// If a propagation delay may explain the last response, pauses and returns true: the request should be retried. All tries of a
+/// step share `poll`.
+pub async fn wait_for_propagation(
+    session: &mut Session<'_>,
+    expectation: &Expectation,
+    poll: &mut Option<Poll>,
+) -> Result<bool, Stop> {
+    let Some(left_s) = delay_left_s(session, expectation).await? else {
+        return Ok(false);
+    };
+    if poll.is_none() {
+        *poll = Some(Poll::new(session, left_s, None).without_overtime());
     }
+    let Some(poll) = poll else { return Ok(false) };
+    if poll.pause(session).await? {
+        return Ok(true);
+    }
+    match poll.timed_out(session.fail_with("another answer", "this one again and again")) {
+        Stop::Fail(_) => Ok(false),
+        other_stop => Err(other_stop),
+    }
+}
 
-    /// The seconds for which a propagation delay may still explain the last response; `None` if no delay applies.
-    async fn delay_left_s(&self, expectation: &Expectation) -> Result<Option<f64>, Stop> {
-        let Some((request, Some(answer))) = &self.last_exchange else {
-            return Ok(None);
-        };
-        let Some(delay) = DELAYS.iter().find(|delay| {
-            delay.affects.contains(&request.operation.as_str())
-                && (delay.matches_answer)(answer, expectation)
-        }) else {
-            return Ok(None);
-        };
-        if delay.started_by.is_empty() {
-            return Ok(Some(delay.within_s));
-        }
-        let delay_started_s = delay
-            .started_by
-            .iter()
-            .filter_map(|name| self.last_success_s.get(*name));
-        let Some(delay_started_s) = delay_started_s.copied().reduce(f64::max) else {
-            return Ok(None);
-        };
-        // A slow response shows the state at the time of its request.
-        let requested_at_s = self.clock_s().await? - answer.raw.latency.as_secs_f64().floor();
-        let left_s = delay_started_s + delay.within_s - requested_at_s;
-        Ok(Some(left_s).filter(|left_s| *left_s > 0.0))
+/// The seconds for which a propagation delay may still explain the last response; `None` if no delay applies.
+async fn delay_left_s(
+    session: &Session<'_>,
+    expectation: &Expectation,
+) -> Result<Option<f64>, Stop> {
+    let Some((request, Some(answer))) = &session.last_exchange else {
+        return Ok(None);
+    };
+    let Some(delay) = DELAYS.iter().find(|delay| {
+        delay.affects.contains(&request.operation.as_str())
+            && (delay.matches_answer)(answer, expectation)
+    }) else {
+        return Ok(None);
+    };
+    if delay.started_by.is_empty() {
+        return Ok(Some(delay.within_s));
     }
+    let delay_started_s = delay
+        .started_by
+        .iter()
+        .filter_map(|name| session.timed.last_success_s.get(*name));
+    let Some(delay_started_s) = delay_started_s.copied().reduce(f64::max) else {
+        return Ok(None);
+    };
+    // A slow response shows the state at the time of its request.
+    let requested_at_s = session.env.clock_s().await? - answer.raw.latency.as_secs_f64().floor();
+    let left_s = delay_started_s + delay.within_s - requested_at_s;
+    Ok(Some(left_s).filter(|left_s| *left_s > 0.0))
 }

@@ -17,16 +17,13 @@ use crate::run::Shared;
 const GRACE: Duration = Duration::from_secs(12);
 /// The grace of a poll that cannot fail, or whose operation is known not to need one.
 const SHORT_GRACE: Duration = Duration::from_millis(250);
-/// Emulators look for expired items up to this many seconds apart, so a shorter wait shows nothing.
-const EXPIRY_PERIOD_S: f64 = 60.0;
-/// The real time that one such pass over the tables may take on top of that, in seconds.
-const EXPIRY_PASS_S: f64 = 10.0;
+
 /// An operation is known not to need a grace if this many have run out, and none has helped.
 const FRUITLESS_GRACES_MAX: usize = 3;
 
 /// For each operation, how many graces have run out; `None` once one has helped.
 #[derive(Debug, Default)]
-pub(in crate::run) struct Graces(Mutex<BTreeMap<String, Option<usize>>>);
+pub struct Graces(Mutex<BTreeMap<String, Option<usize>>>);
 
 impl Graces {
     fn with<T>(&self, operation: &str, action: impl FnOnce(&mut Option<usize>) -> T) -> T {
@@ -36,7 +33,7 @@ impl Graces {
 }
 
 /// The part of one poll that takes real time.
-pub(in crate::run) struct RealTime {
+pub struct RealTime {
     wait: Wait,
     within_s: f64,
     can_fail: bool,
@@ -47,40 +44,14 @@ pub(in crate::run) struct RealTime {
     in_grace: Option<String>,
 }
 
-impl Session<'_> {
-    /// Whether the target's clock is movable, and it may still need real time. A model in this process does nothing between calls.
-    pub(in crate::run) fn may_need_real_time(&self) -> bool {
-        self.has_movable_clock() && self.target.describe().url.is_some()
-    }
-
-    fn is_last_answer_pending(&self) -> bool {
-        matches!(&self.last_exchange, Some((_, Some(answer))) if is_pending(answer))
-    }
-
-    /// Whether a real timer may still delete items of this case, and `--max-wait` is too short to tell.
-    pub(in crate::run) fn lacks_time_for_expiry(&self) -> bool {
-        self.may_see_expiry() && self.options.wait_s_max < EXPIRY_PERIOD_S
-    }
-
-    /// A wait in real time alone, with pauses short enough to notice a timer.
-    pub(in crate::run) fn real_wait(&self, limit_s: f64) -> Wait {
-        let limit_s_max = match self.may_see_expiry() && !self.lacks_time_for_expiry() {
-            true => self.options.wait_s_max.max(EXPIRY_PERIOD_S + EXPIRY_PASS_S),
-            false => self.options.wait_s_max,
-        };
-        let wait = Wait::of_seconds(limit_s.min(limit_s_max)).with_virtual_limit(Duration::ZERO);
-        wait.with_pauses(Duration::from_millis(10), 0.5, Duration::from_secs(1))
-    }
-}
-
 impl RealTime {
     pub fn new(session: &Session<'_>, within_s: f64, can_fail: bool) -> Self {
         Self {
-            wait: session.real_wait(within_s),
+            wait: session.timed.real_wait(session.env, within_s),
             within_s,
             can_fail,
             grace_from: Duration::ZERO,
-            shared: session.options.shared.clone(),
+            shared: session.env.options.shared.clone(),
             in_grace: None,
         }
     }
@@ -95,12 +66,12 @@ impl RealTime {
             .last_exchange
             .as_ref()
             .map_or("", |(request, _)| &request.operation);
-        let is_pending = session.is_last_answer_pending();
+        let is_pending = session.last_answer().is_some_and(is_pending);
         let expects_change = match is_pending {
             true => {
                 self.can_fail && self.shared.stuck_polls.load(Ordering::Relaxed) < STUCK_POLLS_MAX
             }
-            false => is_item_operation(operation) && session.may_see_expiry(),
+            false => is_item_operation(operation) && session.timed.may_see_expiry(session.env),
         };
         if expects_change {
             self.grace_from = self.wait.elapsed();
@@ -109,16 +80,17 @@ impl RealTime {
             count.is_none_or(|it| it < FRUITLESS_GRACES_MAX)
         });
         // Once a case has found wrong items, more of them are no sign of a delay, and could not change its verdict.
-        let is_settled = is_item_operation(operation) && session.mismatches.has_wrong_items();
+        let is_settled = is_item_operation(operation)
+            && session.journal.failures().any(|it| it.has_wrong_items());
         let grace = if self.can_fail && may_help && !is_pending && !is_settled {
             GRACE
         } else {
             SHORT_GRACE
         };
         self.in_grace = (self.can_fail && !is_pending).then(|| operation.to_owned());
-        session.release_slot_after(&self.wait);
+        session.env.release_slot_after(&self.wait);
         if (expects_change || self.wait.elapsed() < self.grace_from + grace)
-            && self.wait.pause(session.target).await.is_ok()
+            && self.wait.pause(session.env.target).await.is_ok()
         {
             return true;
         }
@@ -138,9 +110,9 @@ impl RealTime {
     pub fn is_cut_short(&self, session: &Session<'_>) -> bool {
         let request = session.last_exchange.as_ref().map(|(request, _)| request);
         let awaits_expiry = request.is_some_and(|it| is_item_operation(&it.operation))
-            && session.lacks_time_for_expiry();
+            && session.timed.lacks_time_for_expiry(session.env);
         self.can_fail
-            && (session.is_last_answer_pending() || awaits_expiry)
+            && (session.last_answer().is_some_and(is_pending) || awaits_expiry)
             && self.wait.elapsed().as_secs_f64() < self.within_s
     }
 }

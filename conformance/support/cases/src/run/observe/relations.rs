@@ -8,18 +8,15 @@ use std::collections::BTreeSet;
 use lookback_checker::relations::{self, Exchange, Relations};
 use serde_json::Value;
 
-use super::session::{Session, Stop};
 use crate::case::Case;
-use crate::finding::{Finding, Findings, Got, StepId, Wanted};
+use crate::finding::{Finding, Got, Wanted};
 use crate::run::Answer;
 use crate::target::{Caller, Request};
 
-/// The relations that a case judges, and what has broken them.
-pub(in crate::run) struct CitedRelations<'a> {
+/// The relations that a case judges.
+pub struct CitedRelations<'a> {
     clauses: BTreeSet<&'a str>,
     relations: Relations,
-    /// One for each member of each response.
-    failures: Vec<Finding>,
 }
 
 impl<'a> CitedRelations<'a> {
@@ -40,22 +37,19 @@ impl<'a> CitedRelations<'a> {
         Self {
             clauses,
             relations: Relations::of_tables(prefix),
-            failures: Vec::new(),
         }
     }
-}
 
-impl Session<'_> {
-    /// Judges the response of the last exchange.
-    pub(in crate::run) fn judge_relations(&mut self, request: &Request, answer: &Answer) {
+    /// A finding for each relation that a response breaks.
+    pub fn judge(&mut self, request: &Request, answer: &Answer) -> Vec<Finding> {
         let operation = &*request.operation;
         let is_rejected = !answer.is_ok() && answer.raw.status < 500;
-        if self.relations.clauses.is_empty() || is_rejected || !relations::concerns(operation) {
-            return;
+        if self.clauses.is_empty() || is_rejected || !relations::concerns(operation) {
+            return Vec::new();
         }
         let input: Value = serde_json::from_slice(&request.body).unwrap_or_default();
         let tables = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
-        let breaches = self.relations.relations.judge(&Exchange {
+        let breaches = self.relations.judge(&Exchange {
             id: 0,
             operation,
             input: &input,
@@ -71,9 +65,10 @@ impl Session<'_> {
             returned_us: 0,
         });
         let is_poll = operation.starts_with("Describe") || operation.starts_with("List");
+        let mut findings = Vec::new();
         for breach in breaches {
             // Whether a poll sees a job in progress depends on latency, and a verdict must not.
-            if !self.relations.clauses.contains(breach.clause) || is_poll && breach.is_transient {
+            if !self.clauses.contains(breach.clause) || is_poll && breach.is_transient {
                 continue;
             }
             let basis = breach.basis.map(|it| format!(", as in {}", it.1));
@@ -82,34 +77,8 @@ impl Session<'_> {
                 clause: Some(breach.clause.to_owned()),
                 ..Finding::at(&breach.at, wanted, Got::of(breach.got.as_ref()))
             };
-            // For the same reason, the finding does not name the step that first showed it.
-            let step = StepId::of_any_call("steps/any", operation);
-            let findings = self.findings(vec![finding]).in_step(&step);
-            self.relations.failures.extend(findings.0);
+            findings.push(finding);
         }
-    }
-
-    /// Adds the broken relations to the outcome of a case, except those that a step has reported itself.
-    pub(in crate::run) fn with_broken_relations(
-        &mut self,
-        outcome: Result<(), Stop>,
-    ) -> Result<(), Stop> {
-        let broken = std::mem::take(&mut self.relations.failures);
-        // Another build may have the same breach without that report.
-        self.trail.further_findings.extend(broken.iter().cloned());
-        let mut findings = match outcome {
-            Ok(()) if !broken.is_empty() => Findings::default(),
-            Err(Stop::Fail(findings)) => findings,
-            outcome => return outcome,
-        };
-        for finding in broken {
-            let is_same = |it: &Finding| {
-                it.step.operation() == finding.step.operation() && it.has_place_of(&finding)
-            };
-            if !findings.counted().into_iter().any(is_same) {
-                findings.0.push(finding);
-            }
-        }
-        Err(Stop::Fail(findings))
+        findings
     }
 }

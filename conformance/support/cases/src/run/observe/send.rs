@@ -1,25 +1,26 @@
 //! Sends one request, retries transient errors, and tracks the resources that it creates.
 
+use lookback_account::shared_bucket::needs_own_bucket;
 use lookback_client::ledger::Resource;
 use serde_json::Value;
 
+use super::control::{after_request, before_request};
+use super::detour::waits_for_busy_table;
 use super::propagation;
-use super::session::{Session, Stop};
+use super::session::Session;
 use crate::finding::{Finding, Place, StepId, Wanted};
+use crate::journal::{Fact, Stop, Weight};
 use crate::recording::Event;
 use crate::recording::tape::CONTROL_STEP;
 use crate::run::Answer;
 use crate::run::schedule::attempt::AmbiguousWrite;
-use crate::target::{Request, Unreachable};
+use crate::run::steps::suspend::save_before_sending;
+use crate::target::Request;
 use crate::transcript::requests::is_read;
-use crate::verdict::reason::{FAULTY_CASE, Prerequisite};
-use lookback_account::shared_bucket::needs_own_bucket;
+use crate::verdict::reason::Prerequisite;
 
 /// The pause between two tries of a request that exceeds a concurrency quota, in seconds.
 const QUOTA_PAUSE_S: f64 = 10.0;
-
-/// What to do about a request that the guard has stopped.
-const OWN_RESOURCES_ONLY: &str = "A case may change only what it creates: use a table of `tables`, or a name that starts with the variable `case`";
 
 /// Whether too many restores, exports, imports or table operations are running in the account.
 fn is_concurrency_quota_error(answer: &Answer) -> bool {
@@ -30,9 +31,13 @@ fn is_concurrency_quota_error(answer: &Answer) -> bool {
 }
 
 impl Session<'_> {
-    /// Sends a request, retrying throttles and server errors, except error types that are `expected`. The caller must make
-    /// sure that a request which writes items is idempotent.
-    pub async fn send(
+    /// Sends a request, retrying throttles and server errors. If it writes items, it has to be idempotent.
+    pub async fn send(&mut self, request: Request) -> Result<Answer, Stop> {
+        self.send_expecting(request, |_| false).await
+    }
+
+    /// Like [`Self::send`], without a retry of the error types that are `expected`.
+    pub async fn send_expecting(
         &mut self,
         mut request: Request,
         expected: impl Fn(&str) -> bool,
@@ -45,74 +50,75 @@ impl Session<'_> {
 
     /// Like [`Self::send`], with a predicate on the whole response. `is_idempotent` says that a retry after HTTP 5xx cannot
     /// change the result.
-    pub(in crate::run) async fn exchange(
+    pub async fn exchange(
         &mut self,
         request: &Request,
         is_idempotent: bool,
         expected: impl Fn(&Answer) -> bool,
     ) -> Result<Answer, Stop> {
-        self.check_interrupted()?;
-        if let Some(why) = self.options.shared.lacks.reason_not_to_send(request) {
+        self.env.check_interrupted()?;
+        if let Some(why) = self.env.shared().lacks.reason_not_to_send(request) {
             return Err(Stop::Unsupported(why));
         }
-        if self.target.buckets().is_some_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
+        if self
+            .env
+            .target
+            .buckets()
+            .is_some_and(|it| it.are_prefixes())
+            && needs_own_bucket(request)
+        {
             return Err(Stop::Unsupported(Prerequisite::DedicatedBucket.reason()));
         }
-        let now_s = self.before_request(request).await?;
-        self.save_before_sending(request)?;
-        self.attempt
-            .tape
-            .record_event(|| match self.controls.aside {
-                Some(_) => Event::Step(CONTROL_STEP.to_owned()),
-                None => Event::Step(self.step()),
-            });
+        let now_s = before_request(self, request).await?;
+        save_before_sending(self, request)?;
+        self.env.tape.record_event(|| match self.controls.aside {
+            Some(_) => Event::Step(CONTROL_STEP.to_owned()),
+            None => Event::Step(self.at.to_string()),
+        });
         let (mut quota_waited_s, mut busy_poll) = (0.0, None);
-        let mut backoff = self.options.backoff();
+        let mut backoff = self.env.options.backoff();
         // The failure and HTTP status of the last 5xx response to a non-idempotent write, which may have taken effect.
         let mut server_error = None;
         let mut retried_error = None;
         // DescribeLimits allows one call a minute: the only documented rate limit whose period is longer than the backoff.
         let mut may_wait_a_minute = request.operation == "DescribeLimits";
         let answer = loop {
-            self.pace(request).await?;
+            self.pacer.pace(self.env, request).await?;
             let answer = self.send_once(request).await?;
-            if !(answer.is_throttle() && expected(&answer)) {
-                self.note_rate(request, &answer).await?;
+            if !(answer.is_throttle() && expected(&answer))
+                && let Some(throttle) = self.pacer.note(self.env, request, &answer).await?
+            {
+                // Which call is throttled depends on timing, and known failures must be the same in every run.
+                let step = StepId::of_any_call("steps/*", &request.operation);
+                self.record_mismatch(self.findings(vec![throttle]).in_step(&step));
             }
             if answer.is_ok() || expected(&answer) {
                 break answer;
             }
-            if self
-                .waits_for_busy_table(request, &answer, &mut busy_poll)
-                .await?
-            {
+            if waits_for_busy_table(self, request, &answer, &mut busy_poll).await? {
                 continue;
             }
             if answer.is_expired_token() && request.headers.is_empty() {
                 return Err(Stop::TargetLost(format!(
                     "{}: the credentials have expired; renew them",
-                    self.step()
+                    self.at
                 )));
             }
             // A real account shares these quotas between all cases and its other users.
-            if self.target.describe().name == "aws" && is_concurrency_quota_error(&answer) {
-                if quota_waited_s >= self.options.poll_s_max() {
-                    return Err(Stop::Indeterminate(format!(
-                        "{}: {}",
-                        self.step(),
-                        answer.outline()
-                    )));
+            if self.env.target.describe().name == "aws" && is_concurrency_quota_error(&answer) {
+                if quota_waited_s >= self.env.options.poll_s_max() {
+                    return Err(self.give_up(answer.outline()));
                 }
-                self.slot.lend();
-                self.wait_interruptibly(QUOTA_PAUSE_S).await?;
+                self.env.slot.lend();
+                self.env.wait_interruptibly(QUOTA_PAUSE_S).await?;
                 quota_waited_s += QUOTA_PAUSE_S;
                 continue;
             }
             if answer.is_throttle() && std::mem::take(&mut may_wait_a_minute) {
-                self.wait_interruptibly(60.0).await?;
+                self.env.wait_interruptibly(60.0).await?;
             }
-            let retries = backoff.retries(self.target, &answer).await;
-            if !retries.map_err(|error| Stop::Indeterminate(error.to_string()))? {
+            let retries = backoff.retries(self.env.target, &answer).await;
+            if !retries? {
                 break answer;
             }
             if answer.raw.status == 500 && self.controls.aside.is_none() {
@@ -130,20 +136,20 @@ impl Session<'_> {
                     (&answer).into(),
                 );
                 let mut failure = self.findings(vec![difference]);
-                self.show_output(&mut failure);
+                self.output.show(self.env, &self.at, &mut failure);
                 server_error = Some((failure, answer.raw.status));
             }
         };
-        self.after_request(request, &answer, now_s);
+        after_request(self, request, &answer, now_s);
         // An HTTP 500 that a retry gets past fails no case. But a change may have it where its baseline never does.
         if let Some(error) = retried_error.filter(|_| answer.raw.status < 500) {
             let step = StepId::of_any_call("steps/any", &request.operation);
-            self.trail.further_findings.extend(error.in_step(&step).0);
+            self.note(Fact::Wrong(Weight::BesideBaseline, error.in_step(&step)));
         }
         if let Some((failure, status)) = server_error {
             self.delete_duplicate_backups(request, &answer).await;
             if answer.raw.status < 500 {
-                let path = self.step_path.clone();
+                let path = self.at.path.clone();
                 self.attempt.ambiguous_write.get_or_insert(AmbiguousWrite {
                     path,
                     failure,
@@ -152,23 +158,21 @@ impl Session<'_> {
             }
         }
         if answer.is_throttle() && !expected(&answer) {
-            return Err(Stop::Indeterminate(format!(
-                "{}: {}",
-                self.step(),
-                answer.outline()
-            )));
+            return Err(self.give_up(answer.outline()));
         }
         Ok(answer)
     }
 
     async fn send_once(&mut self, request: &Request) -> Result<Answer, Stop> {
         self.last_exchange = Some((request.clone(), None));
-        let raw = self.call_with_second_client(request).await;
+        let raw = match self.controls.aside {
+            Some(_) => self.env.call(&self.at, request).await,
+            None => self.meanwhile.call(self.env, &self.at, request).await,
+        };
         if self.controls.aside.is_none() {
             let is_ok = raw.as_ref().is_ok_and(|it| it.status == 200);
-            self.trail
-                .calls
-                .note(&request.operation, self.step_location.join("/"), is_ok);
+            let operation = request.operation.clone();
+            self.note(Fact::Sent { operation, is_ok });
         }
         let answer = match raw {
             Ok(raw) => Answer::new(raw),
@@ -189,14 +193,21 @@ impl Session<'_> {
         };
         self.last_exchange = Some((request.clone(), Some(last_answer)));
         if self.controls.aside.is_none() {
-            self.judge_relations(request, &answer);
+            for breach in self.relations.judge(request, &answer) {
+                // Which step shows it first depends on latency.
+                let step = StepId::of_any_call("steps/any", &request.operation);
+                let findings = self.findings(vec![breach]).in_step(&step);
+                self.note(Fact::Wrong(Weight::Relation, findings));
+            }
         }
         if answer.is_ok() {
-            self.options.shared.lacks.note_accepted(request);
+            self.env.shared().lacks.note_accepted(request);
 
             if propagation::starts_delay(&request.operation) {
-                let now_s = self.clock_s().await?;
-                self.last_success_s.insert(request.operation.clone(), now_s);
+                let now_s = self.env.clock_s().await?;
+                self.timed
+                    .last_success_s
+                    .insert(request.operation.clone(), now_s);
             }
         }
         Ok(answer)
@@ -214,38 +225,12 @@ impl Session<'_> {
             .get("TableName")
             .and_then(|it| it.as_str()?.rsplit('/').next());
         let unknown = Resource::BackupsOf(request.caller, table.unwrap_or_default().to_owned());
-        let backoff = self.options.backoff();
-        self.created.remove(self.target, &unknown, &backoff).await;
+        let backoff = self.env.options.backoff();
+        self.created
+            .remove(self.env.target, &unknown, &backoff)
+            .await;
         // A listing may be stale, so the clean-up looks again, and reports what is left.
         self.created.note_possible(unknown);
-    }
-
-    pub(super) async fn call_with_reconnect(
-        &self,
-        request: &Request,
-    ) -> Result<crate::target::RawAnswer, Stop> {
-        let mut backoff = self.options.backoff();
-        loop {
-            match self.target.call(request).await {
-                Ok(raw) => return Ok(raw),
-                Err(Unreachable::Refused(why)) => {
-                    if !backoff.reconnects().await {
-                        return Err(Stop::TargetLost(format!(
-                            "{}: cannot connect ({why})",
-                            self.step()
-                        )));
-                    }
-                }
-                Err(error) => {
-                    return Err(Stop::Indeterminate(match error.as_refusal() {
-                        Some(why) => {
-                            format!("{FAULTY_CASE}{}: {why}. {OWN_RESOURCES_ONLY}", self.step())
-                        }
-                        None => format!("{}: {error}", self.step()),
-                    }));
-                }
-            }
-        }
     }
 
     /// Ends the case as unsupported if the target does not implement the operation.
@@ -257,10 +242,7 @@ impl Session<'_> {
             && request.path.is_none();
         match answer.not_implemented().filter(|_| is_well_formed) {
             Some(why) => {
-                self.options
-                    .shared
-                    .lacks
-                    .note_unimplemented(request, answer);
+                self.env.shared().lacks.note_unimplemented(request, answer);
                 Err(Stop::Unsupported(format!("{}: {why}", request.operation)))
             }
             None => Ok(()),

@@ -12,13 +12,13 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use lookback_client::pace::per_second;
 use tokio::time::Instant;
 
-use lookback_client::pace::per_second;
-
-use super::session::{Session, Stop};
+use super::env::Env;
 use crate::case::Case;
-use crate::finding::{Finding, Got, Place, StepId, Wanted};
+use crate::finding::{Finding, Got, Place, Wanted};
+use crate::journal::Stop;
 use crate::run::{Answer, Shared};
 use crate::target::{Description, Request};
 
@@ -41,14 +41,18 @@ const QUIET_S: f64 = 2.0;
 
 /// The cases that were throttled in an operation whose rate they cite.
 #[derive(Debug, Default)]
-pub(in crate::run) struct ThrottledCases {
+pub(crate) struct ThrottledCases {
     pub suspects: BTreeSet<String>,
     /// Those whose next run is their second one.
     pub paced: BTreeSet<String>,
 }
 
 /// When the last paced call got its response: on this machine, and on the target's clock.
-pub(in crate::run) type PacedAnswer = Option<(Instant, f64)>;
+type PacedAnswer = Option<(Instant, f64)>;
+
+/// Set while the calls of the operation whose rate the case cites are paced.
+#[derive(Default)]
+pub struct Pacer(Option<PacedAnswer>);
 
 impl Shared {
     /// The number of throttles that the steps of cases did not expect.
@@ -57,7 +61,7 @@ impl Shared {
         self.throttles.load(Ordering::Relaxed)
     }
 
-    pub(in crate::run) fn is_throttled(&self, id: &str) -> bool {
+    pub(crate) fn is_throttled(&self, id: &str) -> bool {
         crate::run::lock(&self.throttled_cases)
             .suspects
             .contains(id)
@@ -70,7 +74,7 @@ fn is_rate_error(answer: &Answer) -> bool {
 }
 
 /// Whether a response is a throttle that the case has to judge like any other response, because a job must not cause it.
-pub(in crate::run) fn is_caused_by_job(case: &Case, request: &Request, answer: &Answer) -> bool {
+pub(crate) fn is_caused_by_job(case: &Case, request: &Request, answer: &Answer) -> bool {
     let uses_capacity = super::poll::is_item_operation(&request.operation)
         || answer.error() == Some("ProvisionedThroughputExceededException");
     CAPACITY_CLAUSES.contains(&case.clause()) && is_rate_error(answer) && uses_capacity
@@ -88,63 +92,64 @@ fn is_exclusive(target: &Description) -> bool {
     target.name != "aws" && (target.movable_clock || target.url.as_deref().is_none_or(is_local))
 }
 
-impl Session<'_> {
+impl Pacer {
     /// Starts to pace calls if this is the second run of a throttled case.
-    pub(in crate::run) fn begin_pacing(&mut self) {
-        let cases = crate::run::lock(&self.options.shared.throttled_cases);
-        let is_paced = cases.paced.contains(&self.case.id);
-        self.pacing = self.attempt.tape.flag("is_paced", is_paced).then_some(None);
+    pub(crate) fn begin(&mut self, env: Env<'_>) {
+        let cases = crate::run::lock(&env.options.shared.throttled_cases);
+        let is_paced = cases.paced.contains(&env.case.id);
+        self.0 = env.tape.flag("is_paced", is_paced).then_some(None);
     }
 
     /// The documented calls per second of a request's operation, if the case is about them.
-    fn cited_rate(&self, request: &Request) -> Option<u32> {
-        let is_cited = RATE_CLAUSES.contains(&(request.operation.as_str(), self.case.clause()));
+    fn cited_rate(env: Env<'_>, request: &Request) -> Option<u32> {
+        let is_cited = RATE_CLAUSES.contains(&(request.operation.as_str(), env.case.clause()));
         per_second(&request.operation).filter(|_| is_cited)
     }
 
     /// Waits until a paced request is due. A service may measure its rate by a movable clock or in real time, so the interval
     /// passes on both.
-    pub(in crate::run) async fn pace(&self, request: &Request) -> Result<(), Stop> {
-        let (Some(last), Some(rate)) = (self.pacing, self.cited_rate(request)) else {
+    pub(crate) async fn pace(&self, env: Env<'_>, request: &Request) -> Result<(), Stop> {
+        let (Some(last), Some(rate)) = (self.0, Self::cited_rate(env, request)) else {
             return Ok(());
         };
         let (interval_s, (answered, answered_s)) = match last {
             Some(last) => (INTERVAL_FACTOR / f64::from(rate), last),
-            None => (QUIET_S, (Instant::now(), self.clock_s().await?)),
+            None => (QUIET_S, (Instant::now(), env.clock_s().await?)),
         };
-        if !self.attempt.tape.is_replay() {
+        if !env.tape.is_replay() {
             tokio::time::sleep_until(answered + Duration::from_secs_f64(interval_s)).await;
         }
-        let left_s = answered_s + interval_s - self.clock_s().await?;
+        let left_s = answered_s + interval_s - env.clock_s().await?;
         match left_s > 0.0 {
-            true => self.sleep(left_s.min(interval_s)).await,
+            true => env.sleep(left_s.min(interval_s)).await,
             false => Ok(()),
         }
     }
 
-    /// Counts a throttle, and records a mismatch if the request was paced. The case goes on either way.
-    pub(in crate::run) async fn note_rate(
+    /// Counts a throttle, and returns a finding if the request was paced. The case goes on either way.
+    pub(crate) async fn note(
         &mut self,
+        env: Env<'_>,
         request: &Request,
         answer: &Answer,
-    ) -> Result<(), Stop> {
-        let (shared, is_throttled) = (&self.options.shared, is_rate_error(answer));
+    ) -> Result<Option<Finding>, Stop> {
+        let (shared, is_throttled) = (&env.options.shared, is_rate_error(answer));
         shared
             .throttles
             .fetch_add(is_throttled.into(), Ordering::Relaxed);
-        let rate = self.cited_rate(request);
-        let Some(rate) = rate.filter(|_| is_exclusive(self.target.describe())) else {
-            return Ok(());
+        let rate = Self::cited_rate(env, request);
+        let Some(rate) = rate.filter(|_| is_exclusive(env.target.describe())) else {
+            return Ok(None);
         };
-        match (self.pacing, is_throttled) {
+        match (self.0, is_throttled) {
             (None, false) => {}
             (None, true) => {
                 let mut cases = crate::run::lock(&shared.throttled_cases);
-                cases.suspects.insert(self.case.id.clone());
+                cases.suspects.insert(env.case.id.clone());
             }
-            (Some(_), false) => self.pacing = Some(Some((Instant::now(), self.clock_s().await?))),
+            (Some(_), false) => self.0 = Some(Some((Instant::now(), env.clock_s().await?))),
             (Some(_), true) => {
-                self.pacing = None;
+                self.0 = None;
                 let wanted = format!("no throttle below the documented {rate} calls a second");
                 let got = format!(
                     "{}, although no call was sent within {} ms of the answer to another",
@@ -152,12 +157,10 @@ impl Session<'_> {
                     1000 / rate
                 );
                 let finding = Finding::new(Place::Rate, Wanted::Words(wanted), Got::Words(got));
-                // Which call is throttled depends on timing, and known failures must be the same in every run.
-                let step = StepId::of_any_call("steps/*", &request.operation);
-                self.record_mismatch(self.findings(vec![finding]).in_step(&step));
+                return Ok(Some(finding));
             }
         }
-        Ok(())
+        Ok(None)
     }
 }
 

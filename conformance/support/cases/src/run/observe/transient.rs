@@ -9,10 +9,11 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::session::{Session, Stop};
+use super::session::Session;
 use crate::case::paths::flattened;
 use crate::case::{CallStep, Expectation, Step};
 use crate::finding::Finding;
+use crate::journal::Stop;
 use crate::run::Answer;
 use crate::target::Request;
 use crate::verdict::reason::{NOT_SHOWN, STATUS_MISSED};
@@ -36,7 +37,7 @@ const TRIGGERS: [(&str, &str, &str); 6] = [
 
 /// A temporary status, such as CREATING, that a call of the case has caused.
 #[derive(Clone, Debug)]
-pub(in crate::run) struct TransientStatus {
+pub struct TransientStatus {
     status: &'static str,
     table: Value,
     /// The name of the index, where the status is that of a new index.
@@ -53,7 +54,7 @@ pub(in crate::run) struct TransientStatus {
 
 /// How a further attempt treats a step whose request may itself have ended the status.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
-pub(in crate::run) enum DurationCheck {
+pub enum DurationCheck {
     /// Omits the request of the step at `path`, and checks that the status lasts for `lasts_s` seconds.
     Control { path: Vec<usize>, lasts_s: f64 },
     /// Sends the request, knowing from a control attempt that the status lasts for `lasts_s` seconds.
@@ -80,10 +81,7 @@ fn requires_status(pattern: &Value, status: &str) -> bool {
 }
 
 /// Removes the differences that only say that a backup has become AVAILABLE, which it may at any time after CreateBackup.
-pub(in crate::run) fn ignoring_backup_progress(
-    operation: &str,
-    mut differences: Vec<Finding>,
-) -> Vec<Finding> {
+pub fn ignoring_backup_progress(operation: &str, mut differences: Vec<Finding>) -> Vec<Finding> {
     if matches!(operation, "ListBackups" | "DescribeBackup") {
         differences.retain(|it| {
             !(it.pointer().is_some_and(|it| it.ends_with("/BackupStatus"))
@@ -320,70 +318,72 @@ impl TransientStatus {
     }
 }
 
-impl Session<'_> {
-    /// Ends the case unless the resource still had the transient status when the target gave this response.
-    pub(in crate::run) async fn verify_status_held(
-        &mut self,
-        transient: &TransientStatus,
-        step: &CallStep,
-        request: &Request,
-        answer: &Answer,
-    ) -> Result<(), Stop> {
-        let held = if step.call == transient.describe.operation {
-            transient.is_reported_in(answer)
-        } else if answer.is_ok() {
-            let elapsed_s = (self.clock_s().await? - transient.triggered_at_s).max(0.0);
-            (!transient.is_replaced_by(request) && self.still_holds(transient).await?)
-                || self.control_confirms_duration(step, elapsed_s)
-        } else {
-            self.still_holds(transient).await?
-        };
-        if held {
-            return Ok(());
-        }
-        self.observe(answer);
-        Err(transient.missed_status_stop(step))
+/// Ends the case unless the resource still had the transient status when the target gave this response.
+pub async fn verify_status_held(
+    session: &mut Session<'_>,
+    transient: &TransientStatus,
+    step: &CallStep,
+    request: &Request,
+    answer: &Answer,
+) -> Result<(), Stop> {
+    let held = if step.call == transient.describe.operation {
+        transient.is_reported_in(answer)
+    } else if answer.is_ok() {
+        let elapsed_s = (session.env.clock_s().await? - transient.triggered_at_s).max(0.0);
+        (!transient.is_replaced_by(request) && still_holds(session, transient).await?)
+            || control_confirms_duration(session, step, elapsed_s)
+    } else {
+        still_holds(session, transient).await?
+    };
+    if held {
+        return Ok(());
     }
+    session.observe(answer);
+    Err(transient.missed_status_stop(step))
+}
 
-    /// Whether a control attempt has shown that the status outlasts `elapsed_s`. Schedules such an attempt if none has run.
-    fn control_confirms_duration(&mut self, step: &CallStep, elapsed_s: f64) -> bool {
-        if self.attempt.plan.duration_check.is_none() && step.else_unspecified.is_none() {
-            self.attempt.next_duration_check = Some(DurationCheck::Control {
-                path: self.step_path.clone(),
-                lasts_s: elapsed_s * DURATION_MARGIN,
-            });
-        }
-        // Of the factor 4 in `DURATION_MARGIN`, a factor 2 allows for a slower request, and the other for a shorter status.
-        matches!(self.attempt.plan.duration_check, Some(DurationCheck::Measured { lasts_s }) if elapsed_s <= lasts_s / 2.0)
+/// Whether a control attempt has shown that the status outlasts `elapsed_s`. Schedules such an attempt if none has run.
+fn control_confirms_duration(session: &mut Session<'_>, step: &CallStep, elapsed_s: f64) -> bool {
+    if session.attempt.plan.duration_check.is_none() && step.else_unspecified.is_none() {
+        session.attempt.next_duration_check = Some(DurationCheck::Control {
+            path: session.at.path.clone(),
+            lasts_s: elapsed_s * DURATION_MARGIN,
+        });
     }
+    // Of the factor 4 in `DURATION_MARGIN`, a factor 2 allows for a slower request, and the other for a shorter status.
+    matches!(session.attempt.plan.duration_check, Some(DurationCheck::Measured { lasts_s }) if elapsed_s <= lasts_s / 2.0)
+}
 
-    /// If this is a control attempt and has reached the step to omit: waits, checks whether the status has lasted, and ends the
-    /// attempt. Otherwise does nothing.
-    pub(in crate::run) async fn run_control_attempt(
-        &mut self,
-        transient: &TransientStatus,
-        step: &CallStep,
-    ) -> Result<(), Stop> {
-        let lasts_s = match &self.attempt.plan.duration_check {
-            Some(DurationCheck::Control { path, lasts_s }) if *path == self.step_path => {
-                lasts_s.min(self.options.wait_s_max)
-            }
-            _ => return Ok(()),
-        };
-        let waited = self.target.wait(Duration::from_secs_f64(lasts_s)).await;
-        waited.map_err(|error| Stop::Indeterminate(error.to_string()))?;
-        if self.still_holds(transient).await? {
-            self.attempt.next_duration_check = Some(DurationCheck::Measured { lasts_s });
+/// If this is a control attempt and has reached the step to omit: waits, checks whether the status has lasted, and ends the
+/// attempt. Otherwise does nothing.
+pub async fn run_control_attempt(
+    session: &mut Session<'_>,
+    transient: &TransientStatus,
+    step: &CallStep,
+) -> Result<(), Stop> {
+    let lasts_s = match &session.attempt.plan.duration_check {
+        Some(DurationCheck::Control { path, lasts_s }) if *path == session.at.path => {
+            lasts_s.min(session.env.options.wait_s_max)
         }
-        Err(transient.missed_status_stop(step))
+        _ => return Ok(()),
+    };
+    let waited = session
+        .env
+        .target
+        .wait(Duration::from_secs_f64(lasts_s))
+        .await;
+    waited?;
+    if still_holds(session, transient).await? {
+        session.attempt.next_duration_check = Some(DurationCheck::Measured { lasts_s });
     }
+    Err(transient.missed_status_stop(step))
+}
 
-    /// Asks the service whether the resource is still in this status.
-    async fn still_holds(&mut self, transient: &TransientStatus) -> Result<bool, Stop> {
-        // Preserve `last_exchange`, so that a failure shows the step's request and response rather than this check's.
-        let last = self.last_exchange.take();
-        let answer = self.send(transient.describe.clone(), |_| false).await?;
-        self.last_exchange = last;
-        Ok(transient.is_reported_in(&answer))
-    }
+/// Asks the service whether the resource is still in this status.
+async fn still_holds(session: &mut Session<'_>, transient: &TransientStatus) -> Result<bool, Stop> {
+    // Preserve `last_exchange`, so that a failure shows the step's request and response rather than this check's.
+    let last = session.last_exchange.take();
+    let answer = session.send(transient.describe.clone()).await?;
+    session.last_exchange = last;
+    Ok(transient.is_reported_in(&answer))
 }

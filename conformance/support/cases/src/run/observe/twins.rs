@@ -4,12 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::session::{Session, Stop};
+use super::control::read_control;
+use super::session::Session;
 use crate::blame::reads::{Repeated, StandIn};
 use crate::case::{CallStep, PagesStep, Step};
 use crate::finding::{Findings, reads_items};
+use crate::journal::Stop;
 use crate::judge::wrong::{Compared, Found};
 use crate::pattern::item::are_equal;
+use crate::run::steps::call::run_call;
+use crate::run::steps::pages::run_pages;
+use crate::run::steps::prepare::create_table;
+use crate::run::steps::table::wait_for_table_status;
 use crate::run::{Answer, TABLE_WITHIN_S};
 use crate::target::{Caller, Request};
 use crate::transcript::control::Control;
@@ -17,212 +23,222 @@ use crate::transcript::twin::{BATCH_ITEMS_MAX, Event, Recipe, Twin, names_table,
 use crate::transcript::{State, Table};
 
 #[derive(Default)]
-pub(in crate::run) struct Twins {
+pub struct Twins {
     names: BTreeMap<Twin, String>,
     /// Those that have rejected an item that they had to start with, so that its absence proves nothing.
     incomplete: BTreeSet<String>,
     count: usize,
 }
 
-impl Session<'_> {
-    pub(super) async fn read_twin(&mut self, twin: Twin) {
-        let was = self.step_aside(Caller::Own);
-        let mut control = None;
-        if let Some(name) = self.twin(twin).await {
-            let read = self.read_control(Caller::Own, &name, twin.state, !twin.is_sample);
-            control = read.await;
-            let is_incomplete = self.controls.twins.incomplete.contains(&name);
-            control
-                .iter_mut()
-                .for_each(|it| it.has_gaps |= is_incomplete);
+pub(super) async fn read_twin(session: &mut Session<'_>, twin: Twin) {
+    let was = session.step_aside(Caller::Own);
+    let mut control = None;
+    if let Some(name) = name_of_twin(session, twin).await {
+        let read = read_control(session, Caller::Own, &name, twin.state, !twin.is_sample);
+        control = read.await;
+        let is_incomplete = session.controls.twins.incomplete.contains(&name);
+        control
+            .iter_mut()
+            .for_each(|it| it.has_gaps |= is_incomplete);
+    }
+    session.step_back(was);
+    if let Some(transcript) = &mut session.controls.transcript {
+        transcript.note_twin(
+            twin,
+            control.filter(|_| !transcript.copies_into_twin(twin.state)),
+        );
+    }
+}
+
+/// The name of a twin, which is made if it does not exist.
+async fn name_of_twin(session: &mut Session<'_>, twin: Twin) -> Option<String> {
+    if let Some(name) = session.controls.twins.names.get(&twin) {
+        return Some(name.clone());
+    }
+    let name = next_twin_name(session);
+    let recipe = session.controls.transcript.as_ref()?.recipe(twin, &name)?;
+    fill(session, &name, twin.state, recipe).await?;
+    session.controls.twins.names.insert(twin, name.clone());
+    Some(name)
+}
+
+fn next_twin_name(session: &mut Session<'_>) -> String {
+    session.controls.twins.count += 1;
+    format!("{}-live-{}", session.prefix, session.controls.twins.count)
+}
+
+/// Creates and fills a table like that of `state`.
+async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: Recipe) -> Option<()> {
+    let transcript = session.controls.transcript.as_ref();
+    let table = transcript
+        .filter(|_| session.controls.can_read)?
+        .table(state)?;
+    let (mut definition, key_names) = (table.definition.clone()?, table.key_names());
+    (definition.as_object_mut()?).insert("TableName".to_owned(), json!(name));
+    create_table(session, &definition).await.ok()?;
+    let active = wait_for_table_status(session, name, "ACTIVE", TABLE_WITHIN_S);
+    active.await.ok()?;
+    for items in recipe.items.chunks(BATCH_ITEMS_MAX) {
+        let puts = items
+            .iter()
+            .map(|it| json!({ "PutRequest": { "Item": it } }));
+        let input = json!({ "RequestItems": { name: Value::from_iter(puts) } });
+        let batch = Request::of("BatchWriteItem", &input);
+        try_write(session, batch).await.ok()?;
+    }
+    // A defect of batches must not change the state that the table starts in.
+    let scan = match recipe.items.is_empty() {
+        true => Vec::new(),
+        false => session.scan(name, None).await.unwrap_or_default(),
+    };
+    let start = Control::of_scan(key_names.clone(), Ok(scan));
+    for item in &recipe.items {
+        if !are_equal(start.item(item).flatten(), Some(item)) {
+            let input = json!({ "TableName": name, "Item": item });
+            let answer = try_write(session, Request::of("PutItem", &input))
+                .await
+                .ok()?;
+            if !answer.is_some_and(|it| it.is_ok()) {
+                session.controls.twins.incomplete.insert(name.to_owned());
+            }
         }
-        self.step_back(was);
-        if let Some(transcript) = &mut self.controls.transcript {
-            transcript.note_twin(
-                twin,
-                control.filter(|_| !transcript.copies_into_twin(twin.state)),
+    }
+    for event in recipe.history {
+        let writes = match event {
+            Event::Write(write) => vec![write],
+            Event::Expiry(expiry) => {
+                let own =
+                    Control::of_scan(key_names.clone(), Ok(session.scan(name, None).await.ok()?));
+                let deletion =
+                    |key| Request::of("DeleteItem", &json!({ "TableName": name, "Key": key }));
+                expiry.keys_in(&own).into_iter().map(deletion).collect()
+            }
+        };
+        for write in writes {
+            try_write(session, write).await.ok()?;
+        }
+    }
+    Some(())
+}
+
+/// Sends a write. `None` if the service does not offer it.
+pub(super) async fn try_write(
+    session: &mut Session<'_>,
+    write: Request,
+) -> Result<Option<Answer>, Stop> {
+    match session.send_batch(write, "/UnprocessedItems", |_| {}).await {
+        Err(Stop::Unsupported(_)) => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+/// The next live table on which to repeat a read of a copy, and its name. [`StandIn::Refilled`] also gets `more_items`. The
+/// caller has stepped aside.
+pub async fn next_stand_in(
+    session: &mut Session<'_>,
+    repeated: &mut Repeated<'_>,
+    more_items: &[Value],
+) -> Option<(StandIn, String)> {
+    let state = repeated.state.filter(|_| session.controls.can_read)?;
+    while let Some(stand_in) = repeated.next_stand_in() {
+        let transcript = session.controls.transcript.as_ref()?;
+        let (copy, source) = (transcript.table(state)?, transcript.source_of(state)?);
+        let name = match (stand_in, source.states.as_slice()) {
+            (StandIn::Source, [original]) if transcript.write_count(state) == 0 => {
+                let original = transcript.readable(*original).filter(|it| {
+                    it.source.is_none()
+                        && it.caller == Caller::Own
+                        && it.definition == copy.definition
+                });
+                original.map(|it| it.name.clone())
+            }
+            (StandIn::Source, _) => None,
+            (StandIn::Twin, _) => name_of_twin(session, transcript.twin_of(state)).await,
+            (StandIn::Refilled, _) => {
+                let (caller, copy) = (copy.caller, copy.name.clone());
+                let mut items = read_control(session, caller, &copy, state, true).await?;
+                items.add(more_items.to_vec(), true);
+                let (name, items) = (next_twin_name(session), items.items().cloned().collect());
+                fill(session, &name, state, Recipe::of(items))
+                    .await
+                    .map(|()| name)
+            }
+        };
+        if let Some(name) = name {
+            return Some((stand_in, name));
+        }
+    }
+    None
+}
+
+/// Blames the findings of a `call` or `pages` step that reads items, by the same request to stand-ins.
+pub async fn repeat_read(session: &mut Session<'_>, step: &Step, findings: &mut Findings) {
+    let last = session.last_exchange.as_ref().map(|(request, _)| request);
+    let is_sent =
+        matches!(step, Step::Call(_) | Step::Pages(_)) && session.missing_variable.is_none();
+    let Some(request) = last.filter(|it| is_sent && reads_items(&it.operation)) else {
+        return;
+    };
+    let is_read = |it: &Table| it.caller == request.caller && names_table(request, &it.name);
+    let transcript = session.controls.transcript.as_ref();
+    let table = transcript.and_then(|it| it.tables().rfind(|(_, it)| is_read(it)));
+    let (state, name) = table.map(|(state, it)| (state, it.name.clone())).unzip();
+    let found = Vec::from_iter(findings.0.iter().map(Compared::of_response));
+    let mut repeated = Repeated::new(state, &found, |it| it.found == Found::Failure);
+    let was = session.step_aside(Caller::Own);
+    while let Some((stand_in, live)) = next_stand_in(session, &mut repeated, &[]).await {
+        let names = [name.as_deref().unwrap_or_default(), &live];
+        if let Some(live) = findings_on(session, step, names).await {
+            repeated.note(
+                stand_in,
+                &Vec::from_iter(live.0.iter().map(Compared::of_response)),
             );
         }
     }
-
-    /// The name of a twin, which is made if it does not exist.
-    async fn twin(&mut self, twin: Twin) -> Option<String> {
-        if let Some(name) = self.controls.twins.names.get(&twin) {
-            return Some(name.clone());
-        }
-        let name = self.next_twin_name();
-        let recipe = self.controls.transcript.as_ref()?.recipe(twin, &name)?;
-        self.fill(&name, twin.state, recipe).await?;
-        self.controls.twins.names.insert(twin, name.clone());
-        Some(name)
+    session.step_back(was);
+    let blames = repeated.blames(session.controls.transcript.as_ref());
+    for (finding, blamed) in findings.0.iter_mut().zip(blames.concat()) {
+        finding.blamed = blamed;
     }
+}
 
-    fn next_twin_name(&mut self) -> String {
-        self.controls.twins.count += 1;
-        format!("{}-live-{}", self.prefix, self.controls.twins.count)
-    }
-
-    /// Creates and fills a table like that of `state`.
-    async fn fill(&mut self, name: &str, state: State, recipe: Recipe) -> Option<()> {
-        let transcript = self.controls.transcript.as_ref();
-        let table = transcript
-            .filter(|_| self.controls.can_read)?
-            .table(state)?;
-        let (mut definition, key_names) = (table.definition.clone()?, table.key_names());
-        (definition.as_object_mut()?).insert("TableName".to_owned(), json!(name));
-        self.create_table(&definition).await.ok()?;
-        let active = self.wait_for_table_status(name, "ACTIVE", TABLE_WITHIN_S);
-        active.await.ok()?;
-        for items in recipe.items.chunks(BATCH_ITEMS_MAX) {
-            let puts = items
-                .iter()
-                .map(|it| json!({ "PutRequest": { "Item": it } }));
-            let input = json!({ "RequestItems": { name: Value::from_iter(puts) } });
-            let batch = Request::of("BatchWriteItem", &input);
-            self.try_write(batch).await.ok()?;
-        }
-        // A defect of batches must not change the state that the table starts in.
-        let scan = match recipe.items.is_empty() {
-            true => Vec::new(),
-            false => self.scan(name, None).await.unwrap_or_default(),
-        };
-        let start = Control::of_scan(key_names.clone(), Ok(scan));
-        for item in &recipe.items {
-            if !are_equal(start.item(item).flatten(), Some(item)) {
-                let input = json!({ "TableName": name, "Item": item });
-                let answer = self.try_write(Request::of("PutItem", &input)).await.ok()?;
-                if !answer.is_some_and(|it| it.is_ok()) {
-                    self.controls.twins.incomplete.insert(name.to_owned());
-                }
-            }
-        }
-        for event in recipe.history {
-            let writes = match event {
-                Event::Write(write) => vec![write],
-                Event::Expiry(expiry) => {
-                    let own =
-                        Control::of_scan(key_names.clone(), Ok(self.scan(name, None).await.ok()?));
-                    let deletion =
-                        |key| Request::of("DeleteItem", &json!({ "TableName": name, "Key": key }));
-                    expiry.keys_in(&own).into_iter().map(deletion).collect()
-                }
+/// The findings of a step that reads the second table in place of the first.
+async fn findings_on(
+    session: &mut Session<'_>,
+    step: &Step,
+    [copy, live]: [&str; 2],
+) -> Option<Findings> {
+    session.is_reading_bulk = false;
+    let bind = BTreeMap::new();
+    let outcome = match step.clone() {
+        Step::Call(step) if step.raw.is_none() => {
+            let input = renamed(&session.value(&step.input).await.ok()?, copy, live);
+            let caller = None;
+            let step = CallStep {
+                caller,
+                input,
+                bind,
+                ..*step
             };
-            for write in writes {
-                self.try_write(write).await.ok()?;
-            }
+            run_call(session, &step).await
         }
-        Some(())
-    }
-
-    /// Sends a write. `None` if the service does not offer it.
-    pub(super) async fn try_write(&mut self, write: Request) -> Result<Option<Answer>, Stop> {
-        match self.send_batch(write, "/UnprocessedItems", |_| {}).await {
-            Err(Stop::Unsupported(_)) => Ok(None),
-            answer => answer.map(Some),
-        }
-    }
-
-    /// The next live table on which to repeat a read of a copy, and its name. [`StandIn::Refilled`] also gets `more_items`. The
-    /// caller has stepped aside.
-    pub(in crate::run) async fn next_stand_in(
-        &mut self,
-        repeated: &mut Repeated<'_>,
-        more_items: &[Value],
-    ) -> Option<(StandIn, String)> {
-        let state = repeated.state.filter(|_| self.controls.can_read)?;
-        while let Some(stand_in) = repeated.next_stand_in() {
-            let transcript = self.controls.transcript.as_ref()?;
-            let (copy, source) = (transcript.table(state)?, transcript.source_of(state)?);
-            let name = match (stand_in, source.states.as_slice()) {
-                (StandIn::Source, [original]) if transcript.write_count(state) == 0 => {
-                    let original = transcript.readable(*original).filter(|it| {
-                        it.source.is_none()
-                            && it.caller == Caller::Own
-                            && it.definition == copy.definition
-                    });
-                    original.map(|it| it.name.clone())
-                }
-                (StandIn::Source, _) => None,
-                (StandIn::Twin, _) => self.twin(transcript.twin_of(state)).await,
-                (StandIn::Refilled, _) => {
-                    let (caller, copy) = (copy.caller, copy.name.clone());
-                    let mut items = self.read_control(caller, &copy, state, true).await?;
-                    items.add(more_items.to_vec(), true);
-                    let (name, items) = (self.next_twin_name(), items.items().cloned().collect());
-                    self.fill(&name, state, Recipe::of(items))
-                        .await
-                        .map(|()| name)
-                }
-            };
-            if let Some(name) = name {
-                return Some((stand_in, name));
-            }
-        }
-        None
-    }
-
-    /// Blames the findings of a `call` or `pages` step that reads items, by the same request to stand-ins.
-    pub(in crate::run) async fn repeat_read(&mut self, step: &Step, findings: &mut Findings) {
-        let last = self.last_exchange.as_ref().map(|(request, _)| request);
-        let is_sent =
-            matches!(step, Step::Call(_) | Step::Pages(_)) && self.missing_variable.is_none();
-        let Some(request) = last.filter(|it| is_sent && reads_items(&it.operation)) else {
-            return;
-        };
-        let is_read = |it: &Table| it.caller == request.caller && names_table(request, &it.name);
-        let transcript = self.controls.transcript.as_ref();
-        let table = transcript.and_then(|it| it.tables().rfind(|(_, it)| is_read(it)));
-        let (state, name) = table.map(|(state, it)| (state, it.name.clone())).unzip();
-        let found = Vec::from_iter(findings.0.iter().map(Compared::of_response));
-        let mut repeated = Repeated::new(state, &found, |it| it.found == Found::Failure);
-        let was = self.step_aside(Caller::Own);
-        while let Some((stand_in, live)) = self.next_stand_in(&mut repeated, &[]).await {
-            let names = [name.as_deref().unwrap_or_default(), &live];
-            if let Some(live) = self.findings_on(step, names).await {
-                repeated.note(
-                    stand_in,
-                    &Vec::from_iter(live.0.iter().map(Compared::of_response)),
-                );
-            }
-        }
-        self.step_back(was);
-        let blames = repeated.blames(self.controls.transcript.as_ref());
-        for (finding, blamed) in findings.0.iter_mut().zip(blames.concat()) {
-            finding.blamed = blamed;
-        }
-    }
-
-    /// The findings of a step that reads the second table in place of the first.
-    async fn findings_on(&mut self, step: &Step, [copy, live]: [&str; 2]) -> Option<Findings> {
-        self.is_reading_bulk = false;
-        let bind = BTreeMap::new();
-        let outcome = match step.clone() {
-            Step::Call(step) if step.raw.is_none() => {
-                let input = renamed(&self.value(&step.input).await.ok()?, copy, live);
-                let caller = None;
-                let step = CallStep {
-                    caller,
+        Step::Pages(step) => {
+            let input = renamed(&session.value(&step.input).await.ok()?, copy, live);
+            run_pages(
+                session,
+                &PagesStep {
                     input,
                     bind,
                     ..*step
-                };
-                self.run_call(&step).await
-            }
-            Step::Pages(step) => {
-                let input = renamed(&self.value(&step.input).await.ok()?, copy, live);
-                self.run_pages(&PagesStep {
-                    input,
-                    bind,
-                    ..*step
-                })
-                .await
-            }
-            _ => return None,
-        };
-        match outcome {
-            Ok(()) => Some(Findings::default()),
-            Err(Stop::Fail(findings)) => Some(findings),
-            Err(_) => None,
+                },
+            )
+            .await
         }
+        _ => return None,
+    };
+    match outcome {
+        Ok(()) => Some(Findings::default()),
+        Err(Stop::Fail(findings)) => Some(findings),
+        Err(_) => None,
     }
 }

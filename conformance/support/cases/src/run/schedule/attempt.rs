@@ -12,16 +12,14 @@
 //! Wrong items that were returned before such an event are reliable: a later pass must not hide them.
 
 use std::collections::BTreeSet;
-use std::sync::OnceLock;
-
-use lookback_launch::started::Instance;
 
 use super::case::run_attempt;
 use super::slots::Slot;
 use crate::case::Case;
 use crate::finding::{Finding, Findings, Insight, Kind};
+use crate::journal::mismatches::failure_up_to_step;
 use crate::recording::{Event, Tape};
-use crate::run::observe::session::Session;
+use crate::run::observe::env::Env;
 use crate::run::observe::transient::{DurationCheck, TransientStatus};
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::target::Target;
@@ -38,7 +36,7 @@ pub(super) const NUMBER_SPAN: usize = ATTEMPTS_MAX * CASE_NUMBER_STRIDE;
 
 /// A write that got HTTP 5xx and was retried, so that it may have been applied twice.
 #[derive(Clone, Debug)]
-pub(in crate::run) struct AmbiguousWrite {
+pub struct AmbiguousWrite {
     /// The position of the step, as indices into the case's nested steps.
     pub path: Vec<usize>,
     /// The failure to report if the step gets a server error in [`CONSECUTIVE_500S_MAX`] consecutive attempts, the last time
@@ -50,7 +48,7 @@ pub(in crate::run) struct AmbiguousWrite {
 
 /// State carried over from earlier attempts.
 #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
-pub(in crate::run) struct AttemptPlan {
+pub struct AttemptPlan {
     /// The path of the step that last got HTTP 5xx, and the number of consecutive attempts in which it did.
     #[serde(rename = "strikes")]
     server_error_streak: Option<(Vec<usize>, usize)>,
@@ -65,41 +63,20 @@ pub(in crate::run) struct AttemptPlan {
     /// The wrong items of the attempt that has asked for controls, or for a repetition.
     #[serde(skip)]
     wrong_items: Vec<Finding>,
-}
-
-/// What is the same for all attempts at a case.
-#[derive(Clone, Copy)]
-pub(in crate::run) struct Setting<'a> {
-    pub tape: &'a Tape,
-    pub omitted: &'a [String],
+    /// The positions of the steps that are [left out](super::omission).
+    #[serde(skip)]
+    pub omitted: Vec<String>,
+    /// Whether the tables are read around each write that has to be rejected.
+    #[serde(skip)]
     pub is_watching: bool,
-    pub instance: Option<&'a Instance>,
-}
-
-impl<'a> Setting<'a> {
-    pub fn of(tape: &'a Tape) -> Self {
-        Self {
-            tape,
-            omitted: &[],
-            is_watching: false,
-            instance: None,
-        }
-    }
 }
 
 /// One attempt at a case, with the events that make its result unreliable.
-pub(in crate::run) struct Attempt<'a> {
+#[derive(Default)]
+pub struct Attempt {
     pub plan: AttemptPlan,
-    /// Records or replays every input that the verdict depends on, apart from the case and the target.
-    pub tape: &'a Tape,
-    /// The positions of the steps that are [left out](super::omission).
-    pub omitted: &'a [String],
-    /// Whether the tables are read around each write that has to be rejected.
-    pub is_watching: bool,
-    /// The service, if Lookback has started it.
-    pub instance: Option<&'a Instance>,
     /// Set to ask for another attempt.
-    next_plan: &'a OnceLock<AttemptPlan>,
+    pub next_plan: Option<AttemptPlan>,
     /// The first write that may have been applied twice.
     pub ambiguous_write: Option<AmbiguousWrite>,
     /// The latest transient status that the case has triggered. A wait or a poll clears it.
@@ -110,76 +87,53 @@ pub(in crate::run) struct Attempt<'a> {
     pub has_mixed_exports: bool,
 }
 
-/// Runs a single case for recording or replay. `target` writes its requests and responses to `tape`, or reads them from it.
-#[cfg(feature = "embedded")]
+/// Runs a single case by itself. `target` may write its requests and responses to `tape`, or read them from it.
 pub(crate) async fn run_on_tape(
-    target: &dyn Target,
-    case: &Case,
-    options: &Options,
-    tape: &Tape,
-) -> Result<CaseResult, TargetLost> {
-    run(
-        target,
-        case,
-        0,
-        options,
-        &Slot::default(),
-        Setting::of(tape),
-    )
-    .await
-}
-
-/// Runs a case until its result is reliable, at most [`ATTEMPTS_MAX`] times. A resumed or replayed case gets only one attempt.
-pub(in crate::run) async fn run(
     target: &dyn Target,
     case: &Case,
     number: usize,
     options: &Options,
-    slot: &Slot,
-    Setting {
-        tape,
-        omitted,
-        is_watching,
-        instance,
-    }: Setting<'_>,
+    tape: &Tape,
 ) -> Result<CaseResult, TargetLost> {
-    let (mut plan, mut leftovers, mut took_s) = (AttemptPlan::default(), Vec::new(), 0.0);
-    let mut attempts = 0;
+    let env = Env {
+        target,
+        case,
+        options,
+        slot: &Slot::default(),
+        tape,
+        instance: None,
+    };
+    run(env, number, AttemptPlan::default()).await
+}
+
+/// Runs a case until its result is reliable, at most [`ATTEMPTS_MAX`] times. A resumed or replayed case gets only one attempt.
+pub async fn run(
+    env: Env<'_>,
+    number: usize,
+    mut plan: AttemptPlan,
+) -> Result<CaseResult, TargetLost> {
+    let (case, tape, mut leftovers) = (env.case, env.tape, Vec::new());
+    let (mut attempts, mut took_s) = (0, 0.0);
     loop {
-        let next_plan = OnceLock::new();
         tape.record_event(|| Event::Attempt);
-        let attempt = Attempt {
-            plan: tape.input("plan", plan),
-            tape,
-            omitted,
-            is_watching,
-            instance,
-            next_plan: &next_plan,
-            ambiguous_write: None,
-            transient_status: None,
-            next_duration_check: None,
-            has_mixed_exports: false,
-        };
         let number = number + attempts * CASE_NUMBER_STRIDE;
-        let run = run_attempt(target, case, number, options, slot, attempt).await;
-        let mut run = run.map_err(|TargetLost(step)| TargetLost(format!("{}, {step}", case.id)))?;
+        let run = run_attempt(env, number, tape.input("plan", plan)).await;
+        let (mut run, next_plan) =
+            run.map_err(|TargetLost(step)| TargetLost(format!("{}, {step}", case.id)))?;
         attempts += 1;
         leftovers.append(&mut run.leftovers);
         took_s += run.took_s;
         // A case that was resumed from the `--resume` state file (`keeper`) has taken days, so it is not retried here: the next
         // run starts it again.
-        let store = options.keeper.as_ref();
+        let store = env.options.keeper.as_ref();
         let was_resumed = store.is_some_and(|store| store.was_continued(&case.id));
-        match next_plan.into_inner() {
+        match next_plan {
             Some(next) if attempts < ATTEMPTS_MAX && !was_resumed && !tape.is_replay() => {
                 plan = next
             }
             _ => {
-                return Ok(CaseResult {
-                    leftovers,
-                    took_s,
-                    ..run
-                });
+                (run.leftovers, run.took_s) = (leftovers, took_s);
+                return Ok(run);
             }
         }
     }
@@ -212,11 +166,11 @@ struct Unrepeated {
     findings: Vec<Finding>,
 }
 
-impl Session<'_> {
+impl Attempt {
     /// Adds the wrong items of an earlier attempt that this one has not found again.
-    pub(in crate::run) fn with_unrepeated(&self, run: CaseResult) -> CaseResult {
-        let (tape, mut all) = (self.attempt.tape, run.failure.clone().unwrap_or_default());
-        let mut findings = self.attempt.plan.wrong_items.clone();
+    pub fn with_unrepeated(&self, tape: &Tape, run: CaseResult) -> CaseResult {
+        let mut all = run.failure.clone().unwrap_or_default();
+        let mut findings = self.plan.wrong_items.clone();
         findings.retain(|earlier| {
             let alike = all
                 .0
@@ -244,54 +198,56 @@ impl Session<'_> {
     }
 
     /// Finalises the result of this attempt, and requests another attempt if that could give a reliable verdict.
-    pub(in crate::run) fn conclude(&mut self, mut run: CaseResult) -> CaseResult {
+    pub fn conclude(
+        &mut self,
+        env: Env<'_>,
+        can_read_controls: bool,
+        mut run: CaseResult,
+    ) -> CaseResult {
         if matches!(run.verdict, Verdict::Pass | Verdict::Unspecified)
-            || self.check_interrupted().is_err()
+            || env.options.is_interrupted()
         {
             return run;
         }
-        let attempt = &mut self.attempt;
+
         let Some(AmbiguousWrite {
             path,
             failure,
             status,
-        }) = attempt.ambiguous_write.take()
+        }) = self.ambiguous_write.take()
         else {
-            let duration_check = attempt.next_duration_check.take();
-            if (duration_check.is_some() || attempt.has_mixed_exports) && !run.has_wrong_items() {
-                attempt.next_plan.get_or_init(|| AttemptPlan {
+            let duration_check = self.next_duration_check.take();
+            if (duration_check.is_some() || self.has_mixed_exports) && !run.has_wrong_items() {
+                self.next_plan = Some(AttemptPlan {
                     server_error_streak: None,
                     duration_check,
-                    ..attempt.plan.clone()
+                    ..self.plan.clone()
                 });
-            } else if !attempt.plan.reads_bulk_controls
-                && self.controls.can_read
-                && !self.options.spares_blame
-                && ((self.case.has_bulk_data() && run.lacks_controls())
-                    || (self.options.shared.is_first_look && may_be_chance(&run)))
+            } else if !self.plan.reads_bulk_controls
+                && can_read_controls
+                && !env.options.spares_blame
+                && ((env.case.has_bulk_data() && run.lacks_controls())
+                    || (env.options.shared.is_first_look && may_be_chance(&run)))
             {
                 let findings = run.failure.iter().flat_map(Findings::counted);
-                attempt.next_plan.get_or_init(|| AttemptPlan {
+                self.next_plan = Some(AttemptPlan {
                     reads_bulk_controls: true,
                     wrong_items: findings
                         .filter(|it| it.shows_wrong_items())
                         .cloned()
                         .collect(),
-                    ..attempt.plan.clone()
+                    ..self.plan.clone()
                 });
             }
             return run;
         };
-        let consecutive_500s = match &attempt.plan.server_error_streak {
+        let consecutive_500s = match &self.plan.server_error_streak {
             Some((previous_path, count)) if *previous_path == path => count + 1,
             _ => 1,
         };
 
         if consecutive_500s >= CONSECUTIVE_500S_MAX && status == 500 {
-            let failure = self.failure_up_to_step(path, failure, run.failure.as_ref());
-            run.trail
-                .blocking_steps
-                .append(&mut self.trail.blocking_steps);
+            let failure = failure_up_to_step(env.case, path.first().copied(), failure, &mut run);
             return CaseResult {
                 verdict: Verdict::Fail,
                 reason: None,
@@ -309,7 +265,7 @@ impl Session<'_> {
             .unwrap_or_default();
         let end = Kind::EarlyEnd(Verdict::Indeterminate);
         let early_end = Findings(vec![Finding::unchecked(step, end, reason.clone())]);
-        let before_write = self.failure_up_to_step(path.clone(), early_end, run.failure.as_ref());
+        let before_write = failure_up_to_step(env.case, path.first().copied(), early_end, &mut run);
         if before_write.has_wrong_items() {
             return CaseResult {
                 failure: Some(before_write),
@@ -317,18 +273,13 @@ impl Session<'_> {
             };
         }
         if consecutive_500s < CONSECUTIVE_500S_MAX {
-            let duration_check = self.attempt.plan.duration_check.take();
-            self.attempt.next_plan.get_or_init(|| AttemptPlan {
+            let duration_check = self.plan.duration_check.take();
+            self.next_plan = Some(AttemptPlan {
                 server_error_streak: Some((path, consecutive_500s)),
                 duration_check,
-                ..self.attempt.plan.clone()
+                ..self.plan.clone()
             });
         }
-        CaseResult {
-            verdict: Verdict::Indeterminate,
-            reason: Some(reason),
-            failure: None,
-            ..run
-        }
+        run.not_judged(reason)
     }
 }

@@ -7,14 +7,14 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError};
 use std::time::Duration;
 
+use lookback_client::ledger::created_table_pointer;
+use lookback_launch::started::Instance;
 use serde_json::{Value, json};
 
 use crate::case::{Case, Step};
 use crate::run::observe::printed::PRINTED_LINES_MAX;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::target::{Request, Target, Unreachable, retry};
-use lookback_client::ledger::created_table_pointer;
-use lookback_launch::started::Instance;
 
 /// The start of the reason that is reported for cases that get no verdict because the target is broken.
 const BROKEN_REASON_PREFIX: &str = "the target is broken";
@@ -23,7 +23,7 @@ const PROCESS_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a resource without
 /// a name.
-pub(in crate::run) fn may_break_target(steps: &[Step]) -> bool {
+pub fn may_break_target(steps: &[Step]) -> bool {
     steps.iter().any(|step| match step {
         Step::Call(call) => {
             let backup = (call.call == "CreateBackup").then_some("/BackupName");
@@ -45,27 +45,18 @@ pub(in crate::run) fn may_break_target(steps: &[Step]) -> bool {
 }
 
 /// Whether a case has no verdict because the target was broken.
-pub(in crate::run) fn met_broken_target(run: &CaseResult) -> bool {
+pub fn met_broken_target(run: &CaseResult) -> bool {
     let is_broken = |why: &String| why.starts_with(BROKEN_REASON_PREFIX);
     run.verdict == Verdict::Indeterminate && run.reason.as_ref().is_some_and(is_broken)
 }
 
 fn indeterminate(case: &Case, reason: String) -> CaseResult {
-    CaseResult {
-        id: case.id.clone(),
-        verdict: Verdict::Indeterminate,
-        reason: Some(reason),
-        failure: None,
-        observed: Vec::new(),
-        trail: Default::default(),
-        leftovers: Vec::new(),
-        took_s: 0.0,
-    }
+    CaseResult::new(&case.id, Verdict::Indeterminate, Some(reason))
 }
 
 /// Tracks whether the target still responds to the `List*` requests that it responded to before the first case.
 #[derive(Default)]
-pub(in crate::run) struct Health {
+pub struct Health {
     /// The listing requests that serve as health checks.
     probes: Vec<Request>,
     /// The cases that have run since the target was last seen to work.
@@ -224,12 +215,7 @@ impl Health {
             reason @ Some(_) if is_only_suspect && run.verdict == Verdict::Fail => {
                 CaseResult { reason, ..run }
             }
-            reason @ Some(_) if is_only_suspect || may_be_victim => CaseResult {
-                verdict: Verdict::Indeterminate,
-                reason,
-                failure: None,
-                ..run
-            },
+            Some(why) if is_only_suspect || may_be_victim => run.not_judged(why),
             _ => run,
         }
     }

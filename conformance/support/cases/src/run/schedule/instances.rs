@@ -14,6 +14,9 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Once};
 
 use futures::future::try_join_all;
+use lookback_launch::started::{Instance, Launcher};
+use replacements::Replacements;
+use rounds::{Round, Rounds};
 use tokio::sync::{Notify, Semaphore};
 
 use super::health::{Health, may_break_target};
@@ -22,12 +25,10 @@ use super::moved_clock::run_in_slot;
 use super::rerun;
 use super::slots::{Slot, Slots};
 use crate::case::Case;
-use crate::run::{CaseResult, Options, TargetLost, Verdict};
+use crate::run::{CaseResult, Options, TargetLost};
 use crate::target::Target;
-use lookback_launch::started::{Instance, Launcher};
-use replacements::Replacements;
+
 pub use rounds::PathQuestion;
-use rounds::{Round, Rounds};
 
 /// This many cheap cases run first, for early findings. Then come those that may wait for a real timer, so that their waits
 /// overlap with the rest.
@@ -202,12 +203,7 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
             )
         });
         health.condemn(&why);
-        Ok(CaseResult {
-            verdict: Verdict::Indeterminate,
-            reason: Some(why),
-            failure: None,
-            ..run
-        })
+        Ok(run.not_judged(why))
     }
 
     /// Runs the cases on one instance. If it breaks, those that have not started run on the next.

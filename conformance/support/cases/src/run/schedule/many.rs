@@ -3,10 +3,9 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use futures::StreamExt;
+use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 
-use super::attempt::Setting;
 use super::health::{Health, may_break_target};
 use super::moved_clock::run_in_slot;
 use super::slots::{Slot, Slots};
@@ -14,6 +13,7 @@ use super::{omission, rerun};
 use crate::case::Case;
 use crate::recording::Tape;
 use crate::released::{CaseRun, converted};
+use crate::run::observe::env::Env;
 use crate::run::observe::poll::estimated_idle_s;
 use crate::run::{CaseResult, Options};
 use crate::target::Target;
@@ -74,7 +74,7 @@ pub async fn judge_many(
 }
 
 /// Runs the cases. Each is paired with a number that makes its resource names unique. The results are in order of completion.
-pub(in crate::run) async fn run_concurrently(
+pub async fn run_concurrently(
     target: &impl Fn() -> Arc<dyn Target>,
     mut cases: Vec<(usize, &Case)>,
     jobs: usize,
@@ -103,7 +103,7 @@ pub(in crate::run) async fn run_concurrently(
 }
 
 /// Runs one case, checks the target after it, and records it if the run is recorded.
-pub(in crate::run) async fn run_once(
+pub async fn run_once(
     target: &dyn Target,
     case: &Case,
     number: usize,
@@ -118,16 +118,15 @@ pub(in crate::run) async fn run_once(
     let tape = recorder.map_or_else(Tape::default, |_| Tape::recording());
     let taped = tape.wrap_target(target);
     let case_target: &dyn Target = if recorder.is_some() { &taped } else { target };
-    let setting = Setting {
+    let env = Env {
+        target: case_target,
+        case,
+        options,
+        slot,
+        tape: &tape,
         instance: health.instance.as_deref(),
-        ..Setting::of(&tape)
     };
-    let run = health
-        .watch(
-            case,
-            omission::run(case_target, case, number, options, slot, setting),
-        )
-        .await;
+    let run = health.watch(case, omission::run(env, number)).await;
     options.shared.current_steps().remove(&case.id);
     let run = run?;
     let verdict_before_health_check = run.verdict;

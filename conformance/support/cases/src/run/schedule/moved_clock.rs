@@ -47,7 +47,7 @@ pub(super) async fn run_in_slot(
         has_jumped_over_interval,
     } = instance.begin_with(Care::default());
     if let Some(error) = instance.tracer_error() {
-        return Ok(not_judged(first, error));
+        return Ok(first.not_judged(error));
     }
     let failure = first.failure.as_ref().map(crate::words::summary);
     let Some(failure) = failure.filter(|_| first.verdict == Verdict::Fail && !health.is_broken())
@@ -57,7 +57,7 @@ pub(super) async fn run_in_slot(
     let monotonic = has_jumped_over_interval.then(|| instance.monotonic());
     if monotonic == Some(Monotonic::Real) {
         let why = "the service may time a token or a limit by its monotonic clock, which a tracer does not move";
-        return Ok(not_judged(first, format!("{why}: {failure}")));
+        return Ok(first.not_judged(format!("{why}: {failure}")));
     }
     let moves_monotonic = monotonic == Some(Monotonic::Movable);
     if !has_jumped_over_work && !moves_monotonic {
@@ -84,20 +84,11 @@ pub(super) async fn run_in_slot(
             ..first
         },
         // Wrong items that come and go may be a race of the service. An interval that runs out changes them for a reason.
-        Verdict::Pass if first.has_wrong_items() && !moves_monotonic => not_judged(second, why),
+        Verdict::Pass if first.has_wrong_items() && !moves_monotonic => second.not_judged(why),
         Verdict::Pass => CaseResult {
             reason: Some(why),
             ..second
         },
         _ => second,
     })
-}
-
-fn not_judged(run: CaseResult, why: String) -> CaseResult {
-    CaseResult {
-        verdict: Verdict::Indeterminate,
-        reason: Some(why),
-        failure: None,
-        ..run
-    }
 }

@@ -3,54 +3,35 @@
 //! That request may have changed anything. So the case starts again under new names, and from then on undoes such writes. Where that is
 //! not possible, it starts again without the request. The verdict stays that of the first attempt, and only its trail grows.
 
-use super::attempt::{self, Setting};
-use super::slots::Slot;
+use super::attempt::{self, AttemptPlan};
 use crate::case::{Case, Step};
 use crate::finding::Findings;
-use crate::run::{CaseResult, Options, TargetLost};
-use crate::target::Target;
+use crate::run::observe::env::Env;
+use crate::run::{CaseResult, TargetLost};
 use crate::verdict::trail::Ending;
 
 /// How many requests one case may leave out.
 const OMITTED_MAX: usize = 100;
 
 /// Runs a case, and then what an invalid request has kept it from.
-pub(super) async fn run(
-    target: &dyn Target,
-    case: &Case,
-    number: usize,
-    options: &Options,
-    slot: &Slot,
-    setting: Setting<'_>,
-) -> Result<CaseResult, TargetLost> {
-    let (mut omitted, mut is_watching) = (Vec::new(), false);
-    let mut first = Box::pin(attempt::run(target, case, number, options, slot, setting)).await?;
+pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, TargetLost> {
+    let mut plan = AttemptPlan::default();
+    let mut first = Box::pin(attempt::run(env, number, plan.clone())).await?;
     while let Some(Ending::NotRejected {
         position,
         can_be_watched,
     }) = &first.trail.ending
-        && options.shared.is_beside_baseline
-        && omitted.len() < OMITTED_MAX
+        && env.shared().is_beside_baseline
+        && plan.omitted.len() < OMITTED_MAX
     {
-        match *can_be_watched && !is_watching {
-            true => is_watching = true,
-            false if is_last(case, position) => break,
-            false => omitted.push(position.clone()),
+        match *can_be_watched && !plan.is_watching {
+            true => plan.is_watching = true,
+            false if is_last(env.case, position) => break,
+            false => plan.omitted.push(position.clone()),
         }
-        let number = number + (omitted.len() + usize::from(is_watching)) * attempt::NUMBER_SPAN;
-        let later = Box::pin(attempt::run(
-            target,
-            case,
-            number,
-            options,
-            slot,
-            Setting {
-                omitted: &omitted,
-                is_watching,
-                ..setting
-            },
-        ))
-        .await?;
+        let number =
+            number + (plan.omitted.len() + usize::from(plan.is_watching)) * attempt::NUMBER_SPAN;
+        let later = Box::pin(attempt::run(env, number, plan.clone())).await?;
         let findings = later.failure.iter().flat_map(Findings::counted).collect();
         first.trail.continue_with(later.trail, findings);
         first.leftovers.extend(later.leftovers);

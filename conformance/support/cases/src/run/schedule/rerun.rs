@@ -37,7 +37,7 @@ impl Options {
     }
 
     /// Whether a verdict may have a cause outside its case.
-    pub(in crate::run) fn needs_rerun(&self, run: &CaseResult) -> bool {
+    pub(crate) fn needs_rerun(&self, run: &CaseResult) -> bool {
         // An error that the control has got too has had its second try.
         let first = run.failure.as_ref().and_then(Findings::first);
         let is_repeated = first.is_some_and(|it| it.blamed.is_live_table());
@@ -57,7 +57,7 @@ impl Options {
     }
 
     /// For a case that gets no second run: if it was throttled, its rate is not judged, so it has not passed.
-    pub(in crate::run) fn withdraw_throttled_pass(&self, run: &mut CaseResult) {
+    pub(crate) fn withdraw_throttled_pass(&self, run: &mut CaseResult) {
         if run.verdict == Verdict::Pass && self.shared.is_throttled(&run.id) {
             run.verdict = Verdict::Indeterminate;
             run.reason =
@@ -68,7 +68,7 @@ impl Options {
 
 /// Reruns the suspect cases, shortest first, and replaces their results. The remaining ones keep their first result once the run
 /// is interrupted, the target is broken, the time budget is spent or enough failures are confirmed.
-pub(in crate::run) async fn rerun_suspects(
+pub(crate) async fn rerun_suspects(
     target: &impl Fn() -> Arc<dyn Target>,
     cases: &[&Case],
     runs: &mut [CaseResult],

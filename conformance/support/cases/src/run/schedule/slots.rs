@@ -11,9 +11,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 /// After this time, a poll or a clean-up is assumed to be waiting for the service, and lends its concurrency slot to another
 /// case.
-pub(in crate::run) const LEND_SLOT_AFTER: Duration = Duration::from_secs(2);
+pub const LEND_SLOT_AFTER: Duration = Duration::from_secs(2);
 
-pub(in crate::run) struct Slots {
+pub struct Slots {
     count: usize,
     pool: Arc<Pool>,
     /// Makes unstarted cases queue in FIFO order.
@@ -64,7 +64,7 @@ impl Slots {
 
 /// The permission of one case to run. `Slot::default()` belongs to no pool and never blocks.
 #[derive(Debug, Default)]
-pub(in crate::run) struct Slot {
+pub struct Slot {
     pool: Option<Arc<Pool>>,
     state: Mutex<State>,
 }

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::case::{Case, Step};
 use crate::finding::{Aspect, Finding, Got, Place, Read, Wanted};
+use crate::journal::{Fact, Weight};
 use crate::judge::agreement::{key_names, key_of};
 use crate::judge::generated::format_brief;
 use crate::pattern::item::{has, items_equal, unmatched};
@@ -14,7 +15,7 @@ use crate::run::{Answer, CreatedResources};
 use crate::target::{Caller, Request};
 use crate::transcript::twin::names_table;
 use crate::transcript::writes::writes_items;
-use crate::verdict::trail::CheckId;
+use crate::verdict::trail::Subject;
 
 /// For each deletion: the operation that takes the same request, where that reports the status, and what is deleted.
 const DELETIONS: [(&str, &str, &str, &str); 2] = [
@@ -33,7 +34,7 @@ const DELETIONS: [(&str, &str, &str, &str); 2] = [
 ];
 
 /// The names and the items of the tables that a request names.
-type Tables = Vec<(String, Vec<Value>)>;
+pub type Tables = Vec<(String, Vec<Value>)>;
 
 /// Whether a step has to be rejected, and would otherwise write to a small table or replace it.
 pub(super) fn can_watch(case: &Case, step: &Step) -> bool {
@@ -54,9 +55,9 @@ pub(super) fn can_watch(case: &Case, step: &Step) -> bool {
 pub(super) async fn tables_before(session: &mut Session<'_>, step: &Step) -> Option<Tables> {
     let Step::Call(call) = step else { return None };
     // A reading would take the time in which the status has to be met.
-    if !session.attempt.is_watching
+    if !session.attempt.plan.is_watching
         || session.attempt.transient_status.is_some()
-        || !can_watch(session.case, step)
+        || !can_watch(session.env.case, step)
     {
         return None;
     }
@@ -78,7 +79,7 @@ pub(super) async fn look_and_undo(
 ) -> bool {
     let Step::Call(call) = step else { return false };
     if let Some((_, operation, pointer, noun)) = DELETIONS.iter().find(|it| it.0 == call.call)
-        && session.options.shared.is_beside_baseline
+        && session.env.shared().is_beside_baseline
         && let Ok(input) = session.bindings.value(&call.input)
         && let Some(answer) = send(session, operation, input).await
     {
@@ -115,11 +116,7 @@ pub(super) async fn look_and_undo(
 }
 
 fn note(session: &mut Session<'_>, destroyed: Option<String>) {
-    let id = CheckId::of_read(
-        session.step_id().position,
-        &Read::default(),
-        Aspect::Aftermath,
-    );
+    let subject = Subject::Read(Read::default(), Aspect::Aftermath);
     let finding = destroyed.map(|it| Finding {
         aspect: Aspect::Aftermath,
         ..Finding::new(
@@ -128,11 +125,9 @@ fn note(session: &mut Session<'_>, destroyed: Option<String>) {
             Got::words("it is deleted or overwritten"),
         )
     });
-    session.trail.note(id, &Default::default());
-    session
-        .trail
-        .further_findings
-        .extend(session.findings(Vec::from_iter(finding)).0);
+    session.note(Fact::Checked(subject, Default::default()));
+    let findings = session.findings(Vec::from_iter(finding));
+    session.note(Fact::Wrong(Weight::BesideBaseline, findings));
 }
 
 /// Returns the items of the table afterwards.
@@ -165,9 +160,7 @@ async fn undo(
 
 async fn send(session: &mut Session<'_>, operation: &str, input: Value) -> Option<Answer> {
     let was = session.step_aside(Caller::Own);
-    let answer = session
-        .send(Request::of(operation, &input), |_| false)
-        .await;
+    let answer = session.send(Request::of(operation, &input)).await;
     session.step_back(was);
     answer.ok()
 }

@@ -4,126 +4,127 @@
 
 use serde_json::{Value, json};
 
-use super::items::INDEX_WITHIN_S;
-use crate::blame::{self, reads::Repeated};
+use super::items::{INDEX_WITHIN_S, compare_listed};
+use crate::blame;
+use crate::blame::reads::Repeated;
 use crate::case::ItemsStep;
 use crate::finding::{Blamed, Insight, Kind, Wanted};
+use crate::journal::Stop;
 use crate::judge::agreement;
 use crate::judge::listed::{self, ListedItems};
 use crate::judge::wrong::Compared;
 use crate::pattern::item::has;
-use crate::run::observe::session::{Session, Stop};
+use crate::run::observe::session::Session;
+use crate::run::observe::twins::next_stand_in;
 use crate::target::{Caller, Request};
 use crate::transcript::State;
 
 /// How many keys are looked up, one by one.
 const LOOKUPS_MAX: usize = 100;
 
-impl Session<'_> {
-    pub(super) async fn check_agreement(
-        &mut self,
-        step: &ItemsStep,
-        table: &str,
-        index: Option<&str>,
-    ) -> Result<(), Stop> {
-        let transcript = self.controls.transcript.as_ref();
-        let Some(state) = transcript.and_then(|it| it.state_of(table)) else {
-            return Err(keys_are_unknown());
-        };
-        let within_s = self
-            .quantity(step.within_s.as_ref(), INDEX_WITHIN_S)
-            .await?;
-        let compared = self
-            .compare_with_scan(table, state, index, within_s)
-            .await?;
-        if compared.wrongs.is_empty() {
-            return Ok(());
-        }
-        // A stand-in may rightly have other items, so it is compared with itself too.
-        let mut repeated = Repeated::new(Some(state), std::slice::from_ref(&compared), |_| true);
-        let (was, mut live_disagrees) = (self.step_aside(Caller::Own), false);
-        while let Some((stand_in, live)) = self.next_stand_in(&mut repeated, &[]).await {
-            if let Ok(live) = self.compare_with_scan(&live, state, index, within_s).await {
-                live_disagrees |= !live.wrongs.is_empty();
-                repeated.note(stand_in, &[live]);
-            }
-        }
-        self.step_back(was);
-        let mut blames = repeated.blames(self.controls.transcript.as_ref()).concat();
-        // It may lack the very items that would have shown the same defect.
-        for blamed in blames
-            .iter_mut()
-            .filter(|it| live_disagrees && **it == Blamed::Step)
-        {
-            *blamed = Blamed::Unjudged;
-        }
-        let read = index.map_or("GetItem".to_owned(), |it| format!("the index {it}"));
-        let subject = step.note.as_deref().unwrap_or("the table");
-        let insight = Insight::Story {
-            sentence: format!("in {subject}, {read} disagrees with a Scan of its own table"),
-            names_cause: true,
-            writes: Vec::new(),
-        };
-        let mut findings = blame::findings(self.step_id(), &compared, &blames, Some(insight));
-        // Once the Scan has shown items, a further read that shows none leaves no path unjudged.
-        findings.retain(|it| it.kind != Kind::NotCompared || compared.expected_count == 0);
-        Err(self.fail(findings))
+pub(super) async fn check_agreement(
+    session: &mut Session<'_>,
+    step: &ItemsStep,
+    table: &str,
+    index: Option<&str>,
+) -> Result<(), Stop> {
+    let transcript = session.controls.transcript.as_ref();
+    let Some(state) = transcript.and_then(|it| it.state_of(table)) else {
+        return Err(keys_are_unknown());
+    };
+    let within_s = session
+        .quantity(step.within_s.as_ref(), INDEX_WITHIN_S)
+        .await?;
+    let compared = compare_with_scan(session, table, state, index, within_s).await?;
+    if compared.wrongs.is_empty() {
+        return Ok(());
     }
+    // A stand-in may rightly have other items, so it is compared with itself too.
+    let mut repeated = Repeated::new(Some(state), std::slice::from_ref(&compared), |_| true);
+    let (was, mut live_disagrees) = (session.step_aside(Caller::Own), false);
+    while let Some((stand_in, live)) = next_stand_in(session, &mut repeated, &[]).await {
+        if let Ok(live) = compare_with_scan(session, &live, state, index, within_s).await {
+            live_disagrees |= !live.wrongs.is_empty();
+            repeated.note(stand_in, &[live]);
+        }
+    }
+    session.step_back(was);
+    let mut blames = repeated
+        .blames(session.controls.transcript.as_ref())
+        .concat();
+    // It may lack the very items that would have shown the same defect.
+    for blamed in blames
+        .iter_mut()
+        .filter(|it| live_disagrees && **it == Blamed::Step)
+    {
+        *blamed = Blamed::Unjudged;
+    }
+    let read = index.map_or("GetItem".to_owned(), |it| format!("the index {it}"));
+    let subject = step.note.as_deref().unwrap_or("the table");
+    let insight = Insight::Story {
+        sentence: format!("in {subject}, {read} disagrees with a Scan of its own table"),
+        names_cause: true,
+        writes: Vec::new(),
+    };
+    let mut findings = blame::findings(session.at.id(), &compared, &blames, Some(insight));
+    // Once the Scan has shown items, a further read that shows none leaves no path unjudged.
+    findings.retain(|it| it.kind != Kind::NotCompared || compared.expected_count == 0);
+    Err(session.fail(findings))
+}
 
-    /// `table` has the keys and indexes of `state`.
-    async fn compare_with_scan(
-        &mut self,
-        table: &str,
-        state: State,
-        index: Option<&str>,
-        within_s: f64,
-    ) -> Result<Compared, Stop> {
-        let scanned = match self.scan(table, None).await {
-            Err(Stop::Fail(findings)) => {
-                let unread = findings
-                    .first()
-                    .map(|it| listed::unread(it.wanted.clone(), it.got.clone()));
-                return unread.ok_or(Stop::Fail(findings));
-            }
-            scanned => scanned?,
-        };
-        let transcript = self.controls.transcript.as_ref();
-        let known = transcript.and_then(|it| Some((it, it.table(state)?)));
-        let (transcript, known) = known.ok_or_else(keys_are_unknown)?;
-        let exactly = |items: Vec<Value>| ListedItems {
-            are: items.into(),
-            contain: Value::Null,
-            lack: Value::Null,
-        };
-        if let Some(name) = index {
-            let entries = known
-                .definition
-                .as_ref()
-                .and_then(|it| agreement::entries(it, name, &scanned));
-            let expected = exactly(entries.ok_or_else(keys_are_unknown)?);
-            return self.compare_listed(table, index, &expected, within_s).await;
+/// `table` has the keys and indexes of `state`.
+async fn compare_with_scan(
+    session: &mut Session<'_>,
+    table: &str,
+    state: State,
+    index: Option<&str>,
+    within_s: f64,
+) -> Result<Compared, Stop> {
+    let scanned = match session.scan(table, None).await {
+        Err(Stop::Fail(findings)) => {
+            let unread = findings
+                .first()
+                .map(|it| listed::unread(it.wanted.clone(), it.got.clone()));
+            return unread.ok_or(Stop::Fail(findings));
         }
-        // A key that the Scan lacks may still be found.
-        let written = Vec::from_iter(transcript.keys(state, &Vec::new).into_values());
-        let names = known.key_names();
-        let mut keys = agreement::keys(&names, scanned.iter().chain(&written));
-        keys.truncate(LOOKUPS_MAX);
-        let mut found = Vec::new();
-        for key in &keys {
-            let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
-            let answer = self.send(Request::of("GetItem", &input), |_| false).await?;
-            if !answer.is_ok() {
-                return Ok(Compared {
-                    expected_count: scanned.len(),
-                    ..listed::unread(Wanted::Success("GetItem".to_owned()), (&answer).into())
-                });
-            }
-            found.extend(answer.at("/Item").cloned());
-        }
-        let is_looked_up = |item: &Value| keys.iter().any(|key| has(key, item));
-        let scanned = scanned.into_iter().filter(is_looked_up).collect();
-        Ok(exactly(scanned).compare(self.case, &found))
+        scanned => scanned?,
+    };
+    let transcript = session.controls.transcript.as_ref();
+    let known = transcript.and_then(|it| Some((it, it.table(state)?)));
+    let (transcript, known) = known.ok_or_else(keys_are_unknown)?;
+    let exactly = |items: Vec<Value>| ListedItems {
+        are: items.into(),
+        contain: Value::Null,
+        lack: Value::Null,
+    };
+    if let Some(name) = index {
+        let entries = known
+            .definition
+            .as_ref()
+            .and_then(|it| agreement::entries(it, name, &scanned));
+        let expected = exactly(entries.ok_or_else(keys_are_unknown)?);
+        return compare_listed(session, table, index, &expected, within_s).await;
     }
+    // A key that the Scan lacks may still be found.
+    let written = Vec::from_iter(transcript.keys(state, &Vec::new).into_values());
+    let names = known.key_names();
+    let mut keys = agreement::keys(&names, scanned.iter().chain(&written));
+    keys.truncate(LOOKUPS_MAX);
+    let mut found = Vec::new();
+    for key in &keys {
+        let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
+        let answer = session.send(Request::of("GetItem", &input)).await?;
+        if !answer.is_ok() {
+            return Ok(Compared {
+                expected_count: scanned.len(),
+                ..listed::unread(Wanted::Success("GetItem".to_owned()), (&answer).into())
+            });
+        }
+        found.extend(answer.at("/Item").cloned());
+    }
+    let is_looked_up = |item: &Value| keys.iter().any(|key| has(key, item));
+    let scanned = scanned.into_iter().filter(is_looked_up).collect();
+    Ok(exactly(scanned).compare(session.env.case, &found))
 }
 
 fn keys_are_unknown() -> Stop {

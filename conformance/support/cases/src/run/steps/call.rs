@@ -3,302 +3,301 @@
 use serde_json::Value;
 
 use super::continuation::requested_backups;
+use super::generated::write::run_write;
+use super::shared_prefix::separate_export;
 use crate::case::step::OtherCaller;
 use crate::case::{CallStep, Expectation, Raw};
 use crate::finding::Finding;
+use crate::journal::Stop;
 use crate::judge::response;
+use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
+use crate::run::observe::detour::past_rejected_lookup;
 use crate::run::observe::poll::Poll;
-use crate::run::observe::session::{Session, Stop};
-use crate::run::observe::transient::{TransientStatus, ignoring_backup_progress};
+use crate::run::observe::propagation::wait_for_propagation;
+use crate::run::observe::session::Session;
+use crate::run::observe::short_page::fill_page;
+use crate::run::observe::transient::{
+    TransientStatus, ignoring_backup_progress, run_control_attempt, verify_status_held,
+};
 use crate::target::{Caller, Request};
 use crate::verdict::reason::NOT_SHOWN;
 
 /// The default time limit of a polling step (`within_s`), in seconds.
 pub const CALL_WITHIN_S: f64 = 60.0;
 
-impl Session<'_> {
-    pub(in crate::run) async fn run_call(&mut self, step: &CallStep) -> Result<(), Stop> {
-        if step.call == crate::case::generated::WRITE {
-            return self.run_write(step).await;
-        }
-        let request = self.build_request(step).await?;
-        self.separate_export(&request).await?;
-        let transient = self
-            .attempt
-            .transient_status
-            .take()
-            .map(|it| it.before_step(step));
-        let is_sighting = transient.is_none() && TransientStatus::is_sighted_by(step);
-        let is_sighting = self.attempt.tape.flag("sights_status", is_sighting);
-        let sent_at_s = match TransientStatus::may_be_triggered_by(&request) || is_sighting {
-            true => self.clock_s().await?,
-            false => 0.0,
-        };
-        let answer = match &step.until {
-            Some(until) => {
-                self.poll_until(step, until, &request, transient.as_ref())
-                    .await
-            }
-            None => self.call_once(step, &request, transient.as_ref()).await,
-        };
-        // Track a short-lived status, such as CREATING, even after a mismatch, because the case may continue.
-        let last_answer = self
-            .last_exchange
-            .as_ref()
-            .and_then(|(_, answer)| answer.as_ref());
-        let triggered = last_answer
-            .and_then(|answer| TransientStatus::triggered_by(&request, answer, sent_at_s));
-        self.attempt.transient_status = triggered
-            .or(transient)
-            .or_else(|| is_sighting.then(|| TransientStatus::sighted(&request, sent_at_s))?)
-            .and_then(|transient| transient.after_step(step));
-        let answer = answer?;
-        if answer.is_ok() {
-            self.timed.note(&request);
-        }
-        if let Some(Value::String(arn)) = answer.at("/ExportDescription/ExportArn") {
-            self.export_requests.entry(arn.clone()).or_insert(request);
-        }
+pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
+    if step.call == crate::case::generated::WRITE {
+        return run_write(session, step).await;
+    }
+    let request = build_request(session, step).await?;
+    separate_export(session, &request).await?;
+    let transient = session
+        .attempt
+        .transient_status
+        .take()
+        .map(|it| it.before_step(step));
+    let is_sighting = transient.is_none() && TransientStatus::is_sighted_by(step);
+    let is_sighting = session.env.tape.does(Added::SIGHTED_STATUS, is_sighting);
+    let sent_at_s = match TransientStatus::may_be_triggered_by(&request) || is_sighting {
+        true => session.env.clock_s().await?,
+        false => 0.0,
+    };
+    let answer = match &step.until {
+        Some(until) => poll_until(session, step, until, &request, transient.as_ref()).await,
+        None => call_once(session, step, &request, transient.as_ref()).await,
+    };
+    // Track a short-lived status, such as CREATING, even after a mismatch, because the case may continue.
+    let last_answer = session.last_answer();
+    let triggered =
+        last_answer.and_then(|answer| TransientStatus::triggered_by(&request, answer, sent_at_s));
+    session.attempt.transient_status = triggered
+        .or(transient)
+        .or_else(|| is_sighting.then(|| TransientStatus::sighted(&request, sent_at_s))?)
+        .and_then(|transient| transient.after_step(step));
+    let answer = answer?;
+    if answer.is_ok() {
+        session.timed.note(&request);
+    }
+    if let Some(Value::String(arn)) = answer.at("/ExportDescription/ExportArn") {
+        session.exports.note(arn, &request);
+    }
+    if step.observe {
+        session.observe(&answer);
+    }
+    if session.env.case.unspecified.is_some() && !step.observe {
+        session.observe(&answer);
+    }
+    // A story is about items, and leaves the filters of a listing to other cases.
+    let exchange = session
+        .last_exchange
+        .as_ref()
+        .filter(|_| session.env.case.takes_detours());
+    let answer = exchange.and_then(requested_backups).unwrap_or(answer);
+    session.bind(&step.bind, &answer, step.observe)
+}
+
+/// Sends the request of a step. A throttle, a quota error or an HTTP 5xx is returned without a retry if the step expects it.
+async fn send_step_request(
+    session: &mut Session<'_>,
+    request: &Request,
+    expectation: &Expectation,
+) -> Result<Answer, Stop> {
+    let case = session.env.case;
+    let is_expected = |answer: &Answer| match answer.is_throttle()
+        || answer.error() == Some("LimitExceededException")
+    {
+        true if crate::run::observe::throttling::is_caused_by_job(case, request, answer) => true,
+        true => answer
+            .error()
+            .is_some_and(|error| expectation.allows_error(error)),
+        false => answer.is_server_error() && response::findings(expectation, answer).is_empty(),
+    };
+    // `false`: the request is not known to be idempotent.
+    let answer = session.exchange(request, false, is_expected).await?;
+    let answer = past_rejected_lookup(session, request, answer).await?;
+    fill_page(session, request, answer).await
+}
+
+/// Records a rejection where success was expected, as a hint that the target lacks a feature that the request uses.
+fn note_unexpected_rejection(
+    session: &Session<'_>,
+    request: &Request,
+    expectation: &Expectation,
+    answer: &Answer,
+) {
+    if !answer.is_ok() && !expectation.wants_error() {
+        session
+            .env
+            .shared()
+            .lacks
+            .note_rejected(session.env.case, request, answer);
+    }
+}
+
+async fn call_once(
+    session: &mut Session<'_>,
+    step: &CallStep,
+    request: &Request,
+    transient: Option<&TransientStatus>,
+) -> Result<Answer, Stop> {
+    let expectation = match &step.expect {
+        Some(expectation) => session.expectation(expectation).await?,
+        None => Expectation::default(),
+    };
+    let mut unverified_status =
+        transient.filter(|transient| transient.affects_answer(step, &expectation));
+    if let Some(transient) = unverified_status {
+        run_control_attempt(session, transient, step).await?;
+    }
+    let mut propagation_poll = None;
+    loop {
+        let answer = send_step_request(session, request, &expectation).await?;
         if step.observe {
-            self.observe(&answer);
-        }
-        if self.case.unspecified.is_some() && !step.observe {
-            self.observe(&answer);
-        }
-        // A story is about items, and leaves the filters of a listing to other cases.
-        let exchange = self
-            .last_exchange
-            .as_ref()
-            .filter(|_| self.case.takes_detours());
-        let answer = exchange.and_then(requested_backups).unwrap_or(answer);
-        self.bind(&step.bind, &answer, step.observe)
-    }
-
-    /// Sends the request of a step. A throttle, a quota error or an HTTP 5xx is returned without a retry if the step expects it.
-    async fn send_step_request(
-        &mut self,
-        request: &Request,
-        expectation: &Expectation,
-    ) -> Result<Answer, Stop> {
-        let case = self.case;
-        let is_expected = |answer: &Answer| match answer.is_throttle()
-            || answer.error() == Some("LimitExceededException")
-        {
-            true if crate::run::observe::throttling::is_caused_by_job(case, request, answer) => {
-                true
-            }
-            true => answer
-                .error()
-                .is_some_and(|error| expectation.allows_error(error)),
-            false => answer.is_server_error() && response::findings(expectation, answer).is_empty(),
-        };
-        // `false`: the request is not known to be idempotent.
-        let answer = self.exchange(request, false, is_expected).await?;
-        let answer = self.past_rejected_lookup(request, answer).await?;
-        self.fill_page(request, answer).await
-    }
-
-    /// Records a rejection where success was expected, as a hint that the target lacks a feature that the request uses.
-    fn note_unexpected_rejection(
-        &self,
-        request: &Request,
-        expectation: &Expectation,
-        answer: &Answer,
-    ) {
-        if !answer.is_ok() && !expectation.wants_error() {
-            self.options
-                .shared
-                .lacks
-                .note_rejected(self.case, request, answer);
-        }
-    }
-
-    async fn call_once(
-        &mut self,
-        step: &CallStep,
-        request: &Request,
-        transient: Option<&TransientStatus>,
-    ) -> Result<Answer, Stop> {
-        let expectation = match &step.expect {
-            Some(expectation) => self.expectation(expectation).await?,
-            None => Expectation::default(),
-        };
-        let mut unverified_status =
-            transient.filter(|transient| transient.affects_answer(step, &expectation));
-        if let Some(transient) = unverified_status {
-            self.run_control_attempt(transient, step).await?;
-        }
-        let mut propagation_poll = None;
-        loop {
-            let answer = self.send_step_request(request, &expectation).await?;
-            if step.observe {
-                self.check_supported(request, &answer)?;
-                if crate::run::observe::propagation::is_temporary_error(&step.call, &answer)
-                    && self
-                        .wait_for_propagation(&expectation, &mut propagation_poll)
-                        .await?
-                {
-                    continue;
-                }
-                return Ok(answer);
-            }
-            // A step that accepts any error must not pass merely because the operation is not implemented.
-            if expectation.error.is_none() && step.raw.is_none() {
-                self.check_supported(request, &answer)?;
-            }
-            let differences =
-                ignoring_backup_progress(&step.call, response::findings(&expectation, &answer));
-            if differences.is_empty() {
-                // Recordings of earlier releases lack this proof.
-                if let Some(transient) =
-                    unverified_status.filter(|it| it.may_have_ended_before(&answer))
-                    && self.attempt.tape.flag("proves_status_of_pass", true)
-                {
-                    self.verify_status_held(transient, step, request, &answer)
-                        .await?;
-                }
-                return Ok(answer);
-            }
-            self.check_supported(request, &answer)?;
-            // The mismatch may only mean that the short-lived status ended before the request arrived, so check that. A
-            // persistent HTTP 500 needs no check: it is a failure whatever the resource's status is.
-            if let Some(transient) = unverified_status
-                .take()
-                .filter(|_| !answer.is_server_error())
+            session.check_supported(request, &answer)?;
+            if crate::run::observe::propagation::is_temporary_error(&step.call, &answer)
+                && wait_for_propagation(session, &expectation, &mut propagation_poll).await?
             {
-                self.verify_status_held(transient, step, request, &answer)
-                    .await?;
+                continue;
             }
-            let should_retry = self
-                .wait_for_propagation(&expectation, &mut propagation_poll)
-                .await;
-            if !matches!(should_retry, Ok(true)) {
-                self.note_unexpected_rejection(request, &expectation, &answer);
+            return Ok(answer);
+        }
+        // A step that accepts any error must not pass merely because the operation is not implemented.
+        if expectation.error.is_none() && step.raw.is_none() {
+            session.check_supported(request, &answer)?;
+        }
+        let differences =
+            ignoring_backup_progress(&step.call, response::findings(&expectation, &answer));
+        if differences.is_empty() {
+            if let Some(transient) =
+                unverified_status.filter(|it| it.may_have_ended_before(&answer))
+                && session.env.tape.does(Added::STATUS_OF_PASS, true)
+            {
+                verify_status_held(session, transient, step, request, &answer).await?;
             }
-            if !should_retry? {
-                return Err(self.unmet_expectation(step, &answer, differences));
-            }
+            return Ok(answer);
+        }
+        session.check_supported(request, &answer)?;
+        // The mismatch may only mean that the short-lived status ended before the request arrived, so check that. A
+        // persistent HTTP 500 needs no check: it is a failure whatever the resource's status is.
+        if let Some(transient) = unverified_status
+            .take()
+            .filter(|_| !answer.is_server_error())
+        {
+            verify_status_held(session, transient, step, request, &answer).await?;
+        }
+        let should_retry = wait_for_propagation(session, &expectation, &mut propagation_poll).await;
+        if !matches!(should_retry, Ok(true)) {
+            note_unexpected_rejection(session, request, &expectation, &answer);
+        }
+        if !should_retry? {
+            return Err(unmet_expectation(session, step, &answer, differences));
         }
     }
+}
 
-    /// An unmet expectation is a failure, unless the step only checks a precondition of the test (`else_unspecified`), or checks
-    /// behaviour that AWS does not guarantee (`not_promised`).
-    fn unmet_expectation(
-        &mut self,
-        step: &CallStep,
-        answer: &Answer,
-        differences: Vec<Finding>,
-    ) -> Stop {
-        let stop = match (&step.else_unspecified, &step.not_promised) {
-            (Some(reason), _) => Stop::StateNotReached(format!("{NOT_SHOWN}{reason}")),
-            (None, Some(reason)) => Stop::NotPromised(reason.clone()),
-            (None, None) => return self.fail(differences),
-        };
-        self.observe(answer);
-        stop
+/// An unmet expectation is a failure, unless the step only checks a precondition of the test (`else_unspecified`), or checks
+/// behaviour that AWS does not guarantee (`not_promised`).
+fn unmet_expectation(
+    session: &mut Session<'_>,
+    step: &CallStep,
+    answer: &Answer,
+    differences: Vec<Finding>,
+) -> Stop {
+    let stop = match (&step.else_unspecified, &step.not_promised) {
+        (Some(reason), _) => Stop::StateNotReached(format!("{NOT_SHOWN}{reason}")),
+        (None, Some(reason)) => Stop::NotPromised(reason.clone()),
+        (None, None) => return session.fail(differences),
+    };
+    session.observe(answer);
+    stop
+}
+
+async fn poll_until(
+    session: &mut Session<'_>,
+    step: &CallStep,
+    until: &Expectation,
+    request: &Request,
+    transient: Option<&TransientStatus>,
+) -> Result<Answer, Stop> {
+    let expectation = session.expectation(until).await?;
+    let always = match &step.always {
+        Some(always) => Some(session.expectation(always).await?),
+        None => None,
+    };
+    let within_s = session
+        .quantity(step.within_s.as_ref(), CALL_WITHIN_S)
+        .await?;
+    let every_s = match &step.every_s {
+        Some(every) => Some(session.quantity(Some(every), 0.0).await?),
+        None => None,
+    };
+    let mut poll = Poll::new(session, within_s, every_s);
+    // A step that only checks a precondition, or behaviour that AWS does not guarantee, does not fail when its poll times
+    // out, so more time would not produce a verdict.
+    let cannot_fail = step.else_unspecified.is_some() || step.not_promised.is_some();
+    if cannot_fail {
+        poll = poll.without_failure_on_timeout();
     }
+    // A case that ends with this poll is about its invariant, and has not passed unless a response came during the status.
+    let is_last = session.at.path == [session.env.case.steps.len().saturating_sub(1)];
+    let mut unseen = transient.filter(|it| is_last && it.is_watched_by(step));
+    loop {
+        let answer = send_step_request(session, request, &expectation).await?;
+        let differences = response::findings(&expectation, &answer);
+        if differences.is_empty() {
+            return unseen.map_or(Ok(answer), |it| Err(it.missed_status_stop(step)));
+        }
+        unseen = None;
+        session.check_supported(request, &answer)?;
+        let always_differences = always
+            .as_ref()
+            .map(|always| response::findings(always, &answer))
+            .unwrap_or_default();
+        if !always_differences.is_empty() {
+            return Err(session.fail(always_differences));
+        }
+        if !poll.pause(session).await? {
+            let timed_out = poll.timed_out(session.fail(differences.clone()));
+            note_unexpected_rejection(session, request, &expectation, &answer);
+            return Err(match timed_out {
+                Stop::Fail(_) => unmet_expectation(session, step, &answer, differences),
+                Stop::Indeterminate(_) if cannot_fail => {
+                    unmet_expectation(session, step, &answer, differences)
+                }
+                other_stop => other_stop,
+            });
+        }
+    }
+}
 
-    async fn poll_until(
-        &mut self,
-        step: &CallStep,
-        until: &Expectation,
-        request: &Request,
-        transient: Option<&TransientStatus>,
-    ) -> Result<Answer, Stop> {
-        let expectation = self.expectation(until).await?;
-        let always = match &step.always {
-            Some(always) => Some(self.expectation(always).await?),
+async fn build_request(session: &mut Session<'_>, step: &CallStep) -> Result<Request, Stop> {
+    let raw = step.raw.clone().unwrap_or_default();
+    let mut request = Request::of(&step.call, &Value::Null);
+    request.body = match &raw.body {
+        Some(text) => session.text(text).await?.into_bytes(),
+        None => {
+            let mut body = session.value(&step.input).await?;
+            session.omitted_indexes.remove_from(&mut body);
+            body.to_string().into_bytes()
+        }
+    };
+    request.caller = match step.caller {
+        None => Caller::Own,
+        Some(OtherCaller::OtherAccount) => Caller::OtherAccount,
+        Some(OtherCaller::OtherRegion) => Caller::OtherRegion,
+    };
+    apply_raw_overrides(session, &raw, &mut request).await?;
+    Ok(request)
+}
+
+/// Applies the step's overrides of the HTTP method, path and headers.
+async fn apply_raw_overrides(
+    session: &mut Session<'_>,
+    raw: &Raw,
+    request: &mut Request,
+) -> Result<(), Stop> {
+    match &raw.target {
+        Some(Some(target)) => request.target = Some(session.text(target).await?),
+        Some(None) => request.target = None,
+        None => {}
+    }
+    if let Some(method) = &raw.method {
+        request.method = Some(session.text(method).await?);
+    }
+    if let Some(path) = &raw.path {
+        request.path = Some(session.text(path).await?);
+    }
+    for (name, value) in &raw.headers {
+        let value = match value {
+            Some(value) => Some(session.text(value).await?),
             None => None,
         };
-        let within_s = self.quantity(step.within_s.as_ref(), CALL_WITHIN_S).await?;
-        let every_s = match &step.every_s {
-            Some(every) => Some(self.quantity(Some(every), 0.0).await?),
-            None => None,
-        };
-        let mut poll = Poll::new(self, within_s, every_s);
-        // A step that only checks a precondition, or behaviour that AWS does not guarantee, does not fail when its poll times
-        // out, so more time would not produce a verdict.
-        let cannot_fail = step.else_unspecified.is_some() || step.not_promised.is_some();
-        if cannot_fail {
-            poll = poll.without_failure_on_timeout();
-        }
-        // A case that ends with this poll is about its invariant, and has not passed unless a response came during the status.
-        let is_last = self.step_path == [self.case.steps.len().saturating_sub(1)];
-        let mut unseen = transient.filter(|it| is_last && it.is_watched_by(step));
-        loop {
-            let answer = self.send_step_request(request, &expectation).await?;
-            let differences = response::findings(&expectation, &answer);
-            if differences.is_empty() {
-                return unseen.map_or(Ok(answer), |it| Err(it.missed_status_stop(step)));
-            }
-            unseen = None;
-            self.check_supported(request, &answer)?;
-            let always_differences = always
-                .as_ref()
-                .map(|always| response::findings(always, &answer))
-                .unwrap_or_default();
-            if !always_differences.is_empty() {
-                return Err(self.fail(always_differences));
-            }
-            if !poll.pause(self).await? {
-                let timed_out = poll.timed_out(self.fail(differences.clone()));
-                self.note_unexpected_rejection(request, &expectation, &answer);
-                return Err(match timed_out {
-                    Stop::Fail(_) => self.unmet_expectation(step, &answer, differences),
-                    Stop::Indeterminate(_) if cannot_fail => {
-                        self.unmet_expectation(step, &answer, differences)
-                    }
-                    other_stop => other_stop,
-                });
-            }
+        if name.eq_ignore_ascii_case("x-amz-target") {
+            request.target = value;
+        } else {
+            request.headers.push((name.clone(), value));
         }
     }
-
-    async fn build_request(&mut self, step: &CallStep) -> Result<Request, Stop> {
-        let raw = step.raw.clone().unwrap_or_default();
-        let mut request = Request::of(&step.call, &Value::Null);
-        request.body = match &raw.body {
-            Some(text) => self.text(text).await?.into_bytes(),
-            None => {
-                let mut body = self.value(&step.input).await?;
-                self.omitted_indexes.remove_from(&mut body);
-                body.to_string().into_bytes()
-            }
-        };
-        request.caller = match step.caller {
-            None => Caller::Own,
-            Some(OtherCaller::OtherAccount) => Caller::OtherAccount,
-            Some(OtherCaller::OtherRegion) => Caller::OtherRegion,
-        };
-        self.apply_raw_overrides(&raw, &mut request).await?;
-        Ok(request)
-    }
-
-    /// Applies the step's overrides of the HTTP method, path and headers.
-    async fn apply_raw_overrides(&mut self, raw: &Raw, request: &mut Request) -> Result<(), Stop> {
-        match &raw.target {
-            Some(Some(target)) => request.target = Some(self.text(target).await?),
-            Some(None) => request.target = None,
-            None => {}
-        }
-        if let Some(method) = &raw.method {
-            request.method = Some(self.text(method).await?);
-        }
-        if let Some(path) = &raw.path {
-            request.path = Some(self.text(path).await?);
-        }
-        for (name, value) in &raw.headers {
-            let value = match value {
-                Some(value) => Some(self.text(value).await?),
-                None => None,
-            };
-            if name.eq_ignore_ascii_case("x-amz-target") {
-                request.target = value;
-            } else {
-                request.headers.push((name.clone(), value));
-            }
-        }
-        Ok(())
-    }
+    Ok(())
 }

@@ -10,11 +10,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
+use std::time::Duration;
 
+use lookback_client::wait::Wait;
 use serde_json::{Value, json};
 
 use crate::case::{EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S};
-use crate::run::observe::session::{Session, Stop};
+use crate::journal::Stop;
+use crate::run::observe::control::end_states;
+use crate::run::observe::env::Env;
+use crate::run::observe::session::Session;
 use crate::target::{Caller, Request, retry};
 use crate::verdict::reason::{CUT_SHORT, TIMER_NOT_AWAITED};
 
@@ -28,20 +33,105 @@ const WINDOW_EXTENSION_S_MAX: f64 = 1800.0;
 const AFTER_EXPIRY_S: f64 = 3600.0;
 /// How long the smoke profile waits for them in real time: for a thread that the jump of the clock has woken.
 const SMOKE_EXPIRY_WAIT_S: f64 = 0.2;
+/// Emulators look for expired items up to this many seconds apart, so a shorter wait shows nothing.
+const EXPIRY_PERIOD_S: f64 = 60.0;
+/// The real time that one such pass over the tables may take on top of that, in seconds.
+const EXPIRY_PASS_S: f64 = 10.0;
 /// An item is awaited if it expired this many days ago: later than the two days of TTL-006, and earlier than the five years
 /// after which it is kept.
 const OVERDUE_DAYS: std::ops::Range<f64> = 3.0..1800.0;
 
 /// The tables of a case in which something happens while time passes.
 #[derive(Debug, Default)]
-pub(in crate::run) struct Timed {
+pub struct Timed {
     /// Those for which the case has configured point-in-time recovery.
     recovering: BTreeSet<String>,
     /// Those with a time to live, and its attribute.
     expiring: BTreeMap<String, String>,
+    /// For each operation whose effect may become visible only after a delay, when it last succeeded, on the target's clock.
+    pub last_success_s: BTreeMap<String, f64>,
 }
 
 impl Timed {
+    /// Whether a real timer of the service may still delete items of this case.
+    pub fn may_see_expiry(&self, env: Env<'_>) -> bool {
+        let seen = &env.options.shared.expiry;
+        let is_hopeless = seen.time_out.get().is_some() && seen.deletion.get().is_none();
+        env.may_need_real_time() && !self.expiring.is_empty() && !is_hopeless
+    }
+
+    /// The time that the recovery windows have to reach during a wait that starts now, if it is one for their lag.
+    pub async fn window_goal_s(&self, env: Env<'_>, seconds: f64) -> Result<Option<f64>, Stop> {
+        let is_for_lag = WINDOW_WAITS_S.contains(&seconds) && !self.recovering.is_empty();
+        match env.tape.flag("awaits_window", is_for_lag) {
+            true => Ok(Some(env.service_clock_s().await? + WINDOW_MARGIN_S)),
+            false => Ok(None),
+        }
+    }
+
+    pub async fn wait_for_windows(&self, env: Env<'_>, goal_s: f64) -> Result<(), Stop> {
+        let mut left_s = match env.has_movable_clock() {
+            true => WINDOW_EXTENSION_S_MAX,
+            false => WINDOW_EXTENSION_S_MAX.min(env.options.wait_s_max),
+        };
+        while let Some(latest_s) = self
+            .latest_restorable_s(env)
+            .await
+            .filter(|it| *it < goal_s && left_s > 0.0)
+        {
+            let pause_s = (goal_s - latest_s).max(WINDOW_MARGIN_S).min(left_s);
+            env.wait_interruptibly(pause_s).await?;
+            left_s -= pause_s;
+        }
+        Ok(())
+    }
+
+    /// Waits a few seconds, and returns whether the recovery windows have followed at once.
+    pub async fn has_no_lag(&self, env: Env<'_>) -> Result<bool, Stop> {
+        let started_s = env.service_clock_s().await?;
+        env.wait_without_slot(NO_LAG_WAIT_S).await?;
+        Ok(self
+            .latest_restorable_s(env)
+            .await
+            .is_some_and(|it| it >= started_s + NO_LAG_WAIT_S / 2.0))
+    }
+
+    /// The earliest of the latest restorable times that the service reports for the case's tables.
+    async fn latest_restorable_s(&self, env: Env<'_>) -> Option<f64> {
+        let pointer =
+            "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
+        let mut times_s = Vec::new();
+        for table in &self.recovering {
+            let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": table }));
+            if env
+                .options
+                .shared
+                .lacks
+                .reason_not_to_send(&request)
+                .is_none()
+            {
+                let answer = retry::call(env.target, &request).await.ok();
+                times_s.extend(answer.and_then(|it| it.at(pointer)?.as_f64()));
+            }
+        }
+        times_s.into_iter().reduce(f64::min)
+    }
+
+    /// Whether a real timer may still delete items of this case, and `--max-wait` is too short to tell.
+    pub fn lacks_time_for_expiry(&self, env: Env<'_>) -> bool {
+        self.may_see_expiry(env) && env.options.wait_s_max < EXPIRY_PERIOD_S
+    }
+
+    /// A wait in real time alone, with pauses short enough to notice a timer.
+    pub fn real_wait(&self, env: Env<'_>, limit_s: f64) -> Wait {
+        let limit_s_max = match self.may_see_expiry(env) && !self.lacks_time_for_expiry(env) {
+            true => env.options.wait_s_max.max(EXPIRY_PERIOD_S + EXPIRY_PASS_S),
+            false => env.options.wait_s_max,
+        };
+        let wait = Wait::of_seconds(limit_s.min(limit_s_max)).with_virtual_limit(Duration::ZERO);
+        wait.with_pauses(Duration::from_millis(10), 0.5, Duration::from_secs(1))
+    }
+
     /// Takes note of a request that has succeeded.
     pub fn note(&mut self, request: &Request) {
         let operations = ["UpdateContinuousBackups", "UpdateTimeToLive", "DeleteTable"];
@@ -73,144 +163,81 @@ impl Timed {
 
 /// What a run has seen of the deletion of expired items. A service that has never deleted one is waited for only once.
 #[derive(Debug, Default)]
-pub(in crate::run) struct ExpirySeen {
+pub struct ExpirySeen {
     deletion: OnceLock<()>,
     time_out: OnceLock<()>,
 }
 
-impl Session<'_> {
-    /// Whether a real timer of the service may still delete items of this case.
-    pub(in crate::run) fn may_see_expiry(&self) -> bool {
-        let seen = &self.options.shared.expiry;
-        let is_hopeless = seen.time_out.get().is_some() && seen.deletion.get().is_none();
-        self.may_need_real_time() && !self.timed.expiring.is_empty() && !is_hopeless
+/// Lets the part of a long wait pass after which items should have expired, and waits for that. Returns the seconds left.
+pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64, Stop> {
+    let tape = session.env.tape;
+    let transcript = session
+        .controls
+        .of_case()
+        .filter(|_| seconds >= EXPIRY_WAIT_S_MIN);
+    let ended = transcript.map(|it| it.states_ended_by_expiry());
+    end_states(session, ended.unwrap_or_default(), true).await?;
+    if !tape.flag(
+        "awaits_expiry",
+        seconds >= EXPIRY_WAIT_S_MIN && session.timed.may_see_expiry(session.env),
+    ) {
+        return Ok(seconds);
     }
-
-    /// Lets the part of a long wait pass after which items should have expired, and waits for that. Returns the seconds left.
-    pub(in crate::run) async fn pass_expiry(&mut self, seconds: f64) -> Result<f64, Stop> {
-        let tape = self.attempt.tape;
-        let transcript = self
-            .controls
-            .of_case()
-            .filter(|_| seconds >= EXPIRY_WAIT_S_MIN);
-        let ended = transcript.map(|it| it.states_ended_by_expiry());
-        self.end_states(ended.unwrap_or_default(), true).await?;
-        if !tape.flag(
-            "awaits_expiry",
-            seconds >= EXPIRY_WAIT_S_MIN && self.may_see_expiry(),
-        ) {
-            return Ok(seconds);
+    session.env.sleep(seconds - AFTER_EXPIRY_S).await?;
+    let is_smoke = tape.flag("awaits_no_timer", session.env.shared().is_smoke);
+    let limit_s = if is_smoke {
+        SMOKE_EXPIRY_WAIT_S
+    } else {
+        f64::INFINITY
+    };
+    let (mut wait, mut has_waited) = (session.timed.real_wait(session.env, limit_s), false);
+    while has_overdue_item(session).await? {
+        session.env.check_interrupted()?;
+        session.env.release_slot_after(&wait);
+        let goes_on = !tape.is_replay()
+            && session.timed.may_see_expiry(session.env)
+            && wait.pause(session.env.target).await.is_ok();
+        if !tape.flag("awaits_expiry", goes_on) {
+            if is_smoke {
+                return Err(Stop::StatusMissed(format!(
+                    "{TIMER_NOT_AWAITED}expired items are still there; --profile quick waits a minute for their deletion"
+                )));
+            }
+            if tape.flag(
+                "lacks_time_for_expiry",
+                session.timed.lacks_time_for_expiry(session.env),
+            ) {
+                return Err(Stop::Indeterminate(format!(
+                    "{CUT_SHORT}: expired items are still there, and a real timer may need a minute; raise --max-wait"
+                )));
+            }
+            session.env.shared().expiry.time_out.get_or_init(|| ());
+            return Ok(AFTER_EXPIRY_S);
         }
-        self.sleep(seconds - AFTER_EXPIRY_S).await?;
-        let is_smoke = tape.flag("awaits_no_timer", self.options.shared.is_smoke);
-        let limit_s = if is_smoke {
-            SMOKE_EXPIRY_WAIT_S
-        } else {
-            f64::INFINITY
+        has_waited = true;
+    }
+    if has_waited {
+        session.env.shared().expiry.deletion.get_or_init(|| ());
+    }
+    Ok(AFTER_EXPIRY_S)
+}
+
+async fn has_overdue_item(session: &mut Session<'_>) -> Result<bool, Stop> {
+    let now_s = session.env.clock_s().await?;
+    for (table, attribute) in session.timed.expiring.clone() {
+        let is_overdue = |item: &Value| {
+            let expiry_s = item
+                .get(&attribute)
+                .and_then(|it| it.get("N")?.as_str()?.parse::<f64>().ok());
+            expiry_s.is_some_and(|expiry_s| OVERDUE_DAYS.contains(&((now_s - expiry_s) / 86_400.0)))
         };
-        let (mut wait, mut has_waited) = (self.real_wait(limit_s), false);
-        while self.has_overdue_item().await? {
-            self.check_interrupted()?;
-            self.release_slot_after(&wait);
-            let goes_on =
-                !tape.is_replay() && self.may_see_expiry() && wait.pause(self.target).await.is_ok();
-            if !tape.flag("awaits_expiry", goes_on) {
-                if is_smoke {
-                    return Err(Stop::StatusMissed(format!(
-                        "{TIMER_NOT_AWAITED}expired items are still there; --profile quick waits a minute for their deletion"
-                    )));
-                }
-                if tape.flag("lacks_time_for_expiry", self.lacks_time_for_expiry()) {
-                    return Err(Stop::Indeterminate(format!(
-                        "{CUT_SHORT}: expired items are still there, and a real timer may need a minute; raise --max-wait"
-                    )));
-                }
-                self.options.shared.expiry.time_out.get_or_init(|| ());
-                return Ok(AFTER_EXPIRY_S);
-            }
-            has_waited = true;
-        }
-        if has_waited {
-            self.options.shared.expiry.deletion.get_or_init(|| ());
-        }
-        Ok(AFTER_EXPIRY_S)
-    }
-
-    async fn has_overdue_item(&mut self) -> Result<bool, Stop> {
-        let now_s = self.clock_s().await?;
-        for (table, attribute) in self.timed.expiring.clone() {
-            let is_overdue = |item: &Value| {
-                let expiry_s = item
-                    .get(&attribute)
-                    .and_then(|it| it.get("N")?.as_str()?.parse::<f64>().ok());
-                expiry_s
-                    .is_some_and(|expiry_s| OVERDUE_DAYS.contains(&((now_s - expiry_s) / 86_400.0)))
-            };
-            // The case may have deleted the table.
-            let Ok(items) = self.scan(&table, None).await else {
-                continue;
-            };
-            if items.iter().any(is_overdue) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
-    /// The time that the recovery windows have to reach during a wait that starts now, if it is one for their lag.
-    pub(in crate::run) async fn window_goal_s(&self, seconds: f64) -> Result<Option<f64>, Stop> {
-        let is_for_lag = WINDOW_WAITS_S.contains(&seconds) && !self.timed.recovering.is_empty();
-        match self.attempt.tape.flag("awaits_window", is_for_lag) {
-            true => Ok(Some(self.service_clock_s().await? + WINDOW_MARGIN_S)),
-            false => Ok(None),
-        }
-    }
-
-    pub(in crate::run) async fn wait_for_windows(&self, goal_s: f64) -> Result<(), Stop> {
-        let mut left_s = match self.has_movable_clock() {
-            true => WINDOW_EXTENSION_S_MAX,
-            false => WINDOW_EXTENSION_S_MAX.min(self.options.wait_s_max),
+        // The case may have deleted the table.
+        let Ok(items) = session.scan(&table, None).await else {
+            continue;
         };
-        while let Some(latest_s) = self
-            .latest_restorable_s()
-            .await
-            .filter(|it| *it < goal_s && left_s > 0.0)
-        {
-            let pause_s = (goal_s - latest_s).max(WINDOW_MARGIN_S).min(left_s);
-            self.wait_interruptibly(pause_s).await?;
-            left_s -= pause_s;
+        if items.iter().any(is_overdue) {
+            return Ok(true);
         }
-        Ok(())
     }
-
-    /// Waits a few seconds, and returns whether the recovery windows have followed at once.
-    pub(in crate::run) async fn has_no_lag(&self) -> Result<bool, Stop> {
-        let started_s = self.service_clock_s().await?;
-        self.wait_without_slot(NO_LAG_WAIT_S).await?;
-        Ok(self
-            .latest_restorable_s()
-            .await
-            .is_some_and(|it| it >= started_s + NO_LAG_WAIT_S / 2.0))
-    }
-
-    /// The earliest of the latest restorable times that the service reports for the case's tables.
-    async fn latest_restorable_s(&self) -> Option<f64> {
-        let pointer =
-            "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
-        let mut times_s = Vec::new();
-        for table in &self.timed.recovering {
-            let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": table }));
-            if self
-                .options
-                .shared
-                .lacks
-                .reason_not_to_send(&request)
-                .is_none()
-            {
-                let answer = retry::call(self.target, &request).await.ok();
-                times_s.extend(answer.and_then(|it| it.at(pointer)?.as_f64()));
-            }
-        }
-        times_s.into_iter().reduce(f64::min)
-    }
+    Ok(false)
 }

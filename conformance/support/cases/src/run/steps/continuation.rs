@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::files::into_answer;
 use crate::case::Step;
+use crate::case::kinds::operation;
 use crate::finding::{Finding, Tier, reads_items};
 use crate::run::Answer;
 use crate::target::Request;
@@ -105,16 +106,8 @@ fn has_transient_status(value: &Value) -> bool {
     }
 }
 
-pub(super) fn operation(step: &Step) -> Option<&str> {
-    match step {
-        Step::Call(step) => Some(&step.call),
-        Step::Pages(step) => Some(&step.pages),
-        _ => None,
-    }
-}
-
 /// Whether a step is read-only.
-pub(in crate::run) fn is_read(step: &Step) -> bool {
+pub fn is_read(step: &Step) -> bool {
     match operation(step) {
         Some(name) => reads_items(name) || name.starts_with("Describe") || name.starts_with("List"),
         None => matches!(

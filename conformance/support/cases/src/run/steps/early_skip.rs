@@ -2,10 +2,10 @@
 //!
 //! Any other run does, because its expectations may hold what those writes show.
 
-use super::step::kind_of;
 use crate::case::Step;
 use crate::case::paths::{compares_data, flattened};
-use crate::run::observe::session::{Session, Stop};
+use crate::journal::Stop;
+use crate::run::observe::session::Session;
 use crate::target::Request;
 
 const RECOVERY_OPERATIONS: [&str; 6] = [
@@ -19,7 +19,7 @@ const RECOVERY_OPERATIONS: [&str; 6] = [
 
 /// Ends the case as it would end before its first comparison of items, if that is known.
 pub(super) fn skip_if_unsupported(session: &mut Session<'_>) -> Result<(), Stop> {
-    let (case, shared) = (session.case, &session.options.shared);
+    let (case, shared) = (session.env.case, session.env.shared());
     if !shared.is_beside_baseline || !case.has_generated_data() {
         return Ok(());
     }
@@ -46,9 +46,8 @@ pub(super) fn skip_if_unsupported(session: &mut Session<'_>) -> Result<(), Stop>
         }
         // The other build may offer it, so the refusal is the result of that very step.
         if let Some(answer) = shared.lacks.known_refusal(&request) {
-            (session.step_location, session.step_path) =
-                (vec![format!("steps/{index}")], vec![index]);
-            (session.step_label, session.step_kind) = (step.label(), kind_of(step));
+            session.at.enter(format!("steps/{index}"), index);
+            session.at.begin(step);
             session.last_exchange = Some((request.clone(), Some(answer.clone())));
             return session.check_supported(&request, &answer);
         }

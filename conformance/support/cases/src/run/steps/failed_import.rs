@@ -11,63 +11,60 @@ use crate::target::{Caller, Request};
 
 const REASON_CHARS_MAX: usize = 400;
 
-impl Session<'_> {
-    pub(in crate::run) async fn explain_by_import(&mut self, step: &Step, findings: &mut Findings) {
-        let table = match step {
-            Step::Table(step) if step.becomes == "ACTIVE" => &step.table,
-            Step::Items(step) => &step.items,
-            _ => return,
-        };
-        if let Some(first) = findings.0.first_mut()
-            && self.missing_variable.is_none()
-        {
-            let was = self.step_aside(Caller::Own);
-            let why = self.failure_of_import(table).await;
-            self.step_back(was);
-            if let Some([code, message]) = why {
-                let of_items = first.insight.take().map(Box::new);
-                first.insight = Some(Insight::FailedImport {
-                    code,
-                    message,
-                    of_items,
-                });
-            }
+pub async fn explain_by_import(session: &mut Session<'_>, step: &Step, findings: &mut Findings) {
+    let table = match step {
+        Step::Table(step) if step.becomes == "ACTIVE" => &step.table,
+        Step::Items(step) => &step.items,
+        _ => return,
+    };
+    if let Some(first) = findings.0.first_mut()
+        && session.missing_variable.is_none()
+    {
+        let was = session.step_aside(Caller::Own);
+        let why = failure_of_import(session, table).await;
+        session.step_back(was);
+        if let Some([code, message]) = why {
+            let of_items = first.insight.take().map(Box::new);
+            first.insight = Some(Insight::FailedImport {
+                code,
+                message,
+                of_items,
+            });
         }
     }
+}
 
-    /// The code and the message.
-    async fn failure_of_import(&mut self, table: &str) -> Option<[String; 2]> {
-        let table = self.text(table).await.ok()?;
-        let transcript = self.controls.transcript.as_ref()?;
-        let arn = &transcript.table(transcript.state_of(&table)?)?.import_arn;
-        let input = json!({ "ImportArn": arn.as_ref()? });
-        let request = Request::of("DescribeImport", &input);
-        let answer = self.send(request, |_| false).await.ok()?;
-        let description = answer.at("/ImportTableDescription")?;
-        let text = |member| description.get(member).and_then(Value::as_str);
-        let why = ["FailureCode", "FailureMessage"]
-            .map(|it| shortened(text(it).unwrap_or_default(), REASON_CHARS_MAX));
-        let has_failed = text("ImportStatus") == Some("FAILED");
-        (has_failed && !self.expects_failure(&input, text("FailureCode"))).then_some(why)
-    }
+/// The code and the message.
+async fn failure_of_import(session: &mut Session<'_>, table: &str) -> Option<[String; 2]> {
+    let table = session.text(table).await.ok()?;
+    let transcript = session.controls.transcript.as_ref()?;
+    let arn = &transcript.table(transcript.state_of(&table)?)?.import_arn;
+    let input = json!({ "ImportArn": arn.as_ref()? });
+    let request = Request::of("DescribeImport", &input);
+    let answer = session.send(request).await.ok()?;
+    let description = answer.at("/ImportTableDescription")?;
+    let text = |member| description.get(member).and_then(Value::as_str);
+    let why = ["FailureCode", "FailureMessage"]
+        .map(|it| shortened(text(it).unwrap_or_default(), REASON_CHARS_MAX));
+    let has_failed = text("ImportStatus") == Some("FAILED");
+    (has_failed && !expects_failure(session, &input, text("FailureCode"))).then_some(why)
+}
 
-    /// Whether a step demands FAILED, with this code if it names one, of the import that `input` describes.
-    fn expects_failure(&self, input: &Value, code: Option<&str>) -> bool {
-        flattened(&self.case.steps).into_iter().any(|step| {
-            let Step::Call(call) = step else { return false };
-            let bodies = call.expect.iter().chain(&call.until);
-            let mut patterns =
-                bodies.filter_map(|it| it.body.as_ref()?.get("ImportTableDescription"));
-            patterns.any(|pattern| {
-                let text = |member| pattern.get(member).and_then(Value::as_str);
-                text("ImportStatus") == Some("FAILED")
-                    && text("FailureCode")
-                        .zip(code)
-                        .is_none_or(|(wanted, got)| wanted == got)
-            }) && self
-                .bindings
-                .value(&call.input)
-                .is_ok_and(|it| it == *input)
-        })
-    }
+/// Whether a step demands FAILED, with this code if it names one, of the import that `input` describes.
+fn expects_failure(session: &Session<'_>, input: &Value, code: Option<&str>) -> bool {
+    flattened(&session.env.case.steps).into_iter().any(|step| {
+        let Step::Call(call) = step else { return false };
+        let bodies = call.expect.iter().chain(&call.until);
+        let mut patterns = bodies.filter_map(|it| it.body.as_ref()?.get("ImportTableDescription"));
+        patterns.any(|pattern| {
+            let text = |member| pattern.get(member).and_then(Value::as_str);
+            text("ImportStatus") == Some("FAILED")
+                && text("FailureCode")
+                    .zip(code)
+                    .is_none_or(|(wanted, got)| wanted == got)
+        }) && session
+            .bindings
+            .value(&call.input)
+            .is_ok_and(|it| it == *input)
+    })
 }

@@ -1,108 +1,105 @@
 //! The `pages` step: reads every page of a paginated listing, and checks the concatenated entries.
 
+use lookback_client::pagination::Cursors;
 use serde_json::Value;
 
 use crate::case::{Expectation, PagesStep};
+use crate::journal::Stop;
 use crate::judge::response;
 use crate::run::Answer;
-use crate::run::observe::session::{Session, Stop};
+use crate::run::observe::propagation::wait_for_propagation;
+use crate::run::observe::session::Session;
 use crate::run::observe::transient::ignoring_backup_progress;
 use crate::target::{RawAnswer, Request};
-use lookback_client::pagination::Cursors;
 
-impl Session<'_> {
-    pub(in crate::run) async fn run_pages(&mut self, step: &PagesStep) -> Result<(), Stop> {
-        let expectation = match &step.expect {
-            Some(expectation) => self.expectation(expectation).await?,
-            None => Expectation::default(),
-        };
-        let mut propagation_poll = None;
-        loop {
-            match self.read_all_pages(step, &expectation).await {
-                Err(Stop::Fail(failure)) => {
-                    if !self
-                        .wait_for_propagation(&expectation, &mut propagation_poll)
-                        .await?
-                    {
-                        return Err(Stop::Fail(failure));
-                    }
-                }
-                outcome => return outcome,
-            }
-        }
-    }
-
-    async fn read_all_pages(
-        &mut self,
-        step: &PagesStep,
-        expectation: &Expectation,
-    ) -> Result<(), Stop> {
-        let mut body = self.value(&step.input).await?;
-        let mut collected = Vec::new();
-        let mut cursors = Cursors::default();
-        loop {
-            let request = Request::of(&step.pages, &body);
-            let answer = self
-                .send(request.clone(), |error| expectation.allows_error(error))
-                .await?;
-            if !answer.is_ok() {
-                // An error has no pages, and is checked directly.
-                return self.check_error_answer(expectation, &request, &answer);
-            }
-            match answer.at(&step.collect) {
-                Some(Value::Array(page)) => collected.extend(page.iter().cloned()),
-                None => {}
-                Some(other) => {
-                    return Err(self.fail_with("an array of entries", &other.to_string()));
+pub async fn run_pages(session: &mut Session<'_>, step: &PagesStep) -> Result<(), Stop> {
+    let expectation = match &step.expect {
+        Some(expectation) => session.expectation(expectation).await?,
+        None => Expectation::default(),
+    };
+    let mut propagation_poll = None;
+    loop {
+        match read_all_pages(session, step, &expectation).await {
+            Err(Stop::Fail(failure)) => {
+                if !wait_for_propagation(session, &expectation, &mut propagation_poll).await? {
+                    return Err(Stop::Fail(failure));
                 }
             }
-            let next = cursors.follow(answer.at(&step.cursor), collected.len());
-            let next =
-                next.map_err(|got| self.fail_with("a listing that ends", &got.to_string()))?;
-            let Some(cursor) = next else {
-                return self.check_collected(step, expectation, collected, &answer);
-            };
-            if let Value::Object(members) = &mut body {
-                members.insert(step.as_input.clone(), cursor);
+            outcome => return outcome,
+        }
+    }
+}
+
+async fn read_all_pages(
+    session: &mut Session<'_>,
+    step: &PagesStep,
+    expectation: &Expectation,
+) -> Result<(), Stop> {
+    let mut body = session.value(&step.input).await?;
+    let mut collected = Vec::new();
+    let mut cursors = Cursors::default();
+    loop {
+        let request = Request::of(&step.pages, &body);
+        let answer = session
+            .send_expecting(request.clone(), |error| expectation.allows_error(error))
+            .await?;
+        if !answer.is_ok() {
+            // An error has no pages, and is checked directly.
+            return check_error_answer(session, expectation, &request, &answer);
+        }
+        match answer.at(&step.collect) {
+            Some(Value::Array(page)) => collected.extend(page.iter().cloned()),
+            None => {}
+            Some(other) => {
+                return Err(session.fail_with("an array of entries", &other.to_string()));
             }
         }
-    }
-
-    fn check_error_answer(
-        &self,
-        expectation: &Expectation,
-        request: &Request,
-        answer: &Answer,
-    ) -> Result<(), Stop> {
-        let differences = response::findings(expectation, answer);
-        if differences.is_empty() {
-            return Ok(());
-        }
-        self.check_supported(request, answer)?;
-        Err(self.fail(differences))
-    }
-
-    fn check_collected(
-        &mut self,
-        step: &PagesStep,
-        expectation: &Expectation,
-        collected: Vec<Value>,
-        last_page: &Answer,
-    ) -> Result<(), Stop> {
-        let json = Value::Array(collected);
-        let raw = RawAnswer {
-            body: json.to_string().into_bytes(),
-            ..last_page.raw.clone()
+        let next = cursors.follow(answer.at(&step.cursor), collected.len());
+        let next =
+            next.map_err(|got| session.fail_with("a listing that ends", &got.to_string()))?;
+        let Some(cursor) = next else {
+            return check_collected(session, step, expectation, collected, &answer);
         };
-        let combined = Answer {
-            raw,
-            json: Some(json),
-        };
-        let differences =
-            ignoring_backup_progress(&step.pages, response::findings(expectation, &combined));
-        if !differences.is_empty() {
-            return Err(self.fail(differences));
+        if let Value::Object(members) = &mut body {
+            members.insert(step.as_input.clone(), cursor);
         }
-        self.bind(&step.bind, &combined, false)
     }
+}
+
+fn check_error_answer(
+    session: &Session<'_>,
+    expectation: &Expectation,
+    request: &Request,
+    answer: &Answer,
+) -> Result<(), Stop> {
+    let differences = response::findings(expectation, answer);
+    if differences.is_empty() {
+        return Ok(());
+    }
+    session.check_supported(request, answer)?;
+    Err(session.fail(differences))
+}
+
+fn check_collected(
+    session: &mut Session<'_>,
+    step: &PagesStep,
+    expectation: &Expectation,
+    collected: Vec<Value>,
+    last_page: &Answer,
+) -> Result<(), Stop> {
+    let json = Value::Array(collected);
+    let raw = RawAnswer {
+        body: json.to_string().into_bytes(),
+        ..last_page.raw.clone()
+    };
+    let combined = Answer {
+        raw,
+        json: Some(json),
+    };
+    let differences =
+        ignoring_backup_progress(&step.pages, response::findings(expectation, &combined));
+    if !differences.is_empty() {
+        return Err(session.fail(differences));
+    }
+    session.bind(&step.bind, &combined, false)
 }

@@ -1,38 +1,32 @@
 //! Suspends a case that waits longer than one invocation allows, and resumes it at the same step.
 
 use std::collections::VecDeque;
-use std::time::Instant;
 
 use jiff::Timestamp;
 use lookback_client::ledger::Ledger;
 use serde_json::{Value, json};
 
+use crate::journal::mismatches::Mismatches;
+use crate::journal::{Fact, Stop, Suspension};
 use crate::resume::state::ExistingTable;
 use crate::resume::{ResumeStore, Waiting};
 use crate::run::CreatedResources;
 use crate::run::observe::service_clock::service_now_s;
-use crate::run::observe::session::{Session, Stop};
+use crate::run::observe::session::Session;
 use crate::target::{Caller, Request, Target, retry};
 use crate::verdict::{CaseResult, Verdict};
 
+/// The name of the case variable that stores the mismatches while the case is suspended. No `${name}` can refer to it.
+const SAVED_MISMATCHES: &str = "{mismatches}";
 /// The minimum grace period, in seconds: how long after the end of its wait a case may be resumed without counting as late.
 const GRACE_S_MIN: f64 = 30.0;
 /// The grace period as a share of the wait. It is below the margins that cases leave before the service's deadlines: they wait 34
 /// days to test a limit of 35 days, and 9 minutes to test one of 10.
 const GRACE_FRACTION: f64 = 0.01;
 
-/// The reason for suspending a case.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(in crate::run) enum Suspension {
-    /// A `wait_s` step with `left_s` seconds to go.
-    Wait { left_s: f64 },
-    /// A poll that has used `polled_s` seconds of its time limit, `within_s`.
-    Poll { polled_s: f64, within_s: f64 },
-}
-
 /// The position and remaining time of the suspended step.
 #[derive(Clone, Debug)]
-pub(in crate::run) struct ResumePoint {
+pub struct ResumePoint {
     /// The indices of the nested steps and loop iterations that remain to be entered.
     path: VecDeque<usize>,
     /// What is left of a wait, in seconds.
@@ -41,113 +35,109 @@ pub(in crate::run) struct ResumePoint {
     pub polled_s: f64,
 }
 
-impl Session<'_> {
-    /// While a case is being resumed, the index at which to enter the next list of steps or loop iterations.
-    pub(in crate::run) fn next_resume_index(&mut self) -> Option<usize> {
-        self.resume_point.as_mut()?.path.pop_front()
-    }
+/// While a case is being resumed, the index at which to enter the next list of steps or loop iterations.
+pub fn next_resume_index(session: &mut Session<'_>) -> Option<usize> {
+    session.resume_point.as_mut()?.path.pop_front()
+}
 
-    /// Saves the resources that a request may create to the state file. Call it before sending.
-    pub(in crate::run) fn save_before_sending(&self, request: &Request) -> Result<(), Stop> {
-        let Some(store) = &self.options.keeper else {
-            return Ok(());
-        };
-        store
-            .record_request(&self.case.id, &self.prefix, request)
-            .map_err(Stop::Indeterminate)
-    }
+/// Saves the resources that a request may create to the state file. Call it before sending.
+pub fn save_before_sending(session: &Session<'_>, request: &Request) -> Result<(), Stop> {
+    let Some(store) = &session.env.options.keeper else {
+        return Ok(());
+    };
+    store
+        .record_request(&session.env.case.id, &session.prefix, request)
+        .map_err(Stop::Indeterminate)
+}
 
-    /// Restores the saved state of a suspended case.
-    ///
-    /// Returns `Ok(None)` if the case is not due yet.
-    pub(in crate::run) async fn resume(
-        &mut self,
-        store: &ResumeStore,
-        (prefix, created, waiting): (String, CreatedResources, Waiting),
-    ) -> Result<Option<()>, Stop> {
-        let now_s = service_now_s(self.target)
-            .await
-            .map_err(|error| Stop::Indeterminate(error.to_string()))?;
-        if waiting.due_s - now_s > self.options.wait_s_max {
-            return Ok(None);
+/// Restores the saved state of a suspended case.
+///
+/// Returns `Ok(None)` if the case is not due yet.
+pub async fn resume(
+    session: &mut Session<'_>,
+    store: &ResumeStore,
+    (prefix, created, waiting): (String, CreatedResources, Waiting),
+) -> Result<Option<()>, Stop> {
+    let now_s = service_now_s(session.env.target).await?;
+    if waiting.due_s - now_s > session.env.options.wait_s_max {
+        return Ok(None);
+    }
+    store.note_continued(&session.env.case.id);
+    let late_s = waiting.late_s.max(now_s - waiting.until_s).max(0.0);
+    session.created = created.added_to(Ledger::new(&prefix));
+    session.prefix = prefix;
+    session.bindings = waiting.bindings;
+    let saved = session.bindings.take(SAVED_MISMATCHES);
+    let earlier = saved
+        .as_ref()
+        .map(Mismatches::read)
+        .transpose()
+        .map_err(|error| {
+            Stop::Indeterminate(format!("the saved mismatches cannot be read: {error}"))
+        })?;
+    session.note(Fact::Resumed(
+        earlier.unwrap_or_default(),
+        waiting.observed,
+        late_s,
+    ));
+    session.resume_point = Some(ResumePoint {
+        path: waiting.path.into(),
+        left_s: (waiting.due_s - now_s).max(0.0),
+        polled_s: waiting.polled_s + (now_s - waiting.since_s).max(0.0),
+    });
+    Ok(Some(()))
+}
+
+/// Saves the state of the case and returns a pending result.
+pub async fn suspend(
+    session: &mut Session<'_>,
+    store: &ResumeStore,
+    suspension: Suspension,
+) -> Result<CaseResult, Stop> {
+    let created = CreatedResources::of(&session.created);
+    let tables = existing_tables(session.env.target, &created).await?;
+    // Rounds up, because the service reports whole seconds.
+    let now_s = service_now_s(session.env.target).await? + 1.0;
+    let (due_s, until_s, polled_s) = match suspension {
+        Suspension::Wait { left_s } => {
+            let grace_s = (left_s * GRACE_FRACTION).max(GRACE_S_MIN);
+            (now_s + left_s, now_s + left_s + grace_s, 0.0)
         }
-        store.note_continued(&self.case.id);
-        self.late_s = waiting.late_s.max(now_s - waiting.until_s).max(0.0);
-        self.created = created.added_to(Ledger::new(&prefix));
-        self.prefix = prefix;
-        self.bindings = waiting.bindings;
-        self.load_mismatches()?;
-        self.observed = waiting.observed;
-        self.resume_point = Some(ResumePoint {
-            path: waiting.path.into(),
-            left_s: (waiting.due_s - now_s).max(0.0),
-            polled_s: waiting.polled_s + (now_s - waiting.since_s).max(0.0),
-        });
-        Ok(Some(()))
+        Suspension::Poll { polled_s, within_s } => (now_s, now_s + (within_s - polled_s), polled_s),
+    };
+    let mismatches = Mismatches::of(&session.journal, session.env.case);
+    if !mismatches.failures.is_empty() {
+        session.bindings.set(SAVED_MISMATCHES, json!(mismatches));
     }
-
-    /// Saves the state of the case and returns a pending result.
-    pub(in crate::run) async fn suspend(
-        &mut self,
-        store: &ResumeStore,
-        suspension: Suspension,
-        started: Instant,
-    ) -> Result<CaseResult, Stop> {
-        let indeterminate =
-            |error: crate::target::Unreachable| Stop::Indeterminate(error.to_string());
-        let created = CreatedResources::of(&self.created);
-        let tables = existing_tables(self.target, &created).await?;
-        // Rounds up, because the service reports whole seconds.
-        let now_s = service_now_s(self.target).await.map_err(indeterminate)? + 1.0;
-        let (due_s, until_s, polled_s) = match suspension {
-            Suspension::Wait { left_s } => {
-                let grace_s = (left_s * GRACE_FRACTION).max(GRACE_S_MIN);
-                (now_s + left_s, now_s + left_s + grace_s, 0.0)
-            }
-            Suspension::Poll { polled_s, within_s } => {
-                (now_s, now_s + (within_s - polled_s), polled_s)
-            }
-        };
-        self.store_mismatches();
-        let waiting = Waiting {
-            path: self.step_path.clone(),
-            step: self.step(),
-            since_s: now_s,
-            due_s,
-            until_s,
-            late_s: self.late_s,
-            polled_s,
-            bindings: self.bindings.clone(),
-            observed: self.observed.clone(),
-            // The tables that must still exist when the case is resumed.
-            stands: tables,
-        };
-        let run = pending(&self.case.id, &waiting, started);
-        store
-            .suspend(&self.case.id, &self.prefix, &created, waiting)
-            .map_err(Stop::Indeterminate)?;
-        Ok(run)
-    }
+    let waiting = Waiting {
+        path: session.at.path.clone(),
+        step: session.at.to_string(),
+        since_s: now_s,
+        due_s,
+        until_s,
+        late_s: session.journal.late_s(),
+        polled_s,
+        bindings: session.bindings.clone(),
+        observed: session.journal.observed(),
+        // The tables that must still exist when the case is resumed.
+        stands: tables,
+    };
+    let run = pending(&session.env.case.id, &waiting);
+    store
+        .suspend(&session.env.case.id, &session.prefix, &created, waiting)
+        .map_err(Stop::Indeterminate)?;
+    Ok(run)
 }
 
 /// The result of a suspended case.
-pub(in crate::run) fn pending(id: &str, waiting: &Waiting, started: Instant) -> CaseResult {
+pub fn pending(id: &str, waiting: &Waiting) -> CaseResult {
     let reason = format!(
         "{}: falls due at {}, to be continued before {}",
         waiting.step,
         format_timestamp(waiting.due_s),
         format_timestamp(waiting.until_s)
     );
-    CaseResult {
-        id: id.to_owned(),
-        verdict: Verdict::Pending,
-        reason: Some(reason),
-        failure: None,
-        observed: Vec::new(),
-        trail: Default::default(),
-        leftovers: Vec::new(),
-        took_s: (started.elapsed().as_secs_f64() * 1000.0).round() / 1000.0,
-    }
+    CaseResult::new(id, Verdict::Pending, Some(reason))
 }
 
 /// A time in whole seconds, rounded up, as `2026-01-01T00:00:00Z`.
@@ -191,13 +181,13 @@ pub async fn is_gone(target: &dyn Target, existing: &ExistingTable) -> bool {
 
 /// What DescribeTable says about a table.
 #[derive(Debug, PartialEq, Eq)]
-pub(in crate::run) enum TableState {
+pub enum TableState {
     Exists { arn: Option<String> },
     Absent,
 }
 
 /// Describes a table, with retries. The error is for a response that proves nothing about it, such as a throttle, or for none.
-pub(in crate::run) async fn table_state(
+pub async fn table_state(
     target: &dyn Target,
     caller: Caller,
     table: &str,

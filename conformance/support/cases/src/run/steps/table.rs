@@ -4,78 +4,74 @@ use serde_json::{Value, json};
 
 use crate::case::TableStep;
 use crate::finding::{Finding, Got, Wanted};
+use crate::journal::Stop;
 use crate::run::Answer;
 use crate::run::observe::poll::Poll;
-use crate::run::observe::session::{Session, Stop};
+use crate::run::observe::session::Session;
 use crate::target::Request;
 
 /// The default time limit of the step (`within_s`), in seconds.
 pub const TABLE_WITHIN_S: f64 = 60.0;
 
-impl Session<'_> {
-    pub(in crate::run) async fn run_table(&mut self, step: &TableStep) -> Result<(), Stop> {
-        let name = self.text(&step.table).await?;
-        let mut within_s = self
-            .quantity(step.within_s.as_ref(), TABLE_WITHIN_S)
-            .await?;
-        // If the table of a failed import is missing, the import's description says why.
-        let failed_import = self.last_exchange.clone().filter(|(_, answer)| {
-            let status = answer
-                .as_ref()
-                .and_then(|it| it.at("/ImportTableDescription/ImportStatus"));
-            status.is_some_and(|it| it == "FAILED")
-        });
-        // Nothing is going to create that table any more.
-        if self
-            .attempt
-            .tape
-            .flag("looks_for_table", failed_import.is_some())
-        {
-            let request = Request::of("DescribeTable", &json!({ "TableName": name }));
-            if self.send(request, |_| false).await?.error() == Some("ResourceNotFoundException") {
-                within_s = 0.0;
-            }
-        }
-        match self
-            .wait_for_table_status(&name, &step.becomes, within_s)
-            .await
-        {
-            Err(Stop::Fail(failure)) if failed_import.is_some() => {
-                self.last_exchange = failed_import;
-                Err(self.fail(failure.0))
-            }
-            outcome => outcome.map(drop),
+pub async fn run_table(session: &mut Session<'_>, step: &TableStep) -> Result<(), Stop> {
+    let name = session.text(&step.table).await?;
+    let mut within_s = session
+        .quantity(step.within_s.as_ref(), TABLE_WITHIN_S)
+        .await?;
+    // If the table of a failed import is missing, the import's description says why.
+    let failed_import = session.last_exchange.clone().filter(|(_, answer)| {
+        let status = answer
+            .as_ref()
+            .and_then(|it| it.at("/ImportTableDescription/ImportStatus"));
+        status.is_some_and(|it| it == "FAILED")
+    });
+    // Nothing is going to create that table any more.
+    if session
+        .env
+        .tape
+        .flag("looks_for_table", failed_import.is_some())
+    {
+        let request = Request::of("DescribeTable", &json!({ "TableName": name }));
+        if session.send(request).await?.error() == Some("ResourceNotFoundException") {
+            within_s = 0.0;
         }
     }
-
-    /// Polls until the table has `status`, and returns the last response. The status `GONE` means that the table does not exist.
-    pub(in crate::run) async fn wait_for_table_status(
-        &mut self,
-        name: &str,
-        status: &str,
-        within_s: f64,
-    ) -> Result<Answer, Stop> {
-        let request = Request::of("DescribeTable", &json!({ "TableName": name }));
-        let mut poll = Poll::new(self, within_s, None);
-        loop {
-            let answer = self.send(request.clone(), |_| false).await?;
-            self.check_supported(&request, &answer)?;
-            let gone = answer.error() == Some("ResourceNotFoundException");
-            let current_status = answer.at("/Table/TableStatus").and_then(Value::as_str);
-            if (gone && status == "GONE") || current_status == Some(status) {
-                return Ok(answer);
-            }
-            if poll.pause(self).await? {
-                continue;
-            }
-            let found =
-                current_status.map_or_else(|| (&answer).into(), |it| Got::Status(it.to_owned()));
-            let difference = Finding::at(
-                "/Table/TableStatus",
-                Wanted::Status(status.to_owned()),
-                found,
-            );
-            return Err(poll.timed_out(self.fail(vec![difference])));
+    match wait_for_table_status(session, &name, &step.becomes, within_s).await {
+        Err(Stop::Fail(failure)) if failed_import.is_some() => {
+            session.last_exchange = failed_import;
+            Err(session.fail(failure.0))
         }
+        outcome => outcome.map(drop),
+    }
+}
+
+/// Polls until the table has `status`, and returns the last response. The status `GONE` means that the table does not exist.
+pub async fn wait_for_table_status(
+    session: &mut Session<'_>,
+    name: &str,
+    status: &str,
+    within_s: f64,
+) -> Result<Answer, Stop> {
+    let request = Request::of("DescribeTable", &json!({ "TableName": name }));
+    let mut poll = Poll::new(session, within_s, None);
+    loop {
+        let answer = session.send(request.clone()).await?;
+        session.check_supported(&request, &answer)?;
+        let gone = answer.error() == Some("ResourceNotFoundException");
+        let current_status = answer.at("/Table/TableStatus").and_then(Value::as_str);
+        if (gone && status == "GONE") || current_status == Some(status) {
+            return Ok(answer);
+        }
+        if poll.pause(session).await? {
+            continue;
+        }
+        let found =
+            current_status.map_or_else(|| (&answer).into(), |it| Got::Status(it.to_owned()));
+        let difference = Finding::at(
+            "/Table/TableStatus",
+            Wanted::Status(status.to_owned()),
+            found,
+        );
+        return Err(poll.timed_out(session.fail(vec![difference])));
     }
 }

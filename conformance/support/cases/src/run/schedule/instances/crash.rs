@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use lookback_launch::started::{BrokenRequest, Instance};
 
-use super::super::health::met_broken_target;
 use super::Pool;
 use crate::case::Case;
 use crate::finding::{Finding, Findings, Got, Kind, Place, StepId, StepKind, Wanted};
 use crate::pattern::difference::shortened;
+use crate::run::schedule::health::met_broken_target;
 use crate::run::{CaseResult, TargetLost, Verdict};
 use crate::target::{Request, Target as _};
 

@@ -9,21 +9,21 @@ use lookback_protocol::value::{AttributeValue, Item};
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::invalid_case;
 use crate::case::files::Compress;
 use crate::case::generated::{self, CSV_NEEDS_FLAT_DATASET, SourceData, SourceFormat};
+use crate::journal::Stop;
 use crate::judge::generated::escape_non_ascii;
-use crate::run::observe::session::{Session, Stop};
+use crate::run::observe::session::Session;
 use crate::run::steps::files::compressed;
 
-impl Session<'_> {
-    pub(in crate::run) async fn source_objects(
-        &mut self,
-        reference: &Value,
-        compress: Option<Compress>,
-    ) -> Result<Vec<(String, Vec<u8>)>, Stop> {
-        let reference = self.value(reference).await?;
-        generated_objects(&reference, compress).map_err(|why| self.invalid_case(&why))
-    }
+pub async fn source_objects(
+    session: &mut Session<'_>,
+    reference: &Value,
+    compress: Option<Compress>,
+) -> Result<Vec<(String, Vec<u8>)>, Stop> {
+    let reference = session.value(reference).await?;
+    generated_objects(&reference, compress).map_err(|why| invalid_case(session, &why))
 }
 
 /// Builds the S3 objects for the `$data` of a `put` step, each with its key suffix. Every second object uses different, legal

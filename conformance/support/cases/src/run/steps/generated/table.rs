@@ -12,173 +12,174 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::view::{Look, View};
-use crate::blame::{self, reads::Repeated, trace::Subject};
+use super::{dataset_of, resolve};
+use crate::blame;
+use crate::blame::reads::Repeated;
+use crate::blame::trace::Subject;
 use crate::case::generated::{Indexes, TableData};
 use crate::finding::{Blamed, Place};
+use crate::journal::{Fact, Stop};
 use crate::judge::allowed_versions::AllowedVersions;
 use crate::judge::generated::Comparison;
 use crate::judge::insight;
 use crate::judge::parts::key_text;
 use crate::judge::wrong::{Compared, Found, Wrong};
-use crate::run::observe::session::{Session, Stop};
+use crate::run::observe::control::blames;
+use crate::run::observe::session::Session;
+use crate::run::observe::twins::next_stand_in;
+use crate::run::steps::table::wait_for_table_status;
 use crate::target::Caller;
 use crate::transcript::Items;
-use crate::verdict::trail::CheckId;
+use crate::verdict::trail;
 
-impl Session<'_> {
-    /// Compares a table with a dataset. A global index has `index_within_s` to catch up (CONSISTENCY-008); every other read must
-    /// be correct immediately.
-    pub(in crate::run) async fn check_table(
-        &mut self,
-        table: &str,
-        reference: &Value,
-        index_within_s: f64,
-    ) -> Result<(), Stop> {
-        let expected: TableData = self.resolve(reference).await?;
-        let dataset = self.dataset(&expected.data)?;
-        let (schema, mut contents) = (&dataset.schema(), self.datasets.contents(&dataset));
-        if let Some(oldest) = &expected.or_since {
-            // Each item may have any version since the dataset state `oldest`. A first Scan shows which versions the table has,
-            // and all further reads have to agree with it.
-            let mut allowed_versions = AllowedVersions::between(&self.dataset(oldest)?, &dataset);
-            let mut first_scan = Comparison::new(schema, []);
-            first_scan.collected = Some(Vec::new());
-            View::of(table, schema, &contents)
-                .read_pages(self, "Scan", json!({}), &mut first_scan)
-                .await?;
-            for (key, item) in first_scan.collected.iter().flatten() {
-                allowed_versions.accept_if_legal(&mut contents, key, Some(item));
-            }
-            allowed_versions.accept_legal_absences(&mut contents);
+/// Compares a table with a dataset. A global index has `index_within_s` to catch up (CONSISTENCY-008); every other read must
+/// be correct immediately.
+pub async fn check_table(
+    session: &mut Session<'_>,
+    table: &str,
+    reference: &Value,
+    index_within_s: f64,
+) -> Result<(), Stop> {
+    let expected: TableData = resolve(session, reference).await?;
+    let dataset = dataset_of(session, &expected.data)?;
+    let (schema, mut contents) = (&dataset.schema(), session.datasets.contents(&dataset));
+    if let Some(oldest) = &expected.or_since {
+        // Each item may have any version since the dataset state `oldest`. A first Scan shows which versions the table has,
+        // and all further reads have to agree with it.
+        let mut allowed_versions =
+            AllowedVersions::between(&dataset_of(session, oldest)?, &dataset);
+        let mut first_scan = Comparison::new(schema, []);
+        first_scan.collected = Some(Vec::new());
+        View::of(table, schema, &contents)
+            .read_pages(session, "Scan", json!({}), &mut first_scan)
+            .await?;
+        for (key, item) in first_scan.collected.iter().flatten() {
+            allowed_versions.accept_if_legal(&mut contents, key, Some(item));
         }
-        let items = Items::Generated(dataset.clone());
-        if let Some(transcript) = self.controls.of_case() {
-            transcript.note_expected(table, || items.clone());
-        }
-        let mut blamed = Vec::new();
-        for compared in wrong_ones(View::of(table, schema, &contents).scan(self).await?) {
-            let blames = self
-                .blames(Subject::Table(table), &compared, Some(&items))
-                .await;
-            blamed.push((compared, blames));
-        }
-        // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, or beside a
-        // baseline, they have to agree with the Scan.
-        // A replay without controls goes on where its recording did.
-        let went_on = !self.controls.can_read && self.attempt.tape.reads_on_in(&self.step());
-        let are_inherited = blamed.iter().all(|(compared, blames)| {
-            let reads_on = self.options.shared.is_beside_baseline && !compared.shows_nothing();
-            (went_on || reads_on || blames.iter().all(|it| it.is_live_table()))
-                && adopt(&compared.wrongs, schema, &mut contents)
-        });
-        let wrongs = blamed.iter().flat_map(|(it, _)| &it.wrongs);
-        let wrong_keys = BTreeSet::from_iter(wrongs.map(|it| key_text(&it.key)));
-        if are_inherited && !expected.scan_only {
-            let mut looks = VecDeque::from([Look::Keys, Look::Segments, Look::Query]);
-            while let Some(look) = looks.pop_front() {
-                match self
-                    .look(
-                        table,
-                        (schema, &contents),
-                        &wrong_keys,
-                        look,
-                        index_within_s,
-                    )
-                    .await
-                {
-                    Ok(found) => blamed.extend(found),
-                    // A way of reading that the service does not offer says nothing about a path.
-                    Err(Stop::Unsupported(_)) if self.controls.transcript.is_some() => {}
-                    Err(Stop::Indeterminate(_)) if !blamed.is_empty() => break,
-                    Err(stop) => return Err(stop),
-                }
-                if matches!(look, Look::Query) {
-                    let indexes = self.indexes(table, schema, expected.indexes).await?;
-                    looks.extend(indexes.into_iter().map(Look::Index));
-                }
-            }
-        }
-        // What is the path's fault leads the report.
-        blamed.sort_by_key(|(_, blames)| blames.iter().min().copied());
-        let Some((first, blames)) = blamed.first() else {
-            return Ok(());
-        };
-        // The failure omits the last response, because that page rarely holds the item that differs.
-        self.last_exchange = first
-            .request_of_example(blames)
-            .map(|it| (it.clone(), None));
-        let findings = blamed.iter().flat_map(|(it, blames)| {
-            let insight = insight::of_generated(&dataset, it, blames);
-            blame::findings(self.step_id(), it, blames, insight)
-        });
-        Err(self.fail(findings.collect()))
+        allowed_versions.accept_legal_absences(&mut contents);
     }
-
-    /// Reads a table in one more way and, if that goes wrong, a live table too.
-    async fn look(
-        &mut self,
-        table: &str,
-        (schema, contents): (&Schema, &Contents),
-        wrong_keys: &BTreeSet<String>,
-        look: Look<'_>,
-        index_within_s: f64,
-    ) -> Result<Vec<(Compared, Vec<Blamed>)>, Stop> {
-        let view = View::of(table, schema, contents);
-        let found = view.look(self, contents, look, index_within_s).await?;
-        for compared in &found {
-            if let Place::Read(read) = &compared.place {
-                let id = CheckId::of_read(self.step_id().position, read, compared.aspect);
-                self.trail.note(id, wrong_keys);
-            }
-        }
-        let found = wrong_ones(found);
-        let state = self
-            .controls
-            .transcript
-            .as_ref()
-            .and_then(|it| it.state_of(table));
-        let mut repeated = Repeated::new(state, &found, |_| true);
-        let was = self.step_aside(Caller::Own);
-        while let Some((stand_in, live)) = self.next_stand_in(&mut repeated, &[]).await {
-            let view = View::of(&live, schema, contents);
-            if let Ok(live) = view.look(self, contents, look, index_within_s).await {
-                repeated.note(stand_in, &wrong_ones(live));
-            }
-        }
-        self.step_back(was);
-        let blames = repeated.blames(self.controls.transcript.as_ref());
-        Ok(found.into_iter().zip(blames).collect())
+    let items = Items::Generated(dataset.clone());
+    if let Some(transcript) = session.controls.of_case() {
+        transcript.note_expected(table, || items.clone());
     }
+    let mut blamed = Vec::new();
+    for compared in wrong_ones(View::of(table, schema, &contents).scan(session).await?) {
+        let blames = blames(session, Subject::Table(table), &compared, Some(&items)).await;
+        blamed.push((compared, blames));
+    }
+    // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, or beside a
+    // baseline, they have to agree with the Scan.
+    // A replay without controls goes on where its recording did.
+    let went_on =
+        !session.controls.can_read && session.env.tape.reads_on_in(&session.at.to_string());
+    let are_inherited = blamed.iter().all(|(compared, blames)| {
+        let reads_on = session.env.shared().is_beside_baseline && !compared.shows_nothing();
+        (went_on || reads_on || blames.iter().all(|it| it.is_live_table()))
+            && adopt(&compared.wrongs, schema, &mut contents)
+    });
+    let wrongs = blamed.iter().flat_map(|(it, _)| &it.wrongs);
+    let wrong_keys = BTreeSet::from_iter(wrongs.map(|it| key_text(&it.key)));
+    if are_inherited && !expected.scan_only {
+        let mut looks = VecDeque::from([Look::Keys, Look::Segments, Look::Query]);
+        while let Some(look) = looks.pop_front() {
+            match read_again(
+                session,
+                table,
+                (schema, &contents),
+                &wrong_keys,
+                look,
+                index_within_s,
+            )
+            .await
+            {
+                Ok(found) => blamed.extend(found),
+                // A way of reading that the service does not offer says nothing about a path.
+                Err(Stop::Unsupported(_)) if session.controls.transcript.is_some() => {}
+                Err(Stop::Indeterminate(_)) if !blamed.is_empty() => break,
+                Err(stop) => return Err(stop),
+            }
+            if matches!(look, Look::Query) {
+                let indexes = indexes(session, table, schema, expected.indexes).await?;
+                looks.extend(indexes.into_iter().map(Look::Index));
+            }
+        }
+    }
+    // What is the path's fault leads the report.
+    blamed.sort_by_key(|(_, blames)| blames.iter().min().copied());
+    let Some((first, blames)) = blamed.first() else {
+        return Ok(());
+    };
+    // The failure omits the last response, because that page rarely holds the item that differs.
+    session.last_exchange = first
+        .request_of_example(blames)
+        .map(|it| (it.clone(), None));
+    let findings = blamed.iter().flat_map(|(it, blames)| {
+        let insight = insight::of_generated(&dataset, it, blames);
+        blame::findings(session.at.id(), it, blames, insight)
+    });
+    Err(session.fail(findings.collect()))
+}
 
-    /// The indexes of the dataset that this table is expected to have.
-    async fn indexes<'s>(
-        &mut self,
-        table: &str,
-        schema: &'s Schema,
-        expected: Indexes,
-    ) -> Result<Vec<&'s Index>, Stop> {
-        let mut indexes: Vec<&Index> = schema
-            .indexes
-            .iter()
-            .filter(|index| expected.includes(index) && !self.omitted_indexes.includes(index))
+/// Reads a table in one more way and, if that goes wrong, a live table too.
+async fn read_again(
+    session: &mut Session<'_>,
+    table: &str,
+    (schema, contents): (&Schema, &Contents),
+    wrong_keys: &BTreeSet<String>,
+    look: Look<'_>,
+    index_within_s: f64,
+) -> Result<Vec<(Compared, Vec<Blamed>)>, Stop> {
+    let view = View::of(table, schema, contents);
+    let found = view.look(session, contents, look, index_within_s).await?;
+    for compared in &found {
+        if let Place::Read(read) = &compared.place {
+            let subject = trail::Subject::of_read(read, compared.aspect);
+            session.note(Fact::Checked(subject, wrong_keys.clone()));
+        }
+    }
+    let found = wrong_ones(found);
+    let state = session.controls.state_of(table);
+    let mut repeated = Repeated::new(state, &found, |_| true);
+    let was = session.step_aside(Caller::Own);
+    while let Some((stand_in, live)) = next_stand_in(session, &mut repeated, &[]).await {
+        let view = View::of(&live, schema, contents);
+        if let Ok(live) = view.look(session, contents, look, index_within_s).await {
+            repeated.note(stand_in, &wrong_ones(live));
+        }
+    }
+    session.step_back(was);
+    let blames = repeated.blames(session.controls.transcript.as_ref());
+    Ok(found.into_iter().zip(blames).collect())
+}
+
+/// The indexes of the dataset that this table is expected to have.
+async fn indexes<'s>(
+    session: &mut Session<'_>,
+    table: &str,
+    schema: &'s Schema,
+    expected: Indexes,
+) -> Result<Vec<&'s Index>, Stop> {
+    let mut indexes: Vec<&Index> = schema
+        .indexes
+        .iter()
+        .filter(|index| expected.includes(index) && !session.omitted_indexes.includes(index))
+        .collect();
+    if matches!(expected, Indexes::Listed) {
+        let answer = wait_for_table_status(session, table, "ACTIVE", 0.0).await?;
+        let lists = [
+            "/Table/GlobalSecondaryIndexes",
+            "/Table/LocalSecondaryIndexes",
+        ]
+        .map(|at| answer.at(at)?.as_array());
+        let names: Vec<&str> = lists
+            .into_iter()
+            .flatten()
+            .flatten()
+            .filter_map(|index| index.get("IndexName")?.as_str())
             .collect();
-        if matches!(expected, Indexes::Listed) {
-            let answer = self.wait_for_table_status(table, "ACTIVE", 0.0).await?;
-            let lists = [
-                "/Table/GlobalSecondaryIndexes",
-                "/Table/LocalSecondaryIndexes",
-            ]
-            .map(|at| answer.at(at)?.as_array());
-            let names: Vec<&str> = lists
-                .into_iter()
-                .flatten()
-                .flatten()
-                .filter_map(|index| index.get("IndexName")?.as_str())
-                .collect();
-            indexes.retain(|index| names.contains(&index.name));
-        }
-        Ok(indexes)
+        indexes.retain(|index| names.contains(&index.name));
     }
+    Ok(indexes)
 }
 
 fn wrong_ones(mut comparisons: Vec<Compared>) -> Vec<Compared> {

@@ -8,12 +8,14 @@ use lookback_traffic::dataset::{Contents, Index, Key, Scalar, Schema};
 use serde_json::{Value, json};
 
 use crate::finding::{Aspect, Got, Mismatch, Read, ReadBy, Wanted};
+use crate::journal::Stop;
 use crate::judge::generated::{Comparison, format_brief, key_json};
 use crate::judge::wrong::{Compared, Wrong};
 use crate::run::Answer;
 use crate::run::observe::control::BATCH_KEYS_MAX;
+use crate::run::observe::detour::send_read;
 use crate::run::observe::poll::Poll;
-use crate::run::observe::session::{Session, Stop};
+use crate::run::observe::session::Session;
 use crate::target::Request;
 
 /// Limits the additional reads: the number of keys that are looked up, and of items that are read again in small pages.
@@ -140,7 +142,7 @@ impl<'a> View<'a> {
         let middle_sort_key = items
             .get(items.len().min(SAMPLE_MAX) / 2)
             .and_then(|(_, item)| sort_key(item));
-        let reads_on = session.options.shared.is_beside_baseline || are_right(&comparisons);
+        let reads_on = session.env.shared().is_beside_baseline || are_right(&comparisons);
         let Some(middle_sort_key) = middle_sort_key.filter(|_| reads_on) else {
             return Ok(comparisons);
         };
@@ -197,7 +199,7 @@ impl<'a> View<'a> {
             let input = json!({ "TableName": self.table, "Key": key_json(self.schema, key), "ConsistentRead": true });
             let request = Request::of("GetItem", &input);
             single.note_request(request.clone(), [*key]);
-            let answer = session.send(request, |_| false).await?;
+            let answer = session.send(request).await?;
             if succeeded_or_abort(&answer, "GetItem", &mut single)
                 && let Some(item) = answer.at("/Item")
             {
@@ -239,7 +241,7 @@ impl<'a> View<'a> {
             // An index that cannot be scanned may still be queried.
             let is_rejected = |it: &Compared| it.wrongs.iter().any(|it| it.got.is_error());
             let takes_detours = session.controls.transcript.is_some();
-            let reads_on = session.options.shared.is_beside_baseline;
+            let reads_on = session.env.shared().is_beside_baseline;
             if reads_on
                 || are_right(&comparisons)
                 || (takes_detours && comparisons.iter().all(is_rejected))
@@ -309,7 +311,7 @@ impl<'a> View<'a> {
         let mut cursors = Cursors::expecting(comparison.total());
         comparison.note_request(Request::of(operation, &json!(input)), []);
         loop {
-            let answer = session.send_read(operation, &json!(input)).await?;
+            let answer = send_read(session, operation, &json!(input)).await?;
             if !succeeded_or_abort(&answer, operation, comparison) {
                 return Ok(());
             }

@@ -9,181 +9,139 @@ use std::collections::BTreeSet;
 use lookback_traffic::dataset::{Activity, Expected, Key, Kind, Schema, Write};
 use serde_json::{Value, json};
 
+use super::{dataset_of, invalid_case, resolve};
 use crate::case::CallStep;
 use crate::case::generated::WriteInput;
 use crate::finding::{Finding, Place, Wanted, WrongPart};
+use crate::journal::{Fact, Stop};
 use crate::judge::generated::key_json;
 use crate::judge::parts::key_text;
-use crate::run::Answer;
-use crate::run::observe::poll::Poll;
-use crate::run::observe::session::{Session, Stop};
+use crate::recording::earlier_releases::Added;
+use crate::run::observe::session::Session;
 use crate::run::steps::files::into_answer;
 use crate::target::Request;
 use crate::transcript::Items;
 
-/// How long a batch may go without progress, in seconds.
-const UNPROCESSED_S_MAX: f64 = 60.0;
-
-impl Session<'_> {
-    pub(in crate::run) async fn run_write(&mut self, step: &CallStep) -> Result<(), Stop> {
-        let input: WriteInput = self.resolve(&step.input).await?;
-        let dataset = self.dataset(&input.data)?;
-        let activity = match input.expiring_at.as_ref().map(Value::as_f64) {
-            None => input.activity.unwrap_or(Activity::Write),
-            Some(Some(at_s)) => Activity::PutExpiring(at_s as u64),
-            Some(None) => return Err(self.invalid_case("`expiring_at` is not a number")),
-        };
-        if let Some(transcript) = self.controls.of_case() {
-            transcript.note_expected(&input.table, || Items::Generated(dataset.clone()));
-        }
-        let table = match activity {
-            Activity::ByArn => self.arn_of_table(&input.table).await?,
-            _ => input.table,
-        };
-        let mut round = Round {
-            schema: dataset.schema(),
-            table,
-            effect_count: 0,
-            omitted_count: 0,
-            unexpected_effects: BTreeSet::new(),
-            diverged_keys: BTreeSet::new(),
-            repeated_transaction: None,
-            failure: None,
-            misanswered: Vec::new(),
-        };
-        for write in self.datasets.next_writes(&dataset, activity) {
-            // In a randomly generated (`Mixed`) dataset, the result of a write depends on the earlier writes of its key. Once one
-            // of those had an unexpected result, the write is not sent, and is recorded as having no effect.
-            if dataset.kind() == Kind::Mixed
-                && write
-                    .effects
-                    .iter()
-                    .any(|(key, _)| round.diverged_keys.contains(key))
-            {
-                round.record(&write, !write.expected.is_accepted());
-            } else if self
-                .omitted_indexes
-                .would_be_sole_cause_of_rejection(&round.schema, &write)
-            {
-                // Only an index that this table lacks would make the write invalid. The dataset expects it to have no effect, so
-                // it is not sent.
-                round.record(&write, true);
-            } else if let Activity::PutExpiring(at_s) = activity
-                && self
-                    .attempt
-                    .tape
-                    .flag("omits_past_expiries", !self.case.waits_for_expiry())
-            {
-                // A service that wrongly deletes such items does it when its timer happens to fire. Only a case that waits for
-                // the timer shows that in every run.
-                for single in write.effects.iter().cloned().map(Write::single) {
-                    match expires_before(&single, at_s) {
-                        true => round.omit(&single),
-                        false => round.send(self, &single).await?,
-                    }
-                }
-            } else {
-                round.send(self, &write).await?;
-            }
-        }
-        // After a wrong response, a case about the live table continues only if at most a quarter of the item writes had an
-        // unexpected result. A recovery path is judged by whatever the table holds.
-        let unexpected_count = round.unexpected_effects.len() - round.omitted_count;
-        let goes_on = match self.controls.transcript {
-            Some(_) => unexpected_count < round.effect_count.max(1),
-            None => unexpected_count * 4 <= round.effect_count,
-        };
-        self.note_checked();
-        let diverged_keys = round.diverged_keys.iter();
-        let diverged_keys = diverged_keys.map(|it| key_text(&key_json(&round.schema, it)));
-        self.trail.diverged_keys.extend(diverged_keys);
-        match round.failure {
-            Some(Stop::Fail(mut failure)) if goes_on && self.case.unspecified.is_none() => {
-                if let Some(first) = failure.0.first_mut() {
-                    first.parts = round.misanswered.into();
-                }
-                self.record_mismatch(failure)
-            }
-            Some(stop) => return Err(stop),
-            None => {}
-        }
-        // Later steps can refer to the dataset as it is now, and as it will be once its expiring items are deleted.
-        let written = dataset.after(activity, round.unexpected_effects);
-        let expired = written.after(Activity::Expire, BTreeSet::new());
-        self.bind(
-            &step.bind,
-            &into_answer(json!({ "data": written, "expired": expired })),
-            false,
-        )
+pub async fn run_write(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
+    let input: WriteInput = resolve(session, &step.input).await?;
+    let dataset = dataset_of(session, &input.data)?;
+    let activity = match input.expiring_at.as_ref().map(Value::as_f64) {
+        None => input.activity.unwrap_or(Activity::Write),
+        Some(Some(at_s)) => Activity::PutExpiring(at_s as u64),
+        Some(None) => return Err(invalid_case(session, "`expiring_at` is not a number")),
+    };
+    if let Some(transcript) = session.controls.of_case() {
+        transcript.note_expected(&input.table, || Items::Generated(dataset.clone()));
     }
-
-    async fn arn_of_table(&mut self, table: &str) -> Result<String, Stop> {
-        let request = Request::of("DescribeTable", &json!({ "TableName": table }));
-        let answer = self.send(request, |_| false).await?;
-        match answer.at("/Table/TableArn").and_then(Value::as_str) {
-            Some(arn) => Ok(arn.to_owned()),
-            None => Err(Stop::Indeterminate(format!(
-                "{}: DescribeTable gives no ARN of {table}",
-                self.step()
-            ))),
-        }
-    }
-
-    /// Whether a write that has just succeeded fails with the opposite condition. If not, it only has the same effect again.
-    async fn rejects_opposite_condition(
-        &mut self,
-        write: &Write,
-        mut body: Value,
-    ) -> Result<bool, Stop> {
-        // Recordings of earlier releases lack this request.
-        let condition = body.get_mut("ConditionExpression");
-        let Some(Value::String(condition)) =
-            condition.filter(|_| self.attempt.tape.flag("tries_opposite_condition", true))
-        else {
-            return Ok(false);
-        };
-        *condition = format!("NOT {condition}");
-        let request = Request::of(write.operation, &body);
-        let answer = self.send(request, |_| false).await?;
-        Ok(answer.error() == Some("ConditionalCheckFailedException"))
-    }
-
-    /// Sends a batch request, and resends whatever the response lists at the JSON pointer `unprocessed` until nothing is left.
-    /// Returns the last response, which may be an error.
-    pub(in crate::run) async fn send_batch(
-        &mut self,
-        mut request: Request,
-        unprocessed: &str,
-        mut on_success: impl FnMut(&Answer),
-    ) -> Result<Answer, Stop> {
-        let mut stall_poll = None;
-        loop {
-            let answer = self.send(request.clone(), |_| false).await?;
-            self.check_supported(&request, &answer)?;
-            if !answer.is_ok() {
-                return Ok(answer);
-            }
-            on_success(&answer);
-            let has_work = |entry: &Value| entry.get("Keys").unwrap_or(entry).get(0).is_some();
-            let remaining = answer.at(unprocessed).and_then(Value::as_object);
-            let Some(remaining) = remaining.filter(|tables| tables.values().any(has_work)) else {
-                return Ok(answer);
-            };
-            let next = Request::of(&request.operation, &json!({ "RequestItems": remaining }));
-            if next.body.len() >= request.body.len() {
-                let poll =
-                    stall_poll.get_or_insert_with(|| Poll::new(self, UNPROCESSED_S_MAX, None));
-                if !poll.pause(self).await? {
-                    return Err(Stop::Indeterminate(format!(
-                        "{}: {} leaves the same items unprocessed",
-                        self.step(),
-                        next.operation
-                    )));
+    let table = match activity {
+        Activity::ByArn => arn_of_table(session, &input.table).await?,
+        _ => input.table,
+    };
+    let mut round = Round {
+        schema: dataset.schema(),
+        table,
+        effect_count: 0,
+        omitted_count: 0,
+        unexpected_effects: BTreeSet::new(),
+        diverged_keys: BTreeSet::new(),
+        repeated_transaction: None,
+        failure: None,
+        misanswered: Vec::new(),
+    };
+    for write in session.datasets.next_writes(&dataset, activity) {
+        // In a randomly generated (`Mixed`) dataset, the result of a write depends on the earlier writes of its key. Once one
+        // of those had an unexpected result, the write is not sent, and is recorded as having no effect.
+        if dataset.kind() == Kind::Mixed
+            && write
+                .effects
+                .iter()
+                .any(|(key, _)| round.diverged_keys.contains(key))
+        {
+            round.record(&write, !write.expected.is_accepted());
+        } else if session
+            .omitted_indexes
+            .would_be_sole_cause_of_rejection(&round.schema, &write)
+        {
+            // Only an index that this table lacks would make the write invalid. The dataset expects it to have no effect, so
+            // it is not sent.
+            round.record(&write, true);
+        } else if let Activity::PutExpiring(at_s) = activity
+            && session
+                .env
+                .tape
+                .flag("omits_past_expiries", !session.env.case.waits_for_expiry())
+        {
+            // A service that wrongly deletes such items does it when its timer happens to fire. Only a case that waits for
+            // the timer shows that in every run.
+            for single in write.effects.iter().cloned().map(Write::single) {
+                match expires_before(&single, at_s) {
+                    true => round.omit(&single),
+                    false => round.send(session, &single).await?,
                 }
             }
-            request = next;
+        } else {
+            round.send(session, &write).await?;
         }
     }
+    // After a wrong response, a case about the live table continues only if at most a quarter of the item writes had an
+    // unexpected result. A recovery path is judged by whatever the table holds.
+    let unexpected_count = round.unexpected_effects.len() - round.omitted_count;
+    let goes_on = match session.controls.transcript {
+        Some(_) => unexpected_count < round.effect_count.max(1),
+        None => unexpected_count * 4 <= round.effect_count,
+    };
+    session.note_checked();
+    let diverged_keys = round.diverged_keys.iter();
+    let diverged_keys = diverged_keys.map(|it| key_text(&key_json(&round.schema, it)));
+    session.note(Fact::Diverged(diverged_keys.collect()));
+    match round.failure {
+        Some(Stop::Fail(mut failure)) if goes_on && session.env.case.unspecified.is_none() => {
+            if let Some(first) = failure.0.first_mut() {
+                first.parts = round.misanswered.into();
+            }
+            session.record_mismatch(failure)
+        }
+        Some(stop) => return Err(stop),
+        None => {}
+    }
+    // Later steps can refer to the dataset as it is now, and as it will be once its expiring items are deleted.
+    let written = dataset.after(activity, round.unexpected_effects);
+    let expired = written.after(Activity::Expire, BTreeSet::new());
+    session.bind(
+        &step.bind,
+        &into_answer(json!({ "data": written, "expired": expired })),
+        false,
+    )
+}
+
+async fn arn_of_table(session: &mut Session<'_>, table: &str) -> Result<String, Stop> {
+    let request = Request::of("DescribeTable", &json!({ "TableName": table }));
+    let answer = session.send(request).await?;
+    match answer.at("/Table/TableArn").and_then(Value::as_str) {
+        Some(arn) => Ok(arn.to_owned()),
+        None => Err(Stop::Indeterminate(format!(
+            "{}: DescribeTable gives no ARN of {table}",
+            session.at
+        ))),
+    }
+}
+
+/// Whether a write that has just succeeded fails with the opposite condition. If not, it only has the same effect again.
+async fn rejects_opposite_condition(
+    session: &mut Session<'_>,
+    write: &Write,
+    mut body: Value,
+) -> Result<bool, Stop> {
+    let condition = body.get_mut("ConditionExpression");
+    let Some(Value::String(condition)) =
+        condition.filter(|_| session.env.tape.does(Added::OPPOSITE_CONDITION, true))
+    else {
+        return Ok(false);
+    };
+    *condition = format!("NOT {condition}");
+    let request = Request::of(write.operation, &body);
+    let answer = session.send(request).await?;
+    Ok(answer.error() == Some("ConditionalCheckFailedException"))
 }
 
 /// Whether a write puts an item whose time to live is earlier than `at_s`.
@@ -315,7 +273,7 @@ impl Round {
         // The conditional writes after a repeated transaction succeed if it was applied again, or if conditions are ignored.
         let is_probe = write.expected == Expected::ConditionFails && answer.is_ok();
         let failure = match self.repeated_transaction.take().filter(|_| is_probe) {
-            Some(transaction) if session.rejects_opposite_condition(write, body).await? => {
+            Some(transaction) if rejects_opposite_condition(session, write, body).await? => {
                 transaction
             }
             _ => failure,

@@ -1,4 +1,4 @@
-//! Releases up to 0.3.0 read other controls, and too late to acquit a path. A replay leaves their requests out.
+//! Replays the recordings of earlier releases: without the requests that only they sent, and without what was added since.
 
 use std::collections::VecDeque;
 
@@ -7,7 +7,32 @@ use serde_json::Value;
 use super::tape::{Event, Sent};
 use crate::finding::reads_items;
 
-pub(super) fn without_earlier_controls(events: Vec<Event>) -> VecDeque<Event> {
+/// Something that the runner has not always done, by the flag that marks it in a recording.
+#[derive(Clone, Copy)]
+pub(crate) struct Added(&'static str);
+
+impl Added {
+    pub const UNIQUE_NAMES: Self = Self("unique_names");
+    pub const TRANSCRIPT: Self = Self("has_controls");
+    pub const CONTROLS: Self = Self("reads_controls");
+    pub const BYSTANDERS: Self = Self("reads_bystanders");
+    pub const EXPIRY_IN_TWINS: Self = Self("expires_in_twins");
+    pub const WAIT_FOR_BUSY_TABLE: Self = Self("waits_for_busy_table");
+    pub const STATUS_OF_PASS: Self = Self("proves_status_of_pass");
+    pub const SIGHTED_STATUS: Self = Self("sights_status");
+    pub const OPPOSITE_CONDITION: Self = Self("tries_opposite_condition");
+}
+
+impl super::tape::Tape {
+    /// Whether to do it now. A replay does so only where its recording did.
+    pub fn does(&self, added: Added, is_due: bool) -> bool {
+        self.flag(added.0, is_due)
+    }
+}
+
+/// Releases up to 0.3.0 read other controls, and too late to acquit a path.
+pub(super) fn without_former_requests(events: Vec<Event>) -> VecDeque<Event> {
+    let events = without_waits_for_neighbours(events);
     let has_flag = |flag| {
         events
             .iter()
@@ -17,6 +42,20 @@ pub(super) fn without_earlier_controls(events: Vec<Event>) -> VecDeque<Event> {
         true => without_late_controls(events),
         false => without_repetitions(events),
     }
+}
+
+/// Release 0.2.0 waited for the other exports under a prefix before it read the files of one.
+fn without_waits_for_neighbours(mut events: Vec<Event>) -> Vec<Event> {
+    let mut is_waiting = false;
+    events.retain(|event| {
+        match event {
+            Event::Input(name, _) => is_waiting |= name == "awaits_neighbours",
+            Event::Exchange { request, .. } => is_waiting &= request.operation == "DescribeExport",
+            _ => {}
+        }
+        !is_waiting
+    });
+    events
 }
 
 /// In release 0.3.0, a control was a Scan that followed a flag, or followed the requests of the step whose items were wrong.

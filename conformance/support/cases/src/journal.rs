@@ -1,0 +1,167 @@
+//! What has happened in one attempt at a case, in order.
+//!
+//! The driver only appends to it. Everything else is a function of it: the [`mismatches`], the [`result`] with its verdict, and
+//! the [`trail`] by which two builds are compared.
+
+pub mod mismatches;
+mod result;
+mod trail;
+
+use std::collections::BTreeSet;
+
+use lookback_client::Unreachable;
+
+use crate::finding::{Findings, StepId};
+use crate::verdict::Observed;
+use crate::verdict::trail::{Exchange, Subject};
+use mismatches::Mismatches;
+
+#[derive(Debug, Default)]
+pub struct Journal(Vec<(StepId, Fact)>);
+
+/// What a step has done or shown.
+#[derive(Debug)]
+pub enum Fact {
+    Sent {
+        operation: String,
+        is_ok: bool,
+    },
+    /// The request and the response by which the step is judged.
+    Exchange(Exchange),
+    /// A check was made, except of the items with these canonical keys. It is right unless a finding says otherwise.
+    Checked(Subject, BTreeSet<String>),
+    Wrong(Weight, Findings),
+    /// A response that is not judged, because the right one is not known.
+    Observed(String),
+    /// The last failure has kept the case from comparing items.
+    NotCompared(Gap),
+    /// The files of an export could not be read, so its format is not judged.
+    UnreadExport,
+    /// A variable has no value because its step has failed. Requests that need it are not sent.
+    Unbound(String),
+    /// The case ends at an invalid request that was not rejected.
+    NotRejected {
+        can_be_watched: bool,
+    },
+    /// The history of the generated items with these canonical keys is no longer the planned one.
+    Diverged(Vec<String>),
+    /// A restore, an export or an import has started, with this ARN and this table.
+    StartedJob(Vec<String>),
+    /// The step describes the job with this ARN.
+    DescribedJob(String),
+    /// The step is about a table or the files of an export, which a job may have made.
+    Used {
+        name: String,
+        compares: bool,
+    },
+    /// The case has run without these kinds of index.
+    Omitted(Vec<&'static str>),
+    /// What an earlier invocation has found, and by how many seconds this one is late.
+    Resumed(Mismatches, Vec<Observed>, f64),
+    Ended(Result<(), Stop>),
+}
+
+/// What a finding counts for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Weight {
+    Fails,
+    /// A broken relation fails the case, and is reported unless a step reports the same.
+    Relation,
+    /// It fails no case, but a change may have it where its baseline has not.
+    BesideBaseline,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Gap {
+    /// Why a restore, an export or an import has returned no items, if that is the reason.
+    pub blocking_cause: Option<String>,
+    /// Whether the case goes on, so that only the comparison of this step is lost.
+    pub continues: bool,
+}
+
+/// The reason why a case ends early.
+#[derive(Clone, Debug)]
+pub enum Stop {
+    /// An expectation did not hold.
+    Fail(Findings),
+    /// Later steps depend on a mismatch that is already recorded.
+    Blocked,
+    /// The target does not offer a capability that the case needs.
+    Unsupported(String),
+    /// A throttle, time-out or similar event prevents a verdict.
+    Indeterminate(String),
+    /// The target never reached the state that the case tests.
+    StateNotReached(String),
+    /// The same, where that state is a transient status.
+    StatusMissed(String),
+    /// The response differs from behaviour observed on DynamoDB, but no documentation promises that behaviour.
+    NotPromised(String),
+    /// The step takes so long that a later invocation must resume it.
+    Suspend(Suspension),
+    /// The target is unreachable, which ends the whole run.
+    TargetLost(String),
+}
+
+/// The reason for suspending a case.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Suspension {
+    /// A `wait_s` step with `left_s` seconds to go.
+    Wait { left_s: f64 },
+    /// A poll that has used `polled_s` seconds of its time limit, `within_s`.
+    Poll { polled_s: f64, within_s: f64 },
+}
+
+impl From<Unreachable> for Stop {
+    fn from(error: Unreachable) -> Self {
+        Self::Indeterminate(error.to_string())
+    }
+}
+
+impl Journal {
+    pub fn note(&mut self, step: StepId, fact: Fact) {
+        self.0.push((step, fact));
+    }
+
+    fn facts(&self) -> impl Iterator<Item = &Fact> {
+        self.0.iter().map(|(_, fact)| fact)
+    }
+
+    /// The failures that the case has continued past.
+    pub fn failures(&self) -> impl Iterator<Item = &Findings> {
+        self.facts().flat_map(|fact| match fact {
+            Fact::Wrong(Weight::Fails, findings) => std::slice::from_ref(findings),
+            Fact::Resumed(earlier, ..) => &earlier.failures,
+            _ => &[],
+        })
+    }
+
+    pub fn is_unbound(&self, name: &String) -> bool {
+        self.facts().any(|fact| match fact {
+            Fact::Unbound(it) => it == name,
+            Fact::Resumed(earlier, ..) => earlier.unbound.contains(name),
+            _ => false,
+        })
+    }
+
+    pub fn observed(&self) -> Vec<Observed> {
+        let observed = self.0.iter().flat_map(|(step, fact)| match fact {
+            Fact::Observed(answer) => vec![Observed {
+                step: step.name(),
+                answer: answer.clone(),
+            }],
+            Fact::Resumed(_, earlier, _) => earlier.clone(),
+            _ => Vec::new(),
+        });
+        observed.collect()
+    }
+
+    pub fn late_s(&self) -> f64 {
+        match self.facts().next() {
+            Some(Fact::Resumed(.., late_s)) => *late_s,
+            _ => 0.0,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,171 @@
+//! Checks the files of an export against its manifests, and against what was asked for.
+
+use std::io::Read as _;
+
+use flate2::read::MultiGzDecoder;
+use lookback_client::s3::FetchedObject;
+use lookback_formats::{Format, Md5};
+use serde_json::{Value, json};
+
+use super::export_content::{ExportContent, parse_line};
+use super::insight;
+use crate::finding::{Blamed, Finding, Got, Insight, RecoveryPath, Wanted};
+
+/// The largest object after decompression, in MiB.
+const DECOMPRESSED_MIB_MAX: u64 = 256;
+
+/// Inconsistencies between the manifests and the data files.
+#[derive(Default, serde::Serialize)]
+pub struct Inconsistencies {
+    /// The manifests whose checksum file is missing or wrong.
+    checksums: Vec<String>,
+    /// The data files whose MD5 differs from the manifest's.
+    md5s: Vec<String>,
+    /// The data files whose ETag differs from the manifest's.
+    etags: Vec<String>,
+    /// The data files whose item count differs from the manifest's.
+    counts: Vec<String>,
+    /// A message for each data file or line that is missing or cannot be parsed.
+    lines: Vec<String>,
+}
+
+impl Inconsistencies {
+    /// Verifies the checksum file of a manifest (EXPORT-FORMAT-018), and returns its text.
+    pub fn manifest(
+        &mut self,
+        name: &str,
+        bytes: &[u8],
+        checksum: Option<FetchedObject>,
+    ) -> String {
+        let stated = checksum.map(|it| String::from_utf8_lossy(&it.bytes).trim().to_owned());
+        if stated != Some(Md5::of(bytes).to_base64()) {
+            let stated = stated.as_deref().unwrap_or("no checksum");
+            self.checksums.push(format!("{name}: {stated}"));
+        }
+        String::from_utf8_lossy(bytes).into_owned()
+    }
+
+    /// Parses a data file into `content`, and compares it with its manifest entry `expected`. Returns the file's properties, such
+    /// as its size and item count; `None` if it is missing.
+    pub fn data_file(
+        &mut self,
+        key: &str,
+        object: Option<FetchedObject>,
+        expected: Option<&Value>,
+        content: &mut ExportContent,
+    ) -> Option<Value> {
+        let Some(object) = object else {
+            self.lines.push(format!("{key}: there is no such object"));
+            return None;
+        };
+        let md5 = Md5::of(&object.bytes).to_base64();
+        let mut count = 0_u64;
+        match decompress(&object.bytes).map(String::from_utf8) {
+            Ok(Ok(text)) => {
+                for line in text.split_inclusive('\n') {
+                    count += 1;
+                    if let Err(why) = parse_line(key, line, content) {
+                        self.lines.push(format!("{key}, line {count}: {why}"));
+                    }
+                }
+            }
+            Ok(Err(error)) => self.lines.push(format!("{key}: {error}")),
+            Err(error) => self.lines.push(format!("{key}: {error}")),
+        }
+        if let Some(expected) = expected {
+            let manifest_value =
+                |member: &str| expected.get(member).cloned().unwrap_or(Value::Null);
+            if manifest_value("md5Checksum") != json!(md5) {
+                self.md5s.push(key.to_owned());
+            }
+            if manifest_value("etag") != json!(object.etag) {
+                self.etags.push(key.to_owned());
+            }
+            if manifest_value("itemCount") != json!(count) {
+                self.counts.push(key.to_owned());
+            }
+        }
+        let gzip = object.bytes.starts_with(&[0x1f, 0x8b]);
+        Some(
+            json!({ "key": key, "items": count, "md5": md5, "etag": object.etag, "size": object.bytes.len(), "gzip": gzip }),
+        )
+    }
+}
+
+/// A service that ignores the format has not written what was asked for, whatever it calls its files.
+pub fn requested_format(asked: &Value) -> Format {
+    match asked.get("ExportFormat").and_then(Value::as_str) {
+        Some("ION") => Format::Ion,
+        _ => Format::DynamoDbJson,
+    }
+}
+
+/// No live table explains the format of a file.
+pub fn other_format(asked: Option<&Value>) -> Finding {
+    let period = asked.and_then(|it| it.get("IncrementalExportSpecification"));
+    Finding {
+        blamed: Blamed::Path(period.map_or(RecoveryPath::Export, |_| RecoveryPath::Incremental)),
+        ..Finding::at("", Wanted::ReadableFiles, Got::OtherFormat)
+    }
+}
+
+/// Makes a description name the bucket and the prefix that the export was asked to write to, because its files must be there.
+/// Returns where it has named others.
+pub fn correct_destination(asked: Option<&Value>, description: &mut Value) -> Vec<Finding> {
+    let mut differences = Vec::new();
+    for member in ["S3Bucket", "S3Prefix"] {
+        let text = |value: &Value| Some(value.get(member)?.as_str()?.to_owned());
+        let folder = |text: &str| text.trim_end_matches('/').to_owned();
+        let Some(asked) = asked.and_then(text) else {
+            continue;
+        };
+        if folder(&text(description).unwrap_or_default()) != folder(&asked) {
+            let expected = Wanted::Words(format!("{asked:?}, as in the request"));
+            let at = format!("/ExportDescription/{member}");
+            differences.push(Finding::at(&at, expected, Got::of(description.get(member))));
+            if let Some(members) = description.as_object_mut() {
+                members.insert(member.to_owned(), asked.into());
+            }
+        }
+    }
+    // A resumed case no longer has its request.
+    let has_bucket = description.get("S3Bucket").is_some_and(Value::is_string);
+    if !has_bucket {
+        let at = "/ExportDescription/S3Bucket";
+        differences.push(Finding::at(at, Wanted::words("the bucket"), Got::Nothing));
+    }
+    for it in &mut differences {
+        it.clause = Some("EXPORT-API-008".to_owned());
+    }
+    differences
+}
+
+/// A difference if part of the export's content could not be read.
+pub fn unread_content(document: &Value) -> Option<Finding> {
+    let insight = insight::of_files(document)?;
+    let got = match insight {
+        Insight::NoDataFile => Got::NoDataFile,
+        Insight::UnreadableManifest(_) => Got::UnreadableManifest,
+        _ => Got::UnreadableFile,
+    };
+    Some(Finding {
+        insight: Some(insight),
+        ..Finding::at("/items", Wanted::ReadableFiles, got)
+    })
+}
+
+/// Decompresses gzip; returns other bytes unchanged.
+pub fn decompress(bytes: &[u8]) -> std::io::Result<Vec<u8>> {
+    if !bytes.starts_with(&[0x1f, 0x8b]) {
+        return Ok(bytes.to_vec());
+    }
+    let mut decompressed = Vec::new();
+    let mut decoder = MultiGzDecoder::new(bytes).take((DECOMPRESSED_MIB_MAX << 20) + 1);
+    decoder.read_to_end(&mut decompressed)?;
+    if decoder.limit() == 0 {
+        return Err(std::io::Error::other(format!(
+            "it decompresses to more than the limit of {DECOMPRESSED_MIB_MAX} MiB"
+        )));
+    }
+    Ok(decompressed)
+}

@@ -1,0 +1,54 @@
+//! The step that a case is at.
+
+use std::fmt;
+
+use crate::case::Step;
+use crate::case::kinds::kind_of;
+use crate::finding::{StepId, StepKind};
+
+/// It prints as the name of the step, such as `steps/2 CreateBackup`.
+#[derive(Default)]
+pub struct Cursor {
+    /// The parts of [`StepId::position`].
+    pub location: Vec<String>,
+    /// The same as indices into the nested steps. A loop (`each`) adds its iteration and the index in its body.
+    pub path: Vec<usize>,
+    pub label: String,
+    pub kind: StepKind,
+}
+
+impl Cursor {
+    pub fn id(&self) -> StepId {
+        StepId {
+            position: self.location.join("/"),
+            index: self.index(),
+            label: self.label.clone(),
+            kind: self.kind.clone(),
+        }
+    }
+
+    /// The top-level step, unless the case is being prepared.
+    pub fn index(&self) -> Option<usize> {
+        self.path.first().copied()
+    }
+
+    pub fn enter(&mut self, name: String, index: usize) {
+        self.location.push(name);
+        self.path.push(index);
+    }
+
+    pub fn begin(&mut self, step: &Step) {
+        (self.label, self.kind) = (step.label(), kind_of(step));
+    }
+
+    pub fn leave(&mut self) {
+        self.location.pop();
+        self.path.pop();
+    }
+}
+
+impl fmt::Display for Cursor {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&self.id().name())
+    }
+}

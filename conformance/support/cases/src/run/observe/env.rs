@@ -1,0 +1,166 @@
+//! What a case runs in and cannot change: its target with the clock, and the options of the run.
+
+use std::time::{Duration, Instant};
+
+use lookback_client::wait::Wait;
+use lookback_launch::started::Instance;
+
+use super::cursor::Cursor;
+use super::service_clock::clock_ahead_s;
+use crate::case::Case;
+use crate::journal::Stop;
+use crate::recording::tape::Tape;
+use crate::run::schedule::slots::Slot;
+use crate::run::{Options, Shared};
+use crate::target::buckets::Buckets;
+use crate::target::{RawAnswer, Request, Target, Unreachable};
+use crate::verdict::reason::{FAULTY_CASE, Prerequisite};
+
+/// A case releases its concurrency slot to another case during waits of at least this many seconds.
+const RELEASE_SLOT_WAIT_S_MIN: f64 = 2.5;
+/// The same for a wait of unknown length, once it has lasted this long.
+const RELEASE_SLOT_AFTER: Duration = Duration::from_millis(300);
+/// The interval at which a waiting case checks for an interruption, in seconds.
+const INTERRUPT_CHECK_S: f64 = 0.5;
+/// What to do about a request that the guard has stopped.
+const OWN_RESOURCES_ONLY: &str = "A case may change only what it creates: use a table of `tables`, or a name that starts with the variable `case`";
+
+#[derive(Clone, Copy)]
+pub struct Env<'a> {
+    pub target: &'a dyn Target,
+    pub case: &'a Case,
+    pub options: &'a Options,
+    /// The case's permission to run, which limits the number of concurrent cases.
+    pub slot: &'a Slot,
+    /// Records or replays every input that the verdict depends on, apart from the case and the target.
+    pub tape: &'a Tape,
+    /// The service, if Lookback has started it.
+    pub instance: Option<&'a Instance>,
+}
+
+impl<'a> Env<'a> {
+    pub fn shared(&self) -> &'a Shared {
+        &self.options.shared
+    }
+
+    /// Whether the target's clock is movable, so that waits take no real time.
+    pub fn has_movable_clock(&self) -> bool {
+        self.target.describe().movable_clock
+    }
+
+    /// The current time in seconds: from the target's clock if that is movable, else from this machine's.
+    pub async fn clock_s(&self) -> Result<f64, Stop> {
+        Ok(self.target.now().await?)
+    }
+
+    /// The current time in seconds, as the target's timestamps would state it.
+    pub async fn service_clock_s(&self) -> Result<f64, Stop> {
+        Ok(self.clock_s().await? + self.clock_ahead_s().await?)
+    }
+
+    /// How far the target's clock is ahead of [`Self::clock_s`], measured once per run.
+    async fn clock_ahead_s(&self) -> Result<f64, Stop> {
+        if self.has_movable_clock() {
+            return Ok(0.0);
+        }
+        let cached = &self.options.shared.clock_ahead_s;
+        let ahead_s = self
+            .tape
+            .shared_input("clock_ahead_s", cached, clock_ahead_s(self.target))
+            .await;
+        ahead_s.map_err(|error| Stop::Indeterminate(error.to_string()))
+    }
+
+    /// Ends the case if the run was interrupted.
+    pub fn check_interrupted(&self) -> Result<(), Stop> {
+        if self.options.is_interrupted() {
+            return Err(Stop::Indeterminate("interrupted".to_owned()));
+        }
+        Ok(())
+    }
+
+    /// Whether the target's clock is movable, and it may still need real time. A model in this process does nothing between calls.
+    pub fn may_need_real_time(&self) -> bool {
+        self.has_movable_clock() && self.target.describe().url.is_some()
+    }
+
+    /// The target's S3.
+    pub fn buckets(&self) -> Result<&'a dyn Buckets, Stop> {
+        let target = self.target;
+        target
+            .buckets()
+            .ok_or_else(|| Stop::Unsupported(Prerequisite::S3.reason()))
+    }
+
+    /// Lets other cases run once a wait in real time has turned out to be long. This case then finishes without a slot.
+    pub fn release_slot_after(&self, wait: &Wait) {
+        // Only a started service gives each case a clock of its own. Elsewhere the next case would move this one's.
+        let shares_clock = self.has_movable_clock() && !self.options.shared.service_ends_with_run;
+        if wait.elapsed() > RELEASE_SLOT_AFTER && !shares_clock {
+            self.slot.release();
+        }
+    }
+
+    /// Waits, and lets other cases run meanwhile if that takes long.
+    pub async fn wait_without_slot(&self, seconds: f64) -> Result<(), Stop> {
+        if seconds < RELEASE_SLOT_WAIT_S_MIN || self.has_movable_clock() {
+            return self.sleep(seconds).await;
+        }
+        self.slot.release();
+        let waited = self.wait_interruptibly(seconds).await;
+        self.slot.acquire().await;
+        waited
+    }
+
+    /// Waits in short sleeps, and ends the case if the run is interrupted meanwhile.
+    pub async fn wait_interruptibly(&self, seconds: f64) -> Result<(), Stop> {
+        let (started, mut left_s) = (Instant::now(), seconds);
+        // Use a single sleep on a movable clock, when a recorded run is replayed, or when there is no wait limit: a run that estimates
+        // costs simulates waits of months, which must not take millions of sleeps.
+        let interval_s = if self.options.wait_s_max.is_finite()
+            && !self.tape.is_replay()
+            && !self.has_movable_clock()
+        {
+            INTERRUPT_CHECK_S
+        } else {
+            seconds
+        };
+        while left_s > 0.0 {
+            self.check_interrupted()?;
+            self.sleep(left_s.min(interval_s)).await?;
+            left_s -= interval_s;
+            if !self.has_movable_clock() {
+                // Each sleep ends a little late, which adds up over a thousand of them.
+                left_s = left_s.min(seconds - started.elapsed().as_secs_f64());
+            }
+        }
+        Ok(())
+    }
+
+    pub async fn sleep(&self, seconds: f64) -> Result<(), Stop> {
+        Ok(self.target.wait(Duration::from_secs_f64(seconds)).await?)
+    }
+
+    /// Sends a request once, as soon as the target takes connections.
+    pub async fn call(&self, at: &Cursor, request: &Request) -> Result<RawAnswer, Stop> {
+        let mut backoff = self.options.backoff();
+        loop {
+            match self.target.call(request).await {
+                Ok(raw) => return Ok(raw),
+                Err(Unreachable::Refused(why)) => {
+                    if !backoff.reconnects().await {
+                        return Err(Stop::TargetLost(format!("{at}: cannot connect ({why})")));
+                    }
+                }
+                Err(error) => {
+                    return Err(Stop::Indeterminate(match error.as_refusal() {
+                        Some(why) => {
+                            format!("{FAULTY_CASE}{at}: {why}. {OWN_RESOURCES_ONLY}")
+                        }
+                        None => format!("{at}: {error}"),
+                    }));
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! Requests that are repeated until their work is done: the pages of a Scan, and what a batch has left unprocessed.
+
+use lookback_client::pagination::Cursors;
+use serde_json::{Map, Value, json};
+
+use super::detour::send_read;
+use super::poll::Poll;
+use super::session::Session;
+use crate::finding::{Finding, Wanted};
+use crate::journal::Stop;
+use crate::run::Answer;
+use crate::target::Request;
+
+/// How long a batch may go without progress, in seconds.
+const UNPROCESSED_S_MAX: f64 = 60.0;
+
+impl Session<'_> {
+    /// Reads every item of an index, or of the table with ConsistentRead.
+    pub async fn scan(&mut self, table: &str, index: Option<&str>) -> Result<Vec<Value>, Stop> {
+        let mut body = Map::new();
+        body.insert("TableName".to_owned(), json!(table));
+        match index {
+            Some(index) => body.insert("IndexName".to_owned(), json!(index)),
+            None => body.insert("ConsistentRead".to_owned(), json!(true)),
+        };
+        let mut items = Vec::new();
+        let mut cursors = Cursors::default();
+        loop {
+            let mut answer = send_read(self, "Scan", &Value::Object(body.clone())).await?;
+            let is_ok = answer.is_ok();
+            let page = answer
+                .json
+                .as_mut()
+                .filter(|_| is_ok)
+                .and_then(|it| it.get_mut("Items")?.as_array_mut());
+            let Some(page) = page else {
+                return Err(self.fail(vec![Finding::at(
+                    "",
+                    Wanted::ScannedItems,
+                    (&answer).into(),
+                )]));
+            };
+            items.append(page);
+            let next = cursors.follow(answer.at("/LastEvaluatedKey"), items.len());
+            match next.map_err(|got| self.fail_with("a Scan that ends", &got.to_string()))? {
+                Some(key) => body.insert("ExclusiveStartKey".to_owned(), key),
+                None => return Ok(items),
+            };
+        }
+    }
+
+    /// Sends a batch request, and resends whatever the response lists at the JSON pointer `unprocessed` until nothing is left.
+    /// Returns the last response, which may be an error.
+    pub async fn send_batch(
+        &mut self,
+        mut request: Request,
+        unprocessed: &str,
+        mut on_success: impl FnMut(&Answer),
+    ) -> Result<Answer, Stop> {
+        let mut stall_poll = None;
+        loop {
+            let answer = self.send(request.clone()).await?;
+            self.check_supported(&request, &answer)?;
+            if !answer.is_ok() {
+                return Ok(answer);
+            }
+            on_success(&answer);
+            let has_work = |entry: &Value| entry.get("Keys").unwrap_or(entry).get(0).is_some();
+            let remaining = answer.at(unprocessed).and_then(Value::as_object);
+            let Some(remaining) = remaining.filter(|tables| tables.values().any(has_work)) else {
+                return Ok(answer);
+            };
+            let next = Request::of(&request.operation, &json!({ "RequestItems": remaining }));
+            if next.body.len() >= request.body.len() {
+                let poll =
+                    stall_poll.get_or_insert_with(|| Poll::new(self, UNPROCESSED_S_MAX, None));
+                if !poll.pause(self).await? {
+                    return Err(Stop::Indeterminate(format!(
+                        "{}: {} leaves the same items unprocessed",
+                        self.at, next.operation
+                    )));
+                }
+            }
+            request = next;
+        }
+    }
+}
