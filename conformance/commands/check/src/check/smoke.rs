@@ -43,9 +43,11 @@ impl SmokeProfile {
         self.cases.contains_key(&case.id)
     }
 
-    /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only that of smoke.
+    /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only what
+/// smoke needs for a mutant.
     #[doc(hidden)]
     pub fn gate_includes(&self, case: &Case) -> bool {
-        self.includes(case) || !(case.has_generated_data() || case.is_slow())
+        let is_needed = self.cases.get(&case.id).is_some_and(|it| !it.is_empty());
+is_needed || !(case.has_generated_data() || case.is_slow())
     }
 }
