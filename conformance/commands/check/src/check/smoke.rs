@@ -44,10 +44,10 @@ impl SmokeProfile {
     }
 
     /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only what
-/// smoke needs for a mutant.
+    /// smoke needs for a mutant.
     #[doc(hidden)]
     pub fn gate_includes(&self, case: &Case) -> bool {
         let is_needed = self.cases.get(&case.id).is_some_and(|it| !it.is_empty());
-is_needed || !(case.has_generated_data() || case.is_slow())
+        is_needed || !(case.has_generated_data() || case.is_slow())
     }
 }

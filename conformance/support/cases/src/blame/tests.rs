@@ -185,7 +185,7 @@ fn the_twin_of_a_copy_lacks_later_writes_although_its_backup_was_listed_as_a_sys
             json!({ "BackupArn": "t", "TargetTableName": "c" }),
         );
     let twin = run.0.twin_of(run.0.state_of("c").unwrap());
-    assert_eq!(run.0.recipe(twin, "twin").unwrap().writes.len(), 1);
+    assert_eq!(run.0.recipe(twin, "twin").unwrap().history.len(), 1);
 }
 
 #[test]

@@ -43,6 +43,10 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
         true => session.env.clock_s().await?,
         false => 0.0,
     };
+    let transient = match is_sighting {
+        true => TransientStatus::sighted(&request, sent_at_s),
+        false => transient,
+    };
     let answer = match &step.until {
         Some(until) => poll_until(session, step, until, &request, transient.as_ref()).await,
         None => call_once(session, step, &request, transient.as_ref()).await,
@@ -53,7 +57,6 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
         last_answer.and_then(|answer| TransientStatus::triggered_by(&request, answer, sent_at_s));
     session.attempt.transient_status = triggered
         .or(transient)
-        .or_else(|| is_sighting.then(|| TransientStatus::sighted(&request, sent_at_s))?)
         .and_then(|transient| transient.after_step(step));
     let answer = answer?;
     if answer.is_ok() {
